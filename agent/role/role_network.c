@@ -237,15 +237,23 @@ static void check_link(
 			check_gateway(checker, link, NULL, tree_child(link, *key));
 }
 
+static bool is_known_kind(const char *key)
+{
+	for (unsigned int kind = 0; kind < KIND_COUNT; kind++)
+		if (strcmp(key, kinds[kind]) == 0)
+			return true;
+	return strcmp(key, "openvswitch") == 0;
+}
+
 int role_check_network(const struct tree_node *network, struct role_mistakes *mistakes)
 {
 	struct checker checker = {.network = network, .mistakes = mistakes};
 
 	/* Whatever the kind, it is a map of maps. netplan ignores all its files when one has a
-	 * list, as Talos and nmstate have it. */
+	 * list, as Talos and nmstate have it. The decoder speaks of the kinds that it knows. */
 	for (const struct tree_node *node = network ? network->first : NULL; node;
 		node = node->next)
-		if (node->key && strcmp(node->key, "openvswitch") != 0 &&
+		if (node->key && !is_known_kind(node->key) &&
 			(node->kind == TREE_LIST ||
 				(node->first && node->first->kind != TREE_MAP)))
 			role_mistake_add(mistakes, node->key_place,
