@@ -463,7 +463,7 @@ static int network_check(struct step_context *context, const struct step *step U
 			"the installed OS enables none of systemd-networkd, NetworkManager, ifupdown and netplan, so nothing applies the role's 'network': enable one of them");
 	else if (network->ignored[0] && manager != FACT_NETWORK_NETPLAN)
 		(void)snprintf(text, sizeof(text),
-			"keys of the role's 'network' that only netplan knows have no effect here: %s; promenade-role(5) lists those that have",
+			"unknown keys of the role's 'network' have no effect here: %s; promenade-role(5) lists those that have",
 			network->ignored);
 	if (text[0])
 		strlist_add(&ret->warnings, text);
