@@ -58,13 +58,14 @@ NETWORK = [
         aside, and given back when no role has this key any more. What they say of other links stays. The address
         of the link with the default route is the node's.
 
-        Other keys of netplan have an effect where the OS runs netplan; elsewhere the agent names them in a warning."""),
+        Other keys go to an OS with netplan as they are, and netplan configures no link at all if it does not know one of
+        them. In another OS they have no effect. `promenade validate` names them in a warning."""),
     Member("network", "char ignored[240]", "keys that are not known here, for people"),
     Key("network.version", netplan_number(2, 2), None, "Version of netplan's format."),
     Key("network.renderer", SETTING, None, "Without effect: the program that the OS runs gets the configuration."),
     Key("network.ethernets", named(LINK_NAME, 64), None, """
-        The NICs. A NIC is found by `match`, or by the name that the OS or this boot gives it; `boot` is the one that the
-        machine boots from. ifupdown knows NICs by their names alone: with it each gets that of `set-name`, or its key.
+        The NICs, also each member of a bond or bridge: `eno2: {}`. A NIC is found by `match`, or by the name that the OS or
+        this boot gives it; `boot` is the one that the machine boots from. ifupdown knows NICs by their names alone: with it each gets that of `set-name`, or its key.
 
         All kinds of links have these keys, but for those whose text names a kind."""),
     *settings(LINK, """
@@ -82,8 +83,8 @@ NETWORK = [
     Key(f"{LINK}.nameservers", map_with(), None, "DNS."),
     Key(f"{LINK}.nameservers.addresses", list_of(ADDRESS, 8), None, "DNS servers."),
     Key(f"{LINK}.nameservers.search", list_of(SETTING, 16), None, "Domains in which short names are looked up."),
-    Key(f"{LINK}.mtu", netplan_number(68, 65535), None, "The largest packet, in bytes."),
-    Key(f"{LINK}.macaddress", LINK_MAC, None, "The MAC address that the link gets."),
+    Key(f"{LINK}.mtu", netplan_number(68, 65535), None, "The largest packet, in bytes. That of a VLAN cannot be above that of its `link`."),
+    Key(f"{LINK}.macaddress", LINK_MAC, None, "The MAC address that the link gets. To find a NIC by its own, use `match`."),
     Key(f"{LINK}.match", map_with(), None, "Which NIC it is. Of `ethernets` alone."),
     Key(f"{LINK}.match.macaddress", LINK_MAC, None, "Its MAC address."),
     *settings(f"{LINK}.match", """
@@ -126,7 +127,7 @@ NETWORK = [
     Key(f"{LINK}.link", LINK_NAME, None, "The link that a VLAN is on."),
     Key(f"{LINK}.parameters", map_with(), None, "Of a bond or a bridge."),
     *settings(f"{LINK}.parameters", """
-        mode: Of a bond: `802.3ad` (LACP), `active-backup`, ... .
+        mode: Of a bond: `802.3ad` (LACP), `active-backup`, ... . Without it Linux takes `balance-rr`, which speaks no LACP.
         mii-monitor-interval: Of a bond: how often the carrier is looked at, in ms.
         min-links: Of a bond: so many members must have a carrier.
         arp-interval: Of a bond: how often the targets are asked, in ms.
