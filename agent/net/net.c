@@ -221,7 +221,7 @@ static int seek(struct net *net, struct fact_lease *ret, struct err *err)
 	uint64_t now_ms = net->env->now_ms();
 	struct net_choice choice;
 
-	TRY(net_links_refresh(net, err));
+	TRY(net_links_refresh(net, now_ms, err));
 	turn_others(net, now_ms);
 	return net_choose(net, now_ms, &choice) ? apply(net, &choice, ret, err) : 0;
 }
@@ -349,7 +349,7 @@ int net_keep(struct net *net, struct fact_lease *ret, struct err *err)
 		return keep_seeking(net, ret, err);
 	carrier_since_ms = link->carrier_since_ms;
 	if (net->links_changed) {
-		TRY(net_links_refresh(net, err));
+		TRY(net_links_refresh(net, now_ms, err));
 		net_add_others(net);
 	}
 	if (!link->present)

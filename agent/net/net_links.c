@@ -115,9 +115,8 @@ static void note_carrier(
 		link->carrier_since_ms ? "on" : "off");
 }
 
-int net_links_refresh(struct net *net, struct err *err)
+int net_links_refresh(struct net *net, uint64_t now_ms, struct err *err)
 {
-	uint64_t now_ms = net->env->now_ms();
 	struct netlink_links listed;
 	bool seen[NETLINK_LINKS_MAX] = {false};
 

@@ -107,9 +107,9 @@ struct net_choice {
 };
 
 /* Brings links[] up to date with the kernel: finds new ones and sets them up, notes
- * carriers that came or went. Errors: those of listing; a link that does not go up is
- * only noted. */
-int net_links_refresh(struct net *net, struct err *err) MUST_USE;
+ * carriers that came or went, at the now_ms that the caller goes on with: a later moment would wrap
+ * its differences. Errors: those of listing; a link that does not go up is only noted. */
+int net_links_refresh(struct net *net, uint64_t now_ms, struct err *err) MUST_USE;
 
 /* Makes the bonds and VLANs that are wanted and missing, and gives bonds their ports.
  * What fails is in make_error and tried again later. Blocks while a module is loaded. */

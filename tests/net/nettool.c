@@ -74,6 +74,14 @@ static int print_settime(clockid_t clock, const struct timespec *time)
 	return 0;
 }
 
+/* Time passes between any two looks, as it does now and then: a moment that is noted later lies
+ * in the future of the earlier look, and their difference wraps. */
+static uint64_t slow_now_ms(void)
+{
+	(void)usleep(1000);
+	return wait_now_ms();
+}
+
 static void count_idle(void *context)
 {
 	struct tool *tool = context;
@@ -201,6 +209,7 @@ static int run_up(struct tool *tool, char **arguments, struct err *err)
 	struct net *net = NULL;
 	int code;
 
+	tool->env.now_ms = slow_now_ms;
 	tool->request = (struct net_request)NET_REQUEST_INIT;
 	tool->request.idle = count_idle;
 	tool->request.find_firmware = find_firmware;
