@@ -150,6 +150,17 @@ static void cut_frames(void **state UNUSED)
 		}
 }
 
+/* Any neighbour can send one to all. Our answer to it would close the port. */
+static void lacpdu_that_a_switch_passes_on(void **state UNUSED)
+{
+	struct lacp lacp = {.heard = false};
+	uint8_t frame[LACP_FRAME_LEN];
+
+	lacp_build(&lacp, (const uint8_t[6]){0xc0}, frame);
+	memset(frame, 0xff, 6);
+	assert_false(lacp_take(&lacp, mac, frame, sizeof(frame)));
+}
+
 static void advice(void **state UNUSED)
 {
 	struct wire wire = {.since_ms = 1000};
@@ -210,6 +221,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_frame),
 		cmocka_unit_test(cut_frames),
+		cmocka_unit_test(lacpdu_that_a_switch_passes_on),
 		cmocka_unit_test(advice),
 		cmocka_unit_test(vlans_in_the_order_of_hearing),
 		cmocka_unit_test(our_lacpdu),

@@ -31,7 +31,9 @@ static uint8_t state_of(const uint8_t *side)
 
 bool lacp_take(struct lacp *lacp, const uint8_t mac[6], const uint8_t *frame, size_t len)
 {
-	if (len < AT_COLLECTOR || memcmp(frame + 12, header + 12, 3) != 0)
+	/* No switch passes on what goes to this address, so it is not from a neighbour. */
+	if (len < AT_COLLECTOR || memcmp(frame, header, 6) != 0 ||
+		memcmp(frame + 12, header + 12, 3) != 0)
 		return false;
 	lacp->news |= memcmp(lacp->partner, frame + AT_ACTOR, LACP_SIDE_LEN) != 0;
 	memcpy(lacp->partner, frame + AT_ACTOR, LACP_SIDE_LEN);
