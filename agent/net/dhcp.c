@@ -187,19 +187,23 @@ static void parse_mtu(const uint8_t *bytes, size_t len, struct net_config *confi
 	config->mtu = number >= MTU_MIN ? number : 0;
 }
 
-static int parse_lease(
-	const uint8_t *bytes, size_t len, struct dhcp_lease *lease, struct err *err)
+static int parse_lease(const uint8_t *bytes, size_t len, enum dhcp_type type,
+	struct dhcp_lease *lease, struct err *err)
 {
 	struct net_config *config = &lease->config;
 
 	config->address = address_from_ipv4(bytes + 16, 32); /* yiaddr */
+	lease->ipv6_only =
+		dhcp_option_u32(bytes, len, DHCP_OPTION_IPV6_ONLY, &(uint32_t){0});
+	if (type == DHCP_OFFER && lease->ipv6_only && is_zero(config->address.bytes)) {
+		config->address.family = 0; /* RFC 8925 3.3 */
+		return 0;
+	}
 	if (!address_is_unicast(&config->address))
 		return err_set(err, E_FORMAT, "DHCP reply: it offers no usable address");
 	if (!parse_prefix(bytes, len, &config->address))
 		return err_set(err, E_FORMAT, "DHCP reply: its subnet mask is not one");
 	parse_times(bytes, len, lease);
-	lease->ipv6_only =
-		dhcp_option_u32(bytes, len, DHCP_OPTION_IPV6_ONLY, &(uint32_t){0});
 	parse_routes(bytes, len, config);
 	parse_names_and_servers(bytes, len, config);
 	parse_mtu(bytes, len, config);
@@ -259,7 +263,7 @@ int dhcp_parse(const uint8_t *bytes, size_t len, struct dhcp_reply *ret, struct 
 		return err_set(
 			err, E_FORMAT, "DHCP reply: message type %d", (int)reply.type);
 	else
-		TRY(parse_lease(bytes, len, &reply.lease, err));
+		TRY(parse_lease(bytes, len, reply.type, &reply.lease, err));
 	*ret = reply;
 	return 0;
 }

@@ -51,7 +51,7 @@ struct dhcp_request {
 struct dhcp_lease {
 	struct net_config config; /* routes of option 121, else of option 3 */
 	uint8_t server_id[4];
-	bool ipv6_only; /* the machine needs no IPv4 address here (RFC 8925) */
+	bool ipv6_only; /* no IPv4 address is needed (RFC 8925); an offer may have none */
 	uint32_t lease_s;
 	uint32_t renew_s;
 	uint32_t rebind_s;

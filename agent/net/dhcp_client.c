@@ -242,6 +242,8 @@ static enum dhcp_event take_offer(
 		client->next_ms = now_ms + IPV6_ONLY_MS;
 		return DHCP_EVENT_NONE;
 	}
+	if (!reply->lease.config.address.family)
+		return DHCP_EVENT_NONE;
 	client->state = DHCP_STATE_REQUESTING;
 	client->lease = reply->lease;
 	client->tries = 0;

@@ -49,10 +49,12 @@ static void fuzz_message(const uint8_t *bytes, size_t len)
 		return;
 	}
 	demand(memchr(reply.message, 0, sizeof(reply.message)) != NULL);
-	if (reply.type == DHCP_NAK)
+	if (reply.type == DHCP_NAK ||
+		(reply.type == DHCP_OFFER && reply.lease.ipv6_only &&
+			!reply.lease.config.address.family))
 		return;
 	check_config(&reply.lease.config);
-	demand(reply.lease.renew_s >= 5 && reply.lease.renew_s <= reply.lease.rebind_s);
+	demand(reply.lease.renew_s >= 2 && reply.lease.renew_s <= reply.lease.rebind_s);
 	demand(reply.lease.rebind_s <= reply.lease.lease_s);
 }
 

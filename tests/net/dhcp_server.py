@@ -13,6 +13,7 @@ MODE good      plain offers and acknowledgements
      noise     before each good answer: garbage, a truncated option, an overload loop, another
                xid, another MAC, no type (BOOTP), 0.0.0.0 (proxyDHCP)
      host32    a /32 with a router outside of it
+     ipv6      offers 0.0.0.0 and option 108 to who asks for that option
      stray     before it answers, another server on the link does: 10.88.0.66 gives 10.99.0.50
      strays    and then a third one: 10.88.0.67 gives 10.99.1.50
      spoiler   as stray, but the other server refuses what it has offered"""
@@ -122,7 +123,9 @@ class Server:
                 if kind == 1 or said["server"] == server:
                     self.reply(ask, OFFER if kind == 1 else NAK if self.mode == "spoiler" else ACK, server=server,
                                given=f"10.99.{number}.50")
-            if kind == 1:
+            if kind == 1 and self.mode == "ipv6" and 108 in found[55]:
+                self.reply(ask, OFFER, given="0.0.0.0", options=self.options(OFFER, OWN) + option(108, bytes(4)))
+            elif kind == 1:
                 self.reply(ask, OFFER)
             elif kind == 3 and found.get(54, address(OWN)) == address(OWN):
                 self.answer_request(ask)

@@ -1191,6 +1191,17 @@ def links_are_woken(lab):
 
 
 @test
+def dhcp_offers_no_address_where_ipv6_will_do(lab):
+    """Option 108 as RFC 8925 has it, with 0.0.0.0. There is no IPv6, so the agent asks without the option."""
+    lab.link("eth0", "10.88.0.1/24")
+    client = lab.tool("up")
+    time.sleep(1)  # the offer is the first frame of a port that opens late
+    lab.helper("dhcp_server.py", "seth0", "ipv6").await_text("DISCOVER")
+    claim(client.await_text("\nup\n", 20) > 3, "IPv6 had no time")
+    expect(client, address="10.88.0.50/24")
+
+
+@test
 def down_leaves_nothing(lab):
     lab.link("eth0", OWN + "/24")
     lab.link("eth1", OTHER + "/24")

@@ -274,7 +274,7 @@ static void follow_port(struct net_link *link, const struct wire *wire, uint64_t
 		link->opened_ms = now_ms;
 	if (link->opened_ms > wire->since_ms + OPEN_EVERY_MS &&
 		now_ms - link->opened_ms < OPENING_MS &&
-		client->state == DHCP_STATE_SELECTING &&
+		client->state == DHCP_STATE_SELECTING && !client->ipv6_only &&
 		client->next_ms > now_ms + OPEN_EVERY_MS)
 		client->next_ms = now_ms + OPEN_EVERY_MS;
 }
