@@ -193,7 +193,9 @@ void net_consider_bond(struct net *net, const struct net_link *link, uint64_t no
 	struct cmdline_network *words = &net->request.words;
 	const struct wire *wire = wires_of(net, link);
 
-	if (words->bond_count || !stays_closed(wire, now_ms))
+	/* A bond would take the address away that the steps use. */
+	if (words->bond_count || (net->settled && net->chosen) ||
+		!stays_closed(wire, now_ms))
 		return;
 	for (size_t i = 0; i < net->count && bond.member_count < ARRAY_LEN(bond.members);
 		i++)

@@ -170,13 +170,13 @@ def silent_port(lab):
     client.await_text("The wire says silence: is the port on and in a VLAN?")
 
 
-def port_channel(lab, options):
+def port_channel(lab, options, *words):
     """Two links in one that passes nothing without LACP. Returns the client, and what asks the switch."""
     for name in ("eth0", "eth1"):
         lab.link(name)
     ask = lab.switch("switch", "add-bond switch lag seth0 seth1 bond_mode=balance-tcp " + options)
     lab.dnsmasq("switch")
-    client = lab.up("keep=600", "mac=" + lab.mac("eth1"))
+    client = lab.up("keep=600", "mac=" + lab.mac("eth1"), *words)
     expect(client, link="eth1")
     claim("seth0: disabled" in ask("bond/show"), "the switch spreads over both links:\n" + ask("bond/show"))
     return client, ask
@@ -209,6 +209,30 @@ def lacp_after_its_speaker_has_died(lab):
 
 
 @test
+def lacp_after_a_flap(lab):
+    """The role is there, and the port closes with its carrier: some drivers drop that for a new MTU."""
+    _, ask = port_channel(lab, "lacp=active other_config:lacp-time=fast", "nowhere=none")
+    lab.carrier("eth1", False)
+    time.sleep(4)  # the switch has forgotten us
+    lab.carrier("eth1", True)
+    await_that(lambda: "seth1: enabled" in ask("bond/show"), "an open port", 20)
+    time.sleep(4)
+    claim("seth1: enabled" in ask("bond/show"), ask("bond/show"))
+
+
+@test
+def lacp_after_a_role_without_a_network(lab):
+    """After a power cut the machine goes on with its last role before the switch is back."""
+    for name in ("eth0", "eth1"):
+        lab.link(name)
+    client = lab.tool("up", "timeout=1000", "keep=600", "nowhere=none")
+    client.await_text("error=E_TIMEOUT")
+    lab.switch("switch", "add-bond switch lag seth0 seth1 bond_mode=balance-tcp lacp=active")
+    lab.dnsmasq("switch")
+    client.await_text("\nup\n", 40)
+
+
+@test
 def port_channel_over_two_switches(lab):
     """MLAG: both speak as one. The first is cut off from the rest, and its port opens all the same."""
     for name in ("eth0", "eth1"):
@@ -232,11 +256,11 @@ def port_channel_without_lacp(lab):
 
 @test
 def lacp_without_dhcp(lab):
-    """A static address does not prove that its port is open."""
+    """A static address does not prove that its port is open, nor does a role from the initramfs."""
     for name in ("eth0", "eth1"):
         lab.link(name)
     ask = lab.switch("switch", "add-bond switch lag seth0 seth1 bond_mode=balance-tcp lacp=active")
-    expect(lab.up("keep=600", f"ip=10.77.0.7::{OWN}:24::eth1:none"), link="eth1")
+    expect(lab.up("keep=600", "nowhere=none", f"ip=10.77.0.7::{OWN}:24::eth1:none"), link="eth1")
     await_that(lambda: "seth1: enabled" in ask("bond/show"), "an open port", 20)
 
 

@@ -37,7 +37,7 @@ struct wire {
 		port[32];   /* of the switch: printable and without blanks, or "" */
 	bool port_has_name; /* port is a name, not a mere number or MAC address */
 	struct lacp lacp;
-	bool settled; /* the machine has its network: no port needs to open */
+	bool settled; /* the machine has its network: this port need not open */
 };
 
 /* Takes an Ethernet frame that came with the tag vlan, or 0. */

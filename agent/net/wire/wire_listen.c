@@ -279,6 +279,22 @@ static void follow_port(struct net_link *link, const struct wire *wire, uint64_t
 		client->next_ms = now_ms + OPEN_EVERY_MS;
 }
 
+/* Whether this port need not open any more. That of the network in use must, with each carrier
+ * anew: frames or a lease prove that it has, an address or a role does not. */
+static bool is_settled(const struct net *net, const struct net_link *link)
+{
+	const struct dhcp_client *client;
+
+	if (!net->chosen || net->doubted)
+		return false;
+	if (link != net->chosen && link->link.index != net->chosen->link.parent)
+		return true;
+	client = net_link_client(net, net->chosen);
+	return wire_is_open(wires_of(net, link)) ||
+	       (client->state >= DHCP_STATE_BOUND &&
+		       client->bound_ms >= link->carrier_since_ms);
+}
+
 void wires_follow(struct net *net, uint64_t now_ms)
 {
 	bool first = !*net->boot_name;
@@ -296,11 +312,7 @@ void wires_follow(struct net *net, uint64_t now_ms)
 			(net->listener <= 0 && link->heard_ms < net->started_ms))
 			begin(net, i, first || link->boot, now_ms);
 		first = false;
-		/* An address that was given proves nothing of its port. */
-		wire->settled =
-			net->settled ||
-			(net->chosen && !net->doubted &&
-				(link != net->chosen || net->way != NET_WAY_GIVEN));
+		wire->settled = is_settled(net, link);
 		follow_port(link, wire, now_ms);
 		net_consider_bond(net, link, now_ms);
 		if (!link->told &&
