@@ -305,6 +305,8 @@ static int lose(struct net *net, const char *why, struct err *err)
 	struct net_link *link = net->chosen;
 
 	net_link_stop(link);
+	/* What has led to a role server would keep the link's other ways out for ever. */
+	memset(link->tried, 0, sizeof(link->tried));
 	take_off(net);
 	start_waiting(net);
 	return err_set(err, E_NET, "the network on %s is lost: %s", link->link.name, why);

@@ -806,6 +806,19 @@ def two_stray_servers(lab):
 
 
 @test
+def lease_lost_beside_a_stray_server(lab):
+    """The second server's lease gave the role and ends. Its next one is the first on the link."""
+    lab.link("eth0", "10.88.0.1/24")
+    server = lab.helper("dhcp_server.py", "seth0", "stray", "6")
+    client = lab.tool("up", "keep=600", "nowhere=10.99.")
+    client.await_text("address=10.88.0.50/24")
+    server.stop()
+    client.await_text("lost=")
+    lab.helper("dhcp_server.py", "seth0", "good")
+    client.await_text("address=10.88.0.50/24", 30, count=2)
+
+
+@test
 def stray_server_that_refuses(lab):
     """The server that always offers first never gives its lease."""
     lab.link("eth0", "10.88.0.1/24")
