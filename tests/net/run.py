@@ -1111,6 +1111,19 @@ def addresses_by_dhcp6_alone(lab):
 
 
 @test
+def dhcp6_lease_that_ends_while_a_step_blocks(lab):
+    """An address that has run out is no duplicate: a server gives a declined one to nobody for a day."""
+    lab.link("eth0", "fe80::1/64")
+    server = lab.helper("dhcp6_server.py", "seth0")
+    client = lab.up("ip=dhcp6", "keep=600")
+    client.child.send_signal(signal.SIGSTOP)
+    await_that(lambda: "fd00:77::50" not in lab.show("address"), "the end of the lease")
+    client.child.send_signal(signal.SIGCONT)
+    await_that(lambda: "fd00:77::50" in lab.show("address"), "the address again")
+    claim("DECLINE" not in server.text(), client.log())
+
+
+@test
 def servers_by_dhcp6(lab):
     """Addresses are the machine's own; only DHCPv6 knows the name servers."""
     lab.link("eth0", "fd00:77::1/64")

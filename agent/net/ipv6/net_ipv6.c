@@ -59,7 +59,10 @@ void net_ipv6_stop(struct net_link *link)
  * MAC, it marks. */
 static void look_at_addresses(struct net *net, struct net_link *link, uint64_t now_ms)
 {
-	bool there = link->dhcp6.state != DHCP6_STATE_BOUND, twin = false, usable = false;
+	/* While a step blocks it may also run out; its renewal is due then. */
+	bool there =
+		link->dhcp6.state != DHCP6_STATE_BOUND || now_ms >= link->dhcp6.next_ms;
+	bool twin = false, usable = false;
 	struct netlink_addresses list;
 	struct net_config config;
 
