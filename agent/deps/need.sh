@@ -16,7 +16,7 @@ util-linux xz-utils zstd
 # What the suites run that start no virtual machine: real servers, real file systems.
 test="
 btrfs-progs bzip2 cpio curl dnsmasq-base dosfstools e2fsprogs etcd-server fdisk gfs2-utils iproute2
-libcmocka-dev mount nginx ocfs2-tools openssl openvswitch-switch procps python3-jsonschema python3-yaml swtpm xfsprogs
+libcmocka-dev lldpd mount nginx ocfs2-tools openssl openvswitch-switch procps python3-jsonschema python3-yaml swtpm xfsprogs
 "
 
 # clang's run-time library is what the fuzzers link.

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """agent/net/ in network namespaces against a real dnsmasq, and against servers that misbehave.
 
-Needs root, ip, dnsmasq, Open vSwitch and the nettool that `make test-programs` builds (or NETTOOL=path). Tests run
+Needs root, ip, dnsmasq, lldpd, Open vSwitch and the nettool that `make test-programs` builds (or NETTOOL=path). Tests run
 several at a time, each in namespaces of its own; words on the command line choose tests by name."""
 import concurrent.futures
 import os
@@ -153,8 +153,6 @@ def what_the_switch_ports_say(lab):
 @test
 def switch_that_speaks_every_half_minute(lab):
     """Its VLANs are known at once all the same: the agent introduces itself."""
-    if not shutil.which("lldpd"):
-        return
     lab.link("eth0")
     os.chmod(lab.folder, 0o755)  # for its user
     lab.start(lab.outside, ["lldpd", "-d", "-I", "seth0", "-M", "4", "-u", lab.folder + "/lldpd"], "lldpd")
@@ -1418,7 +1416,7 @@ def lacking():
     """Why nothing can run here, or None."""
     if os.geteuid() != 0:
         return "needs root for network namespaces"
-    for program in ("ip", "dnsmasq", "ovs-vswitchd"):
+    for program in ("ip", "dnsmasq", "ovs-vswitchd", "lldpd"):
         if not shutil.which(program):
             return f"needs {program}"
     if not os.access(TOOL, os.X_OK):
