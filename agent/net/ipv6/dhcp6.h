@@ -66,9 +66,8 @@ struct dhcp6_client {
 void dhcp6_init(struct dhcp6_client *client, const uint8_t mac[6], const char *uuid,
 	uint32_t seed);
 
-/* Begins in that state; the first message is due now. SOLICITING, or INFORMING; of a
- * client that is BOUND: RENEWING where the link was without carrier, DECLINING where
- * another machine has the address. */
+/* Begins in that state; the first message is due now. SOLICITING, or INFORMING; or
+ * DECLINING, where another machine has the address of a client that is BOUND. */
 void dhcp6_start(struct dhcp6_client *client, enum dhcp6_state state, uint64_t now_ms);
 
 /* Does what is due. Returns the length of a message to be sent now to all servers and
