@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "base/fs.h"
 #include "base/log.h"
@@ -92,6 +93,13 @@ static void set_all_up(struct net *net, uint64_t now_ms)
 				set_up(net, &net->links[i], now_ms);
 }
 
+/* A link that is left out stays up for its VLANs, where the kernel would use its routers. */
+static void keep_bare(struct net *net, const struct nlmsg_link *link)
+{
+	slaac_ignore_routers(net->env, link->name);
+	IGNORE_RESULT(netlink_flush(&net->netlink, link->index, AF_INET6, NULL, NULL));
+}
+
 /* The counter shows a carrier that went and came back between two listings. */
 static void note_carrier(
 	struct net_link *link, const struct nlmsg_link *before, uint64_t now_ms)
@@ -146,6 +154,9 @@ int net_links_refresh(struct net *net, uint64_t now_ms, struct err *err)
 	net_assign_words(net, now_ms);
 	net_make_links(net, now_ms);
 	set_all_up(net, now_ms);
+	for (size_t i = 0; i < net->count; i++)
+		if (net->links[i].present && net->links[i].ip->method == CMDLINE_IP_OFF)
+			keep_bare(net, &net->links[i].link);
 	return 0;
 }
 
@@ -251,7 +262,8 @@ bool net_link_turn(struct net *net, struct net_link *link, uint64_t now_ms)
 	enum dhcp_event event;
 	bool is_lost = false;
 
-	net_ipv6_turn(net, link, now_ms);
+	if (link->ip->method != CMDLINE_IP_OFF)
+		net_ipv6_turn(net, link, now_ms);
 	for (bool more = true; more;) {
 		more = link->fd >= 0 && packet_receive(link->fd, &frame);
 		for (size_t i = 0; i < ARRAY_LEN(clients); i++) {

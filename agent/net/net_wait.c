@@ -97,7 +97,7 @@ static void add_awaited(
 		const struct net_link *link = &net->links[i];
 
 		if (!link->present || !(link->boot || others) ||
-			awaited_of(link) != awaited)
+			link->ip->method == CMDLINE_IP_OFF || awaited_of(link) != awaited)
 			continue;
 		add_seen(link, awaited, &ret->seen);
 		if (awaited == AWAITED_NOTHING)

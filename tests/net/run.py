@@ -660,6 +660,20 @@ def link_that_is_off(lab):
 
 
 @test
+def link_that_is_off_has_no_ipv6(lab):
+    """The kernel has taken its router by then, and would send over it."""
+    lab.link("eth0", "fd00:77::1/64")
+    lab.link("eth1")
+    router(lab, "eth0", 4)
+    lab.tool("wake").await_end()
+    await_that(lambda: "default" in lab.show("-6", "route"), "a router")
+    client = lab.tool("up", "ip=eth0:off")
+    client.await_text("waiting for")
+    await_that(lambda: not re.search("default via|fd00", lab.show("-6", "route") + lab.show("address")), "a bare link", 3)
+    claim("on eth0" not in client.log(), client.log())
+
+
+@test
 def carrier_that_stays_away(lab):
     """While the agent waits for its role the cable is pulled: another link takes over."""
     lab.link("eth0", OWN + "/24")
