@@ -207,6 +207,16 @@ def lacp_after_its_speaker_has_died(lab):
 
 
 @test
+def lacp_on_a_port_that_is_still_open(lab):
+    """iPXE or an earlier worker has opened it, and it closes 3 s after their last word."""
+    first, ask = port_channel(lab, "lacp=active other_config:lacp-time=fast")
+    first.stop()
+    lab.up("keep=600", "nowhere=none", "mac=" + lab.mac("eth1"))
+    time.sleep(8)
+    claim("seth1: enabled" in ask("bond/show"), ask("bond/show"))
+
+
+@test
 def lacp_after_a_flap(lab):
     """The role is there, and the port closes with its carrier: some drivers drop that for a new MTU."""
     _, ask = port_channel(lab, "lacp=active other_config:lacp-time=fast", "nowhere=none")

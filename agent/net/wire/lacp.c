@@ -38,8 +38,8 @@ bool lacp_take(struct lacp *lacp, const uint8_t mac[6], const uint8_t *frame, si
 	lacp->news |= memcmp(lacp->partner, frame + AT_ACTOR, LACP_SIDE_LEN) != 0;
 	memcpy(lacp->partner, frame + AT_ACTOR, LACP_SIDE_LEN);
 	lacp->heard = true;
-	lacp->open = memcmp(frame + AT_PARTNER + 2, mac, 6) == 0 &&
-		     (state_of(lacp->partner) & STATE_DISTRIBUTES);
+	lacp->expected = memcmp(frame + AT_PARTNER + 2, mac, 6) == 0;
+	lacp->open = lacp->expected && (state_of(lacp->partner) & STATE_DISTRIBUTES);
 	return true;
 }
 

@@ -21,6 +21,7 @@
 
 struct lacp {
 	bool heard;                     /* partner is what the switch said */
+	bool expected;                  /* the switch has this link as its partner */
 	bool open;                      /* the switch has accepted us on this port */
 	bool joined;                    /* we speak for this port, so that it opens */
 	bool taken;                     /* another link of ours has the port-channel */

@@ -39,7 +39,7 @@
 #define OPEN_EVERY_MS 500U
 #define OPENING_MS 3000U
 
-/* LLDP comes every 30 s, CDP every 60 s. Then a port is known, or never will be. */
+/* LLDP and slow LACP come every 30 s, CDP every 60 s. Then a port is known, or never will be. */
 #define KNOWN_MS 65000U
 /* A switch tells a new neighbour at once (fast start, ANSI/TIA-1057 11.2.1): we introduce ourselves
  * so often until it has told its port and VLANs. */
@@ -74,9 +74,8 @@ static const unsigned int allowed_calls[] = {
 static bool is_wanted(const struct wire *wires, uint64_t now_ms)
 {
 	for (const struct wire *wire = wires; wire < wires + NETLINK_LINKS_MAX; wire++)
-		if (wire->index &&
-			(!wire->settled || wire->lacp.joined ||
-				(!wire->port[0] && now_ms - wire->since_ms < KNOWN_MS)))
+		if (wire->index && (!wire->settled || wire->lacp.joined ||
+					   now_ms - wire->since_ms < KNOWN_MS))
 			return true;
 	return false;
 }
@@ -101,7 +100,12 @@ static bool must_speak(const struct wire *wire, uint64_t now_ms)
 {
 	if (wire->lacp.joined || wire->lacp.taken)
 		return !wire->lacp.taken;
-	return !wire_is_open(wire) && !wire->settled && now_ms >= wire->speak_ms &&
+	if (now_ms < wire->speak_ms)
+		return false;
+	/* What iPXE or an earlier worker has opened passes frames until the switch's timeout. */
+	if (wire->lacp.expected)
+		return true;
+	return !wire_is_open(wire) && !wire->settled &&
 	       now_ms - wire->speak_ms >= (wire->lacp.heard ? LACP_AFTER_MS : SILENCE_MS);
 }
 
