@@ -116,8 +116,6 @@ static const struct {
 	/* without libcurl's text, which has the password */
 	{"Unsupported proxy",
 		"promenade.proxy= is no address of a proxy, such as http://HOST:PORT"},
-	{"CONNECT tunnel failed",
-		"the proxy refuses to connect to it; does promenade.proxy= need a user and password? A server that needs no proxy belongs into promenade.noproxy="},
 };
 
 static const struct {
@@ -269,13 +267,25 @@ static const char *name_cause(const char *text, char detail[CURL_ERROR_SIZE])
 		       : "no name server is known: name one by DHCP option 6, or by nameserver=ADDRESS on the kernel command line";
 }
 
+/* A proxy says 5xx for a server that is down, which may pass as it does without one. */
+static int proxy_error(const char *url, long status, struct err *err)
+{
+	return err_set(err, status >= 500 ? E_NET : E_HTTP,
+		"'%s': the proxy %s (HTTP status %ld); %s A server that needs no proxy belongs into promenade.noproxy=",
+		url, status >= 500 ? "does not reach it" : "refuses to connect to it",
+		status,
+		status >= 500   ? "does the server run?"
+		: status == 403 ? "does it allow CONNECT to this host and port?"
+				: "does promenade.proxy= need a user and password?");
+}
+
 int fetch_error_curl(
 	const struct fetch_exchange *exchange, CURLcode result, struct err *err)
 {
 	const struct trust_words *words = words_of(exchange);
 	char url[URL_TEXT_MAX], detail[CURL_ERROR_SIZE];
 	int code = E_NET;
-	long used_proxy = 0;
+	long used_proxy = 0, proxy_status = 0;
 	const char *text = curl_easy_strerror(result);
 
 	fetch_url_printable(
@@ -283,6 +293,9 @@ int fetch_error_curl(
 	(void)str_copy(detail, sizeof(detail), exchange->text);
 	str_make_printable(detail);
 	(void)curl_easy_getinfo(exchange->easy, CURLINFO_USED_PROXY, &used_proxy);
+	(void)curl_easy_getinfo(exchange->easy, CURLINFO_HTTP_CONNECTCODE, &proxy_status);
+	if (proxy_status >= 300)
+		return proxy_error(url, proxy_status, err);
 	if (result == CURLE_COULDNT_CONNECT &&
 		(used_proxy || !exchange->fetch->env->proxy))
 		connect_cause(exchange, detail);

@@ -375,12 +375,16 @@ def small_by_proxy():
     need(seen[0].startswith(b"CONNECT ") and b"the-serial" not in seen[0], seen)
     expect(small(url, "proxy=http://me:s3cret@" + address, "no_proxy=example.com,127.0.0.0/8"), r"^ok ")
     need(len(seen) == 1 and len(where.seen) == 2, "the proxy was asked")
-    for wrong, said in ((address, "the proxy refuses"), ("ftp://me:s3cret@" + address, "no address of a proxy"),
+    for wrong, said in ((address, "^E_HTTP .*the proxy refuses.*407.*password"),
+                        ("ftp://me:s3cret@" + address, "no address of a proxy"),
                         ("http://me:s3cret@" + address + ":x", "no address of a proxy"),
                         ("http://me:s3cret@127.0.0.1:1", "no connection to the proxy")):
         text = small(url, "proxy=" + wrong)
         expect(text, said)
         need("s3cret" not in text, text)
+    for status, said in ((b"503", "^E_NET .*the proxy does not reach it"), (b"403", "^E_HTTP .*allow CONNECT")):
+        proxy.serve = lambda conn, status=status: conn.recv(4096) and conn.sendall(b"HTTP/1.1 %s No\r\n\r\n" % status)
+        expect(small(url, "proxy=" + address), said)
 
 
 @case
