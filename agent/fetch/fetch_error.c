@@ -104,8 +104,13 @@ static const char *const tls_cut_signs[] = {"(-0x0050)", "(-0x004C)", "(-0x004E)
 /* MBEDTLS_ERR_SSL_FATAL_ALERT_MESSAGE. */
 #define TLS_ALERT_SIGN "(-0x7780)"
 
+#define CRITICAL_TEXT                                                                    \
+	"a certificate that the server sends has a critical extension that is not known here, such as a policy; issue it without the mark 'critical' there"
+
 /* MBEDTLS_ERR_SSL_HANDSHAKE_FAILURE, _BAD_PROTOCOL_VERSION (deps/mbedtls/alerts.patch),
- * _INVALID_RECORD; libcurl's own texts. */
+ * _INVALID_RECORD, _BAD_CERTIFICATE, _BAD_INPUT_DATA (a message beyond its buffer);
+ * MBEDTLS_ERR_X509_INVALID_EXTENSIONS with an unexpected tag, _FEATURE_UNAVAILABLE; libcurl's own
+ * texts. */
 static const struct {
 	const char *sign, *text;
 } other_causes[] = {
@@ -113,6 +118,12 @@ static const struct {
 		"the server has no cipher, curve or kind of key in common with this machine (TLS 1.3, or 1.2 with ECDHE and AES-GCM or ChaCha20; P-256 or RSA), or it wants a client certificate"},
 	{"(-0x6E80)", "the server speaks neither TLS 1.2 nor 1.3; switch one of them on"},
 	{"(-0x7200)", "that port does not speak TLS; name the one for HTTPS"},
+	{"(-0x7A00)",
+		"the server's certificate is malformed, or not for a server; issue it with the key usage digitalSignature and the extended one serverAuth"},
+	{"handshake returned: (-0x7100)",
+		"the server's certificates are too large; let it send less than 16 KiB of them"},
+	{"handshake returned: (-0x2562)", CRITICAL_TEXT},
+	{"handshake returned: (-0x2080)", CRITICAL_TEXT},
 	/* without libcurl's text, which has the password */
 	{"Unsupported proxy",
 		"promenade.proxy= is no address of a proxy, such as http://HOST:PORT"},

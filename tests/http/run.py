@@ -298,6 +298,17 @@ def small_tls_versions():
 
 
 @case
+def small_certificates_that_are_of_no_use():
+    for name, names, more, said in (
+            ("usage", "", "extendedKeyUsage=clientAuth", "serverAuth"),
+            ("critical", "", "1.3.6.1.4.1.311.21.10=critical,DER:3000", "critical extension"),
+            ("policy", "", "certificatePolicies=critical,1.3.6.1.4.1.311.21.8", "critical extension"),
+            ("large", "".join(f",DNS:host-{n}.racks.dc1.example" for n in range(700)), "", "too large")):
+        both = SITE.ca.issue("useless-" + name, "IP:127.0.0.1" + names, more=more)
+        expect(small(Server(server.tls(both)).url("/x")), "^E_TLS .*" + said)
+
+
+@case
 def small_chains():
     """A server that does not send its intermediate CA; and a CA for some names alone (RFC 5280 4.2.1.10)."""
     dept = server.Authority(SITE.folder, "dept", SITE.ca, "nameConstraints=critical,permitted;IP:127.0.0.0/"
