@@ -12,13 +12,30 @@
 
 #define RESOLVER_FILE "etc/resolv.conf"
 
+static bool is_default(const struct net_route *route)
+{
+	return route->destination.prefix_len == 0 && route->gateway.family;
+}
+
 const struct address *config_gateway(const struct net_config *config)
 {
 	for (size_t i = 0; i < config->route_count; i++)
-		if (config->routes[i].destination.prefix_len == 0 &&
-			config->routes[i].gateway.family)
+		if (is_default(&config->routes[i]))
 			return &config->routes[i].gateway;
 	return NULL;
+}
+
+void config_keep_router(struct net_config *config, size_t turn)
+{
+	size_t routers = 0, seen = 0, kept = 0;
+
+	for (size_t i = 0; i < config->route_count; i++)
+		routers += is_default(&config->routes[i]);
+	for (size_t i = 0; i < config->route_count; i++)
+		if (routers < 2 || !is_default(&config->routes[i]) ||
+			seen++ == turn % routers)
+			config->routes[kept++] = config->routes[i];
+	config->route_count = kept;
 }
 
 static int add_route(struct netlink *netlink, const struct nlmsg_route *shape,

@@ -16,8 +16,8 @@
 #include "net/address.h"
 #include "net/netlink.h"
 
-/* More than option 121 can hold in a DHCP message (6 bytes each at least), and a router. */
-#define NET_ROUTES_MAX 208
+/* More than option 121 can hold in a DHCP message (6 bytes each at least), and routers. */
+#define NET_ROUTES_MAX 211
 #define NET_SERVERS_MAX 4
 /* The C library reads the first three (MAXNS of musl and glibc). */
 #define RESOLVER_SERVERS_MAX 3
@@ -32,7 +32,7 @@ struct net_config {
 	struct address address; /* with its prefix length; family 0: none */
 	struct net_route routes[NET_ROUTES_MAX];
 	size_t route_count;
-	bool ignored_router; /* the last route is by option 3, beside an option 121 */
+	bool ignored_router; /* the last routes are by option 3, beside an option 121 */
 	struct address dns[NET_SERVERS_MAX];
 	size_t dns_count;
 	struct address ntp[NET_SERVERS_MAX];
@@ -56,6 +56,9 @@ int config_apply(struct netlink *netlink, const struct nlmsg_link *link,
  * advertisement: it would choose among the routers of all links by itself. */
 void config_prefer_router(struct netlink *netlink, const struct nlmsg_link *link,
 	const struct net_config *config);
+
+/* Leaves one of several default routes: the one with the number turn, counted round. */
+void config_keep_router(struct net_config *config, size_t turn);
 
 /* Takes from another configuration the servers and search domains that config lacks. */
 void config_complete(struct net_config *config, const struct net_config *from);

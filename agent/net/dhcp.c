@@ -151,16 +151,18 @@ static void parse_times(const uint8_t *bytes, size_t len, struct dhcp_lease *lea
 static void parse_routes(const uint8_t *bytes, size_t len, struct net_config *config)
 {
 	static const uint8_t any[4];
-	struct address router;
-	size_t count = dhcp_option_routes(bytes, len, config->routes, NET_ROUTES_MAX - 1);
+	struct address routers[NET_SERVERS_MAX];
+	size_t count = dhcp_option_addresses(
+		bytes, len, DHCP_OPTION_ROUTER, routers, NET_SERVERS_MAX);
 
-	config->route_count = count;
-	if (config_gateway(config) ||
-		dhcp_option_addresses(bytes, len, DHCP_OPTION_ROUTER, &router, 1) == 0)
+	config->route_count = dhcp_option_routes(
+		bytes, len, config->routes, NET_ROUTES_MAX - NET_SERVERS_MAX);
+	if (config_gateway(config))
 		return;
-	config->routes[count] = (struct net_route){address_from_ipv4(any, 0), router};
-	config->route_count = count + 1;
-	config->ignored_router = count > 0;
+	config->ignored_router = count && config->route_count;
+	for (size_t i = 0; i < count; i++)
+		config->routes[config->route_count++] =
+			(struct net_route){address_from_ipv4(any, 0), routers[i]};
 }
 
 static void parse_names_and_servers(

@@ -319,6 +319,8 @@ static int follow(
 {
 	struct net_link *link = net->chosen;
 	struct net_choice choice = {.link = link, .way = net->way};
+	const struct address *before = config_gateway(&net->config), *after;
+	bool turns;
 	int code;
 
 	if (net->way == NET_WAY_ROUTER && link->client.state >= DHCP_STATE_BOUND &&
@@ -332,9 +334,14 @@ static int follow(
 	net->found_ms = now_ms;
 	if (choice.way == net->way && config_equal(&choice.config, &net->config))
 		return 0;
+	after = config_gateway(&choice.config);
+	/* Routers that take turns are no news, and must not keep other networks from theirs. */
+	turns = net->doubted && choice.way == net->way && before && after &&
+		!address_equal(before, after);
 	code = apply(net, &choice, ret, err);
-	net->chosen->tried[choice.way].failed_ms = 0; /* it may lead further now */
-	return code < 0 ? begin_again(net, code) : code;
+	if (!turns)
+		link->tried[choice.way].failed_ms = 0; /* it may lead further now */
+	return code < 0 ? begin_again(net, code) : turns ? 2 : 1;
 }
 
 int net_keep(struct net *net, struct fact_lease *ret, struct err *err)
@@ -386,14 +393,12 @@ static void begin_round(struct net *net, uint64_t now_ms)
 	net->round_end_ms = now_ms + env_back_off(net->env, &net->rounds);
 }
 
-void net_doubt(struct net *net, enum net_proof proof, const char *why)
+/* As net_doubt(), but a request that still runs keeps its router. */
+static void doubt(struct net *net, enum net_proof proof, const char *why)
 {
 	uint64_t now_ms = net->env->now_ms();
-	struct net_tried *tried;
+	struct net_tried *tried = &net->chosen->tried[net->way];
 
-	if (!net->chosen)
-		return;
-	tried = &net->chosen->tried[net->way];
 	if (proof > tried->proof)
 		tried->proof = proof;
 	tried->failed_ms = now_ms;
@@ -408,6 +413,15 @@ void net_doubt(struct net *net, enum net_proof proof, const char *why)
 	net->settled = false;
 	net->links_changed = true; /* VLANs may be made now */
 	(void)str_copy(net->doubt, sizeof(net->doubt), why);
+}
+
+void net_doubt(struct net *net, enum net_proof proof, const char *why)
+{
+	if (!net->chosen)
+		return;
+	doubt(net, proof, why);
+	if (net->chosen->tried[net->way].proof < NET_PROOF_SERVER)
+		net->chosen->tried[net->way].router++;
 }
 
 /* Changes to another network, if it is one. Returns 1, or 2 where it was in use before. */
@@ -543,7 +557,7 @@ bool net_awaits(struct net *net, uint64_t waited_ms)
 	if (!net->chosen || net->settled || waited_ms < SLOW_MS)
 		return true;
 	if (!net->chosen->tried[net->way].failed_ms)
-		net_doubt(net, NET_PROOF_NONE, "it is slow");
+		doubt(net, NET_PROOF_NONE, "it is slow");
 	return !net_choose(net, net->env->now_ms(), &choice) ||
 	       choice.link->tried[choice.way].failed_ms;
 }

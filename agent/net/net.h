@@ -105,13 +105,14 @@ int net_up(struct net *net, struct fact_lease *ret, struct err *err) MUST_USE;
  * network: net_up() has failed or it was lost since. To be called every second or so for
  * as long as the network is wanted. Does not block; logs what is awaited. Returns 1 when
  * *ret is new, as net_up() has it: the network is back, or what it gives has changed;
- * else 0. Errors: E_NET, once, when the network is lost (the address is off the link
+ * 2 when another router has its turn; else 0. Errors: E_NET, once, when the network is lost (the address is off the link
  * then); errno of netlink when a configuration is refused, again every ten seconds. */
 int net_keep(struct net *net, struct fact_lease *ret, struct err *err) MUST_USE;
 
 /* The network in use gave no role: the request got as far as proof, and failed for the
  * reason why. From now on the other links, and other DHCP servers on the same one, are
- * asked beside it. Nothing changes until net_move(). */
+ * asked beside it. Its routers take turns in net_keep() until one leads to a server; nothing
+ * else changes until net_move(). */
 void net_doubt(struct net *net, enum net_proof proof, const char *why);
 
 /* Whether a link with carrier was not tried yet: its network may be there soon. */

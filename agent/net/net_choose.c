@@ -53,6 +53,7 @@ bool net_find_config(struct net *net, uint64_t now_ms, struct net_choice *choice
 	struct net_config *config = &choice->config;
 	const struct dhcp_client *client =
 		choice->way == NET_WAY_SPARE ? &link->spare : &link->client;
+	const struct net_tried *tried = &link->tried[choice->way];
 	bool by_router = choice->way == NET_WAY_ROUTER, is_whole;
 
 	*config = (struct net_config){.mtu = 0};
@@ -62,6 +63,9 @@ bool net_find_config(struct net *net, uint64_t now_ms, struct net_choice *choice
 		return false;
 	if (choice->way == NET_WAY_LEASE || choice->way == NET_WAY_SPARE)
 		*config = client->lease.config;
+	/* Where none has led to a server, the machine goes on with the first. */
+	config_keep_router(config,
+		net->settled && tried->proof < NET_PROOF_SERVER ? 0 : tried->router);
 	net_add_words(net, link, link->ip, config);
 	config_complete(config, &link->dhcp6.config);
 	config_complete(config, &link->advertised);

@@ -28,6 +28,7 @@ enum net_way {
 struct net_tried {
 	enum net_proof proof; /* the most that it has proved */
 	uint64_t failed_ms;   /* when it last brought no role; 0: not yet */
+	size_t router;        /* whose turn it is, where there are several */
 };
 
 /* A link that the kernel has, or had: items never move, so that an index stays good. */
@@ -42,8 +43,7 @@ struct net_link {
 	unsigned int others;
 	int fd; /* packet socket, -1 while the clients are stopped */
 	struct dhcp_client client;
-	struct dhcp_client
-		spare; /* asks the other servers, once that one's lease is in doubt */
+	struct dhcp_client spare; /* asks other servers, once that lease is in doubt */
 	struct net_tried tried[NET_WAY_COUNT];
 	uint64_t carrier_since_ms; /* 0 without carrier */
 	uint64_t carrier_gone_ms;  /* when it was last lost */
@@ -64,8 +64,7 @@ struct net_link {
 struct net {
 	struct env *env;
 	struct net_request request;
-	const char *
-		boot_name; /* MAC address or name of the boot link in the request, or "" */
+	const char *boot_name; /* the request's MAC or name of the boot link, or "" */
 	struct net_link *boot; /* that link, or NULL while it is not there */
 	/* The link of each ip= in words, or NULL, and a bit for each that was said to be
 	 * not the one that it names. */

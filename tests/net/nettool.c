@@ -36,7 +36,7 @@ struct tool {
 	uint64_t keep_ms;
 	unsigned int idle_calls;
 	unsigned int firmware_looks;
-	char nowhere[20]; /* networks with these addresses give no role */
+	char nowhere[20]; /* networks with these addresses or this router give no role */
 	bool is_nowhere;
 	char from[ADDRESS_TEXT_MAX]; /* where the request for the role came from */
 };
@@ -146,7 +146,8 @@ static void print_list(const char *name, const struct strlist *list)
 static void print_lease(struct tool *tool, struct fact_lease *lease)
 {
 	tool->is_nowhere =
-		tool->nowhere[0] && str_has_prefix(lease->address, tool->nowhere);
+		tool->nowhere[0] && (str_has_prefix(lease->address, tool->nowhere) ||
+					    !strcmp(lease->gateway, tool->nowhere));
 	printf("known=%d\nlink=%s\nmac=%s\naddress=%s/%u\ngateway=%s\n", lease->known,
 		lease->link, lease->mac, lease->address, lease->prefix_len,
 		lease->gateway);

@@ -819,6 +819,22 @@ def stray_server_on_the_link(lab):
 
 
 @test
+def first_router_is_dead(lab):
+    """Routers have their turns in the order of option 3, or 121, and the one that gives the role stays."""
+    for name, first, option in (("eth0", "10.77.0", "3,{0}.9,{0}.1"),
+                                ("eth1", "10.78.0", "121,0.0.0.0/0,{0}.9,0.0.0.0/0,{0}.1")):
+        lab.link(name, first + ".1/24")
+        lab.dnsmasq(name, "--dhcp-option=" + option.format(first), f"--dhcp-host={lab.mac(name)},{first}.60",
+                    first=first)
+        client = lab.tool("up", "mac=" + lab.mac(name), "keep=600", f"nowhere={first}.9")
+        client.await_text(f"gateway={first}.1\n", 20)
+        time.sleep(2)
+        claim(re.findall("gateway=(.*)", client.text()) == [first + ".9", first + ".1"], client.text())
+        claim(f"default via {first}.1 " in lab.show("route"), lab.show("route"))
+        client.stop()
+
+
+@test
 def two_stray_servers(lab):
     """The right server is the third to answer."""
     lab.link("eth0", "10.88.0.1/24")
@@ -1007,6 +1023,18 @@ def two_routers_of_which_one_leads_nowhere(lab):
     claim(way() == "eth1", lab.show("-6", "route"))
     expect(lab.up("ip=auto6", "mac=" + lab.mac("eth0")), link="eth0")
     claim(way() == "eth0", lab.show("-6", "route"))
+
+
+@test
+def stray_router_on_the_link(lab):
+    """It was heard first, and leads nowhere."""
+    lab.link("eth0", "fd00:77::1/64")
+    lab.tool("wake").await_end()
+    lab.show("route", "add", "default", "via", "fe80::bad", "dev", "eth0", "proto", "ra", "metric", "1000")
+    router(lab, "eth0", 4)
+    client = lab.tool("up", "ip=auto6", "keep=600", "nowhere=fe80::bad")
+    client.await_text("gateway=fe80::bad")
+    await_that(lambda: "fe80::bad" not in lab.show("route", "get", "2001:db8::1"), "the other router", 20)
 
 
 @test

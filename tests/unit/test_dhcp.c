@@ -108,7 +108,7 @@ static void whole_lease(void **state UNUSED)
 	assert_memory_equal(parsed.mac, reply_mac, 6);
 	assert_address(&config->address, "10.0.0.7");
 	assert_int_equal(config->address.prefix_len, 24);
-	assert_int_equal(config->route_count, 1);
+	assert_int_equal(config->route_count, 2);
 	assert_address(config_gateway(config), "10.0.0.1");
 	assert_int_equal(config->dns_count, 2); /* 0.0.0.0 is none */
 	assert_address(&config->dns[1], "10.0.0.4");

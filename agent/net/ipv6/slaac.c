@@ -73,20 +73,19 @@ static bool find_address(const struct netlink_addresses *list,
 	return found;
 }
 
-/* One that advertises itself, not what config_prefer_router() made of it. */
-static bool find_router(const struct netlink_routes *list, struct net_route *ret)
+/* Those that advertise themselves, not what config_prefer_router() made of one. */
+static void add_routers(const struct netlink_routes *list, struct net_config *config)
 {
-	for (size_t i = 0; i < list->count; i++) {
+	for (size_t i = 0; i < list->count && config->route_count < NET_SERVERS_MAX;
+		i++) {
 		const struct nlmsg_route *item = &list->items[i];
 
 		if (item->destination.family == AF_INET6 &&
 			item->destination.prefix_len == 0 && item->gateway.family &&
-			item->protocol == RTPROT_RA) {
-			*ret = (struct net_route){item->destination, item->gateway};
-			return true;
-		}
+			item->protocol == RTPROT_RA)
+			config->routes[config->route_count++] =
+				(struct net_route){item->destination, item->gateway};
 	}
-	return false;
 }
 
 bool slaac_look(struct netlink *netlink, int index, const struct address *wanted,
@@ -101,7 +100,7 @@ bool slaac_look(struct netlink *netlink, int index, const struct address *wanted
 		!find_address(&addresses, wanted, &config.address) ||
 		netlink_list_routes(netlink, index, &routes, NULL) < 0)
 		return false;
-	config.route_count = find_router(&routes, &config.routes[0]);
+	add_routers(&routes, &config);
 	*ret = config;
 	return true;
 }

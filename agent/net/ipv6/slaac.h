@@ -21,7 +21,7 @@ void slaac_prepare(const struct env *env, const char *link, bool ours);
 void slaac_ignore_routers(const struct env *env, const char *link);
 
 /* True when the link has a global IPv6 address that has passed duplicate detection: *ret then
- * holds it, and the default route if there is one. Of several addresses it is wanted while that
+ * holds it, and a default route for each router. Of several addresses it is wanted while that
  * is there (family 0: any). Reads only. */
 bool slaac_look(struct netlink *netlink, int index, const struct address *wanted,
 	struct net_config *ret) MUST_USE;
