@@ -1255,6 +1255,20 @@ def dhcp_says_that_ipv6_will_do(lab):
 
 
 @test
+def ipv6_that_should_do_and_does_not(lab):
+    """Option 108, and the role's server has IPv4 alone."""
+    lab.link("eth0", OWN + "/24")
+    run("ip", "-n", lab.outside, "address", "add", "fd00:77::1/64", "dev", "seth0", "nodad")
+    router(lab, "eth0", 4)
+    lab.dnsmasq("eth0", "--dhcp-option=108,00:00:07:08")
+    lab.tool("wake").await_end()
+    await_that(lambda: re.search(r"fd00:77::(?!.*tentative)", lab.show("-6", "address")), "no address")
+    client = lab.tool("up", "keep=600", "nowhere=fd00:")
+    client.await_text("address=fd00:77::", 30)
+    client.await_text("address=10.77.0.", 30)
+
+
+@test
 def network_after_the_end_of_the_wait(lab):
     """A prepared machine that waited in vain goes on asking beside its other work."""
     lab.link("eth0", OWN + "/24", carrier=False)

@@ -86,8 +86,10 @@ static void look_at_addresses(struct net *net, struct net_link *link, uint64_t n
 	link->twin = twin;
 	if (!there)
 		dhcp6_start(&link->dhcp6, DHCP6_STATE_DECLINING, now_ms);
-	/* RFC 8925: DHCPv4 is silent as long as there is IPv6, and is not waited for. */
+	/* RFC 8925: DHCPv4 is silent as long as there is IPv6, and is not waited for. But the role's
+	 * server may have IPv4 alone. */
 	if (usable && link->client.ipv6_only &&
+		(!net->doubted || net_link_proof(link) >= NET_PROOF_SERVER) &&
 		link->client.state == DHCP_STATE_SELECTING) {
 		link->client.next_ms = now_ms + IPV6_LOOK_MS;
 		link->ipv6_since_ms = 1;
