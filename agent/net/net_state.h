@@ -51,6 +51,7 @@ struct net_link {
 	char up_error[128];        /* why it does not go up, or "" */
 	int dhcp6_fd;              /* UDP socket, -1 while the DHCPv6 client is stopped */
 	struct dhcp6_client dhcp6;
+	bool insists;           /* it asks for an address though no router says so */
 	bool twin;              /* another machine has its IPv6 address */
 	bool routed;            /* it has had a default route of IPv6 */
 	uint64_t ipv6_since_ms; /* it has an IPv6 address that can be used; 0: not yet */

@@ -1136,6 +1136,18 @@ def router_that_does_not_forward(lab):
     claim("proto ra" in lab.show("-6", "route", "show", "default"), monitor.text())
 
 
+def advertise(lab, flags=0, options=""):
+    """A router on eth0 that says what dnsmasq cannot; options are in hex (RFC 4861 4.2)."""
+    lab.start(lab.outside, ["python3", "-c", f"""import contextlib, socket, time
+out = socket.socket(socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_ICMPV6)
+out.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_HOPS, 255)
+out.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_LOOP, 0)
+while not time.sleep(0.5):
+    with contextlib.suppress(OSError):
+        out.sendto(bytes.fromhex('8600000040{flags:02x}0708{'00' * 8}{options}'),
+                   ('ff02::1', 0, 0, socket.if_nametoindex('seth0')))"""], "router")
+
+
 def dhcp6(lab, ranges, *options):
     """Advertises a prefix from which machines make no address of their own, and leases addresses of it."""
     return lab.start(lab.outside, [
@@ -1193,6 +1205,17 @@ def ipv6_alone_on_request(lab):
     client = lab.up("ip=dhcp6")
     claim(client.values()["address"].startswith("fd00:77::"), client.text())
     claim("DHCPDISCOVER" not in server.log() + server.text(), server.log())
+
+
+@test
+def dhcp6_that_no_router_names(lab):
+    """The router has neither the flag for DHCPv6 nor a prefix; firmware and dracut ask all the same."""
+    lab.link("eth0", "fd00:77::1/64")
+    lab.start(lab.outside, [
+        "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--port=0", "--interface=seth0",
+        "--pid-file=", f"--dhcp-leasefile={lab.folder}/leases6", "--dhcp-range=fd00:77::50,fd00:77::50,64"], "dnsmasq")
+    advertise(lab)
+    claim(lab.up(seconds=30).values()["address"].startswith("fd00:77::50/"), "no address by DHCPv6")
 
 
 @test

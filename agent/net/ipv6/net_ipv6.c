@@ -19,6 +19,8 @@
 #define IPV6_LOOK_MS 10000U
 /* How soon a message is tried again that the link could not send yet. */
 #define SEND_AGAIN_MS 100U
+/* Where a router has given no address for so long, its flag for DHCPv6 may have been forgotten. */
+#define INSIST_MS 4000U
 
 /* To all servers and relays (RFC 9915 7.1). False where it was not sent: the link has no usable
  * address of its own yet. */
@@ -51,6 +53,7 @@ void net_ipv6_stop(struct net_link *link)
 {
 	link->dhcp6.state = DHCP6_STATE_STOPPED;
 	link->dhcp6.next_ms = UINT64_MAX;
+	link->insists = false;
 	fd_close(&link->dhcp6_fd);
 }
 
@@ -111,6 +114,7 @@ void net_ipv6_turn(struct net *net, struct net_link *link, uint64_t now_ms)
 	struct dhcp6_client *client = &link->dhcp6;
 	uint8_t message[DHCP_MESSAGE_MAX];
 	ssize_t len;
+	bool managed;
 
 	if (link->carrier_since_ms)
 		look_at_addresses(net, link, now_ms);
@@ -120,15 +124,19 @@ void net_ipv6_turn(struct net *net, struct net_link *link, uint64_t now_ms)
 	if (link->carrier_since_ms && !net->chosen && !link->ipv6_since_ms)
 		slaac_solicit(
 			net->env->sys, link->link.index, now_ms, &link->solicited_ms);
+	link->insists |= (!net->chosen || net->doubted) && !link->ipv6_since_ms &&
+			 wires_of(net, link)->router && link->opened_ms &&
+			 now_ms >= link->opened_ms + INSIST_MS;
+	managed = link->link.managed || link->insists;
 	if (!link->carrier_since_ms || link->ip->method == CMDLINE_IP_STATIC ||
-		!(link->link.managed || link->link.other_config)) {
+		!(managed || link->link.other_config)) {
 		net_ipv6_stop(link);
 		return;
 	}
-	if (link->dhcp6_fd < 0 || client->managed != link->link.managed) {
+	if (link->dhcp6_fd < 0 || client->managed != managed) {
 		fd_close(&link->dhcp6_fd);
 		link->dhcp6_fd = open_socket(link->link.name);
-		client->managed = link->link.managed;
+		client->managed = managed;
 		dhcp6_start(client,
 			client->managed ? DHCP6_STATE_SOLICITING : DHCP6_STATE_INFORMING,
 			now_ms);
