@@ -117,11 +117,17 @@ void config_prefer_router(struct netlink *netlink, const struct nlmsg_link *link
 	add_routes(netlink, &shape, config);
 }
 
-void config_complete(struct net_config *config, const struct net_config *from)
+void config_complete(struct net_config *config, const struct net_config *from, bool joins)
 {
-	if (!config->dns_count) {
-		memcpy(config->dns, from->dns, sizeof(config->dns));
-		config->dns_count = from->dns_count;
+	joins |= !config->dns_count;
+	for (size_t i = 0; joins && i < from->dns_count; i++) {
+		size_t at = 0;
+
+		while (at < config->dns_count &&
+			!address_equal(&config->dns[at], &from->dns[i]))
+			at++;
+		if (at == config->dns_count && at < NET_SERVERS_MAX)
+			config->dns[config->dns_count++] = from->dns[i];
 	}
 	if (!config->ntp_count) {
 		memcpy(config->ntp, from->ntp, sizeof(config->ntp));

@@ -60,8 +60,10 @@ void config_prefer_router(struct netlink *netlink, const struct nlmsg_link *link
 /* Leaves one of several default routes: the one with the number turn, counted round. */
 void config_keep_router(struct net_config *config, size_t turn);
 
-/* Takes from another configuration the servers and search domains that config lacks. */
-void config_complete(struct net_config *config, const struct net_config *from);
+/* Takes from another configuration the servers and search domains that config lacks. With
+ * joins its name servers follow those that config has. */
+void config_complete(
+	struct net_config *config, const struct net_config *from, bool joins);
 
 /* Writes etc/resolv.conf beneath env->run_fd for the C library's resolver, with short
  * timeouts; a link-local server is named with its link. Of many servers it has

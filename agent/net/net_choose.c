@@ -54,7 +54,7 @@ bool net_find_config(struct net *net, uint64_t now_ms, struct net_choice *choice
 	const struct dhcp_client *client =
 		choice->way == NET_WAY_SPARE ? &link->spare : &link->client;
 	const struct net_tried *tried = &link->tried[choice->way];
-	bool by_router = choice->way == NET_WAY_ROUTER, is_whole;
+	bool by_router = choice->way == NET_WAY_ROUTER, is_whole, joins;
 
 	*config = (struct net_config){.mtu = 0};
 	if (choice->way == NET_WAY_GIVEN ? link->ip->method != CMDLINE_IP_STATIC
@@ -67,8 +67,10 @@ bool net_find_config(struct net *net, uint64_t now_ms, struct net_choice *choice
 	config_keep_router(config,
 		net->settled && tried->proof < NET_PROOF_SERVER ? 0 : tried->router);
 	net_add_words(net, link, link->ip, config);
-	config_complete(config, &link->dhcp6.config);
-	config_complete(config, &link->advertised);
+	/* RFC 8106 5.3.1: the name servers of both count, those of DHCPv6 first. */
+	joins = !config->dns_count;
+	config_complete(config, &link->dhcp6.config, false);
+	config_complete(config, &link->advertised, joins);
 	is_whole = config->dns_count && config->route_count;
 	/* The kernel does not keep the name servers that a router named before us. */
 	if (!is_whole && !link->solicited_ms)

@@ -1219,6 +1219,22 @@ def dhcp6_that_no_router_names(lab):
 
 
 @test
+def router_with_a_route_and_a_name_server_beside_dhcp6(lab):
+    """Either of the two name servers may be the one that answers."""
+    lab.link("eth0", "fd00:77::1/64")
+    lab.start(lab.outside, [
+        "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--port=0", "--interface=seth0",
+        "--pid-file=", f"--dhcp-leasefile={lab.folder}/leases6", "--dhcp-range=fd00:77::50,fd00:77::50,64",
+        "--dhcp-option=option6:dns-server,[fd00:77::9]"], "dnsmasq")
+    setting = lab.root + "/proc/sys/net/ipv6/conf/eth0/accept_ra_rt_info_max_plen"
+    os.makedirs(os.path.dirname(setting))
+    run("touch", setting)
+    advertise(lab, 0x80, "1903000000000708fd000077000000000000000000000001")
+    lab.tool("up", "keep=600").await_text("dns=fd00:77::9 fd00:77::1\n", 30)
+    claim(run("cat", setting).strip() == "128", "the kernel is not told to take a router's routes")
+
+
+@test
 def dhcp6_server_for_others(lab):
     """It ignores this machine, whose own address will do."""
     lab.link("eth0", "fd00:77::1/64")

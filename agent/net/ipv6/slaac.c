@@ -20,6 +20,7 @@ void slaac_prepare(const struct env *env, const char *link, bool ours)
 		{"conf", "accept_ra", "2"},
 		{"conf", "accept_ra_defrtr", "1"},
 		{"conf", "accept_ra_pinfo", "1"},
+		{"conf", "accept_ra_rt_info_max_plen", "128"}, /* routes, RFC 4191 */
 		{"conf", "autoconf", "1"},
 		{"conf", "use_tempaddr", "0"},
 		{"conf", "router_solicitation_delay", "0"},
