@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "net/dhcp_client.h"
 
+#include <arpa/inet.h>
 #include <string.h>
+
+#include "base/str.h"
 
 /* The wait doubles, with jitter of up to a second (RFC 2131 4.1). The RFC begins with 4 s
  * and ends at 64 s. Here it is 2 s, because the first frames over a fresh carrier are often
@@ -305,14 +308,23 @@ enum dhcp_event dhcp_client_receive(
 {
 	struct dhcp_reply reply;
 	struct packet_udp udp;
+	struct err err = ERR_INIT;
+	uint32_t xid = htonl(client->xid);
 	const uint8_t *payload;
 	size_t len;
 
 	if (client->state == DHCP_STATE_STOPPED ||
 		!packet_parse(frame, &udp, &payload, &len) ||
-		udp.dest_port != DHCP_CLIENT_PORT ||
-		dhcp_parse(payload, len, &reply, NULL) < 0)
+		udp.dest_port != DHCP_CLIENT_PORT)
 		return DHCP_EVENT_NONE;
+	if (dhcp_parse(payload, len, &reply, &err) < 0) {
+		/* Else the console would ask whether there is a server. */
+		if (!client->refusals && len >= 8 &&
+			!memcmp(payload + 4, &xid, sizeof(xid)))
+			(void)str_copy(
+				client->refusal, sizeof(client->refusal), err.text);
+		return DHCP_EVENT_NONE;
+	}
 	if (reply.xid != client->xid || memcmp(reply.mac, client->mac, sizeof(reply.mac)))
 		return DHCP_EVENT_NONE;
 	if (reply.type == DHCP_OFFER)

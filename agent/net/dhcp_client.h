@@ -58,7 +58,8 @@ struct dhcp_client {
 	struct dhcp_lease lease; /* offered while REQUESTING, granted from BOUND on */
 	uint64_t bound_ms;       /* the moment from which lease times count */
 	uint8_t server_mac[6];   /* where the grant came from */
-	char refusal[128];
+	char refusal
+		[128]; /* the last NAK's text; before any, why a reply was of no use */
 	/* The caller's: a server whose offers are not taken (0.0.0.0: none); and whether the
 	 * address of a bound lease is on no link, so that the server cannot reach it. */
 	uint8_t avoided[4];

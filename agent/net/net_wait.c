@@ -63,7 +63,10 @@ static void add_seen(const struct net_link *link, enum awaited awaited, struct b
 	} else if (awaited == AWAITED_UP) {
 		buf_add_str(&text, link->up_error);
 	} else if (client->refusal[0]) {
-		buf_printf(&text, "the DHCP server refused: '%s'", client->refusal);
+		buf_printf(&text,
+			client->refusals ? "the DHCP server refused: '%s'"
+					 : "an answer is of no use (%s)",
+			client->refusal);
 	} else if (link->dhcp6.refusal[0]) {
 		buf_printf(&text, "the DHCPv6 server refused: '%s'", link->dhcp6.refusal);
 	} else if (awaited == AWAITED_OFFER && client->discovers &&

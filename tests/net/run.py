@@ -312,6 +312,13 @@ def timeout_says_what_was_awaited(lab):
 
 
 @test
+def offer_of_no_use_is_named(lab):
+    lab.link("eth0", OWN + "/24")
+    lab.dnsmasq("eth0", "--dhcp-option=1,255.0.255.0")
+    lab.tool("up", "timeout=3000").await_text("an answer is of no use (DHCP reply: its subnet mask")
+
+
+@test
 def no_link_at_all(lab):
     client = lab.tool("up", "timeout=1500")
     claim(client.await_end() == 1, "it did not fail")
