@@ -5,7 +5,8 @@
  * minutes is taken back (steps/edit/trial.h).
  *
  * A router that is off looks the same. Then the earlier configuration reaches nothing either, and
- * both are tried in turns. Only what fails while the other one is known to work is refused.
+ * both are tried in turns. It may also be on again just when the earlier one is tried. So the new
+ * one is refused only when it has failed between two answers to the earlier one.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -40,7 +41,8 @@ struct watch {
 	int family;         /* of the gateway that the agent had */
 	uint64_t
 		since_ms; /* when what answers has changed, or the last cable was plugged in */
-	unsigned int dark; /* how often the earlier configuration has reached nothing */
+	unsigned int dark;  /* how often the earlier configuration has reached nothing */
+	bool earlier_works; /* it has reached something when it was last tried */
 	struct uplink uplink;
 	bool server_answers;
 	char seen[400];
@@ -169,7 +171,9 @@ static int wait_for_answer(struct watch *watch, struct err *err)
 				"Look at this OS's network configuration, and at the switch."};
 
 		late = env->now_ms() - watch->since_ms >= patience_ms;
-		if (on_trial && (answered ? back && watch->dark : late)) {
+		if (on_trial && (answered ? back && !watch->earlier_works : late)) {
+			if (back)
+				watch->earlier_works = answered;
 			watch->dark =
 				answered ? 0
 					 : watch->dark +

@@ -83,6 +83,8 @@ SCENARIOS = {
     "second-role": ("networkd", files("networkd", NETWORKD, BAD), text(MAP, BAD), True),
     # The router is off until both configurations have failed; the new one is as good as the earlier one.
     "router-off": ("networkd", files("networkd", NETWORKD, GOOD), text(MAP, GOOD), False),
+    # After a power cut the router needs longer than the machine, and is there for the earlier configuration.
+    "router-late": ("networkd", files("networkd", NETWORKD, GOOD), text(MAP, GOOD), False),
     # cloud-init would have configured the OS at its first start, by DHCP.
     "new-image": ("netplan", {}, text(MAP, BAD), True),
     # The role gives the NIC another name, which udev keeps; NetworkManager heeds no alternative names.
@@ -261,7 +263,8 @@ def play(name, machine, before, role, back):
     if name == "renamed":
         machine.nic = "lan0"
         udevadm = machine.root / "usr/bin/udevadm"
-        udevadm.write_text('#!/bin/sh\n[ "$1 $2" != "trigger --action=add" ] || ip link set lan0 name ens3\n')
+        udevadm.write_text('#!/bin/sh\n[ "$1 $2" = "trigger --action=add" ] || exit 0\n'
+                           "[ -e /etc/promenade/network/back ] && ip link set lan0 name ens3 || ip link set ens3 name lan0\n")
         udevadm.chmod(0o755)
     machine.apply(role)
     if not machine.state("trial"):
@@ -283,6 +286,11 @@ def play(name, machine, before, role, back):
         said = machine.apply("")
         machine.boot()
         return "warns of the OS's own file" if "which stays" in said else judge(machine, before, True)
+    if name == "router-late":
+        pin.run("ip", "address", "flush", "dev", "srv")
+        if not until(lambda: machine.state("back")):
+            return "the earlier configuration does not come back"
+        pin.run("ip", "address", "add", "192.0.2.1/24", "dev", "srv")
     if name == "router-off":
         pin.run("ip", "address", "flush", "dev", "srv")
         if not (until(lambda: machine.state("back")) and until(lambda: not machine.state("back")) and
