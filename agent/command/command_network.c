@@ -131,6 +131,10 @@ static bool look(struct watch *watch)
 	bool answered = watch->uplink.answers || watch->server_answers, answers;
 
 	IGNORE_RESULT(uplink_look(watch->node->env.sys, watch->family, &now, NULL));
+	/* The agent had a gateway. A machine that has lost it, with a DHCP server that it does not
+	 * reach for example, may still have neighbours, on a link for storage. */
+	if (watch->family && watch->server && !now.is_routed)
+		now.answers = false;
 	now.answers |= watch->uplink.answers;
 	watch->uplink = now;
 	if (watch->server && fetch && !watch->server_answers)

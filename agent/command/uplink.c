@@ -95,16 +95,34 @@ static bool gateway_answers(struct netlink *netlink, const struct nlmsg_route *r
 	return false;
 }
 
+static int take_route(const struct nlmsg_view *view, void *context)
+{
+	bool *is_routed = context;
+	struct rtmsg route;
+
+	if (view->type != RTM_NEWROUTE || view->len < sizeof(route))
+		return 0;
+	memcpy(&route, view->body, sizeof(route));
+	*is_routed |= !route.rtm_dst_len && route.rtm_type == RTN_UNICAST;
+	return 0;
+}
+
 int uplink_look(
 	const struct sys_ops *sys, int family, struct uplink *ret, struct err *err)
 {
 	struct netlink netlink CLEANUP(netlink_close) = NETLINK_INIT;
 	struct netlink_links links;
 	struct netlink_routes routes;
+	const struct rtmsg all = {.rtm_family = (uint8_t)family};
+	struct nlmsg request;
+	size_t none = 0;
 
 	TRY(netlink_open(&netlink, sys, err));
 	TRY(netlink_list_links(&netlink, &links, err));
 	*ret = (struct uplink){.answers = false};
+	nlmsg_begin(&request, RTM_GETROUTE, NLM_F_DUMP, &all, sizeof(all));
+	IGNORE_RESULT(
+		netlink_ask(&netlink, &request, take_route, &ret->is_routed, &none));
 	for (size_t i = 0; i < links.count; i++) {
 		const struct nlmsg_link *link = &links.items[i];
 

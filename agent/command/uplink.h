@@ -13,6 +13,7 @@
 struct uplink {
 	bool may_have_carrier; /* false: all NICs are up, and none has one */
 	bool answers;          /* a gateway does, to ARP or NDP; else a neighbour */
+	bool is_routed;        /* there is a default route, perhaps by several gateways */
 	char gateway[ADDRESS_TEXT_MAX]; /* that one or another; "": no default route */
 };
 

@@ -85,6 +85,9 @@ SCENARIOS = {
     "router-off": ("networkd", files("networkd", NETWORKD, GOOD), text(MAP, GOOD), False),
     # After a power cut the router needs longer than the machine, and is there for the earlier configuration.
     "router-late": ("networkd", files("networkd", NETWORKD, GOOD), text(MAP, GOOD), False),
+    # The role has no gateway, so that the server is out of reach, and a neighbour talks to the machine.
+    "no-gateway": ("networkd", files("networkd", NETWORKD, GOOD),
+                   f"network: {{ethernets: {{ens3: {{addresses: [{BAD}/24]}}}}}}\n", True),
     # cloud-init would have configured the OS at its first start, by DHCP.
     "new-image": ("netplan", {}, text(MAP, BAD), True),
     # The role gives the NIC another name, which udev keeps; NetworkManager heeds no alternative names.
@@ -274,6 +277,9 @@ def play(name, machine, before, role, back):
     if name == "new-image":
         subprocess.Popen([*pin.DHCPD[:-1], f"--dhcp-range={GOOD},{GOOD}", "--dhcp-leasefile=/dev/null"],
                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    if name == "no-gateway":
+        pin.run("ip", "address", "add", "198.51.100.2/24", "dev", "srv")
+        subprocess.Popen(["bash", "-c", f"while sleep 1; do echo >/dev/udp/{BAD}/9; done"], stderr=subprocess.DEVNULL)
     if name == "switch-off":
         pin.run("ip", "link", "set", "srv", "down")
         if until(lambda: machine.state("back"), 30):
