@@ -88,6 +88,8 @@ SCENARIOS = {
     # The role has no gateway, so that the server is out of reach, and a neighbour talks to the machine.
     "no-gateway": ("networkd", files("networkd", NETWORKD, GOOD),
                    f"network: {{ethernets: {{ens3: {{addresses: [{BAD}/24]}}}}}}\n", True),
+    # Neither works, until a person at the console corrects the earlier one.
+    "by-hand": ("networkd", files("networkd", NETWORKD, BAD), text(MAP, BAD), True),
     # cloud-init would have configured the OS at its first start, by DHCP.
     "new-image": ("netplan", {}, text(MAP, BAD), True),
     # The role gives the NIC another name, which udev keeps; NetworkManager heeds no alternative names.
@@ -292,6 +294,13 @@ def play(name, machine, before, role, back):
         said = machine.apply("")
         machine.boot()
         return "warns of the OS's own file" if "which stays" in said else judge(machine, before, True)
+    if name == "by-hand":
+        if not until(lambda: machine.state("back") and BAD in machine.inside("ip", "route", "show", "dev", "ens3")):
+            return "the earlier configuration does not come back"
+        before = files("networkd", NETWORKD, GOOD)
+        machine.write(before)
+        if not until(lambda: not machine.state("back")):
+            return "the two configurations do not take turns"
     if name == "router-late":
         pin.run("ip", "address", "flush", "dev", "srv")
         if not until(lambda: machine.state("back")):
@@ -303,7 +312,7 @@ def play(name, machine, before, role, back):
                 until(lambda: machine.state("back"))):
             return "the two configurations do not take turns"
         pin.run("ip", "address", "add", "192.0.2.1/24", "dev", "srv")
-    if not until(lambda: not machine.state("trial"), 90):
+    if not until(lambda: not machine.state("trial"), 120):
         return "the trial does not end"
     if machine.state("refused") != back:
         return "it is refused" if machine.state("refused") else "it is not refused"

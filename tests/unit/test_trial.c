@@ -148,6 +148,8 @@ static void test_each_effect_may_fail(void **state)
 		assert_texts(&world, earlier);
 		assert_false(trial_is_on(&world.env));
 		assert_false(trial_is_back(&world.env));
+		assert_true(fs_exists(world.env.target_fd,
+			"/etc/promenade/network/tried/etc/systemd/network/a.d/b"));
 		ask(&again);
 		assert_int_equal(trial_leave_refused(&world.env, &again), 0);
 		assert_int_equal(again.warnings.count, 1);

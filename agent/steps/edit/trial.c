@@ -123,6 +123,11 @@ int trial_turn(struct env *env, bool back, struct err *err)
 	return back ? 0 : fs_remove(env->sys, env->target_fd, BACK, err);
 }
 
+int trial_keep_earlier(struct env *env, struct err *err)
+{
+	return copy_all(env, "", EARLIER, err);
+}
+
 /* Of a step that changes no such file, and of what is taken back, only the step counts. */
 static int identify(const struct edits *edits, char hex[65], struct err *err)
 {
@@ -274,8 +279,8 @@ int trial_end(struct env *env, struct err *err)
 	if (!trial_has_refused(env))
 		return fs_remove_tree(env->sys, env->target_fd, DIR, err);
 	TRY(fs_remove(env->sys, env->target_fd, BACK, err));
-	TRY(fs_remove_tree(env->sys, env->target_fd, EARLIER, err));
-	return fs_remove_tree(env->sys, env->target_fd, TRIED, err);
+	/* TRIED stays: it has what a person has written since the trial began. */
+	return fs_remove_tree(env->sys, env->target_fd, EARLIER, err);
 }
 
 int trial_settle(struct env *env, struct err *err)

@@ -6,7 +6,8 @@
  *
  *	trial     there is one: a digest of what each step has asked for
  *	earlier/  the files before; made is the record of what the agent had made (steps/made.h)
- *	tried/    the files that are on trial, where the earlier ones are in place: `back`
+ *	tried/    the files that are on trial, where the earlier ones are in place: `back`;
+ *	          or those that were refused
  *	refused   `trial` of the last one that failed, and the serial of its role
  *
  * Whatever is copied is complete before the name that speaks of it is there, so that
@@ -46,6 +47,10 @@ bool trial_has_refused(const struct env *env) MUST_USE;
 /* Puts the earlier configuration in place, or with back false the one on trial. May be killed
  * at any instant, and called again. Errors: errno. */
 int trial_turn(struct env *env, bool back, struct err *err) MUST_USE;
+
+/* Makes what a person has changed in the earlier configuration a part of it. Only after
+ * trial_turn() has put all of that in place. Errors: errno. */
+int trial_keep_earlier(struct env *env, struct err *err) MUST_USE;
 
 /* Ends the trial: what is in place stays. Errors: errno. */
 int trial_end(struct env *env, struct err *err) MUST_USE;
