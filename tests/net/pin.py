@@ -234,6 +234,9 @@ MAP_BRIDGE = f"network: {{ethernets: {{{LINK}}}}}, bridges: {{br0: {{interfaces:
     "routes: [{to: default, via: 192.0.2.1, metric: 50}, {to: 10.9.0.0/16, via: 192.0.2.9}]}}}\n"
 MAP_LEASE = f"network: {{ethernets: {{lo: {{addresses: [10.255.0.7/32]}}, {LINK}}}}}, bridges: {{br0: " \
     "{interfaces: [ens3], dhcp4: yes, nameservers: {search: []}}}}\n"
+# As hosters have it: the route to the router stands behind the one that needs it.
+MAP_ROUTER = f"network: {{ethernets: {{{LINK}, addresses: [203.0.113.5/32], " \
+    "routes: [{to: default, via: 192.0.2.1}, {to: 192.0.2.1/32, scope: link}]}}}\n"
 BRIDGED = ("192.0.2.17/24 brd 192.0.2.255 scope global", "2001:db8:1::17/64", "master br0",
            "default via 192.0.2.1 dev br0", "metric 50", "10.9.0.0/16 via 192.0.2.9 dev br0", "!192.0.2.18")
 ELSE = "192.0.2.18/24"
@@ -248,6 +251,8 @@ for _manager, _files, _script in (
                                 ("lease", MAP_LEASE, ("10.255.0.7/32", "default via 192.0.2.1 dev br0"))):
         MAPS[f"map-{_manager}-{_kind}"] = _map
         OWN[f"map-{_manager}-{_kind}"] = (_manager, _files, _script, "dhclient", _shown, _kind != "bridge")
+MAPS["map-ifupdown-router"] = MAP_ROUTER
+OWN["map-ifupdown-router"] = ("ifupdown", AUTO, IFUP, "dhclient", ("default via 192.0.2.1",), False)
 
 
 def run(*argv, check=True, **options):

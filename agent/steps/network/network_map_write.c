@@ -550,15 +550,15 @@ static void add_members(
 
 static void add_stanza_routes(const struct map_link *link, bool ipv6, struct buf *text)
 {
-	json_t *item;
-	size_t at;
+	const json_t *routes = json_object_get(link->set, "routes");
 
-	json_array_foreach(json_object_get(link->set, "routes"), at, item)
-	{
+	/* Those without a router come first: they may be the way to the routers. */
+	for (size_t at = 0, count = json_array_size(routes); at < 2 * count; at++) {
+		const json_t *item = json_array_get(routes, at % count);
 		const char *to = map_text(item, "to"), *via = map_text(item, "via");
 		const char *type = map_text(item, "type");
 
-		if ((strchr(*via ? via : to, ':') != NULL) != ipv6)
+		if (!*via != (at < count) || !strchr(*via ? via : to, ':') == ipv6)
 			continue;
 		buf_printf(text, "\tup ip%s route replace %s%s%s", ipv6 ? " -6" : "",
 			type, *type ? " " : "", to);
