@@ -75,6 +75,10 @@ def interfaces(text):
     return {"etc/network/interfaces": "auto lo\niface lo inet loopback\n" + text}
 
 
+def network(ethernets):
+    return {"network": f"network: {{ethernets: {{{ethernets}}}}}\n"}
+
+
 NIC = "[Match]\nName=enp0s3\n[Network]\n"
 ETHERNET = "type=ethernet\ninterface-name=enp0s3\n"
 BOND = ", bonds: {{bond0: {{interfaces: [enp0s3, enp0s4], {}}}}}"
@@ -188,6 +192,16 @@ CASES = {
         "  pointopoint 203.0.113.1\niface enp0s3 inet6 static\n  address 2001:db8:5::2/64\n"), "203.0.113.5"),
     "bgp-on-the-host": ("netplan", netplan(
         "lo: {addresses: [10.255.0.17/32]}, enp0s3: {link-local: [ipv6]}, enp0s4: {link-local: [ipv6]}"), "10.255.0.17"),
+    # The role has the network: the default route that counts says which link is the node's.
+    "map-metrics": ("networkd", {}, "10.0.0.17", "", network(
+        "boot: {addresses: [192.0.2.17/24], routes: [{to: default, via: 192.0.2.1, metric: 200}]}, "
+        "enp0s4: {addresses: [10.0.0.17/24], routes: [{to: default, via: 10.0.0.1, metric: 100}]}")),
+    "map-dhcp-metric": ("networkd", {}, V4, "", network(
+        "boot: {dhcp4: true, dhcp4-overrides: {route-metric: 10}}, "
+        "enp0s4: {addresses: [10.0.0.17/24], routes: [{to: default, via: 10.0.0.1, metric: 500}]}")),
+    "map-unreachable": ("networkd", {}, V4, "", network(
+        "boot: {dhcp4: true}, enp0s4: {addresses: [10.0.0.17/24], routes: [{to: 0.0.0.0/0, type: unreachable, metric: 9999}]}")),
+    "map-storage-alone": ("networkd", networkd(NIC + "DHCP=yes\n"), None, UNKNOWN, network("enp0s4: {addresses: [10.0.0.17/24]}")),
     # Somebody names the address.
     "role-node-ip": ("netplan", netplan("eth0: {dhcp4: true}, eth1: {addresses: [10.1.0.17/24]}"),
                      "10.1.0.17", "", {"args": "node-ip: 10.1.0.17"}),
@@ -231,7 +245,7 @@ def prepare(binary, case, cluster):
             gateway="fe80::1" if lease == V6 else "192.0.2.1") + ("" if lease == V6 else CLIENT_ID)
             if lease else FACTS.format(manager=manager))
         (work / "role.yaml").write_text((ROLE + (CLUSTER if cluster else "")).format(
-            pin=more.get("pin", "true"), args=more.get("args", ""), more=more.get("more", "")))
+            pin=more.get("pin", "true"), args=more.get("args", ""), more=more.get("more", "")) + more.get("network", ""))
         steps = ["network", "kubelet", *(["cluster"] if cluster else [])]
         said = subprocess.run([binary, work / "run", work / "root", work / "role.yaml", work / "facts", *steps],
                               capture_output=True, text=True, timeout=60)

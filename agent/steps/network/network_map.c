@@ -264,7 +264,9 @@ static const json_t *default_route(const struct map_link *link, bool ipv6)
 	json_array_foreach(json_object_get(link->set, "routes"), at, route)
 	{
 		if (strcmp(map_text(route, "to"), ipv6 ? "::/0" : "0.0.0.0/0") == 0 &&
-			!json_object_get(route, "table"))
+			!json_object_get(route, "table") &&
+			(!*map_text(route, "type") ||
+				strcmp(map_text(route, "type"), "unicast") == 0))
 			return route;
 	}
 	return NULL;
@@ -311,29 +313,61 @@ bool map_has_family(const struct step_context *context, bool ipv6)
 	return found;
 }
 
+/* Of a link with DHCP, and of one without a default route: behind every metric of the role. */
+#define RANK_DHCP (1LL << 32)
+#define RANK_FIXED (RANK_DHCP + 1)
+
+/* A number, which a role may have in quotes. */
+static long long metric_or(const json_t *set, const char *path, long long other)
+{
+	const json_t *value = map_get(set, path);
+
+	return json_is_string(value) ? atoll(json_string_value(value))
+	       : value               ? json_integer_value(value)
+				     : other;
+}
+
+/* True when the OS may have its default route on a NIC that the map leaves to it. */
+static bool leaves_uplink(const struct map *map)
+{
+	const struct facts *facts = map->context->facts;
+
+	for (size_t i = 0; i < map->count; i++)
+		if (find_lease(map, &map->links[i], 0) >= 0)
+			return false;
+	return json_object_size(map_get(map->root, "ethernets")) < facts->nic_count;
+}
+
 int map_node_address(
 	const struct step_context *context, char address[64], bool *ret_certain)
 {
 	struct map map CLEANUP(map_done) = {.root = NULL};
 	bool ipv6 = strchr(context->facts->lease.address, ':') != NULL;
-	unsigned int best = 0;
+	long long best;
 
 	*address = '\0';
 	TRY(map_read(context, &map, NULL));
+	best = RANK_FIXED + !leaves_uplink(&map);
 	for (size_t i = 0; i < map.count; i++) {
 		const struct map_link *link = &map.links[i];
 		const json_t *route = default_route(link, ipv6);
 		bool dhcp = map_is_on(link->set, ipv6 ? "dhcp6" : "dhcp4");
 		char found[64] = "";
-		unsigned int rank;
+		long long rank;
 
 		find_fixed(link, ipv6, map_text(route, "via"), found);
 		if (!*found && !ipv6 && has_lease(&map, link))
 			(void)str_copy(
 				found, sizeof(found), context->facts->lease.address);
 		/* DHCP gives a default route, too. */
-		rank = route ? 3 : dhcp ? 2 : *found ? 1 : 0;
-		if (rank > best) {
+		rank = route    ? metric_or(route, "metric", 0)
+		       : dhcp   ? metric_or(link->set,
+                                        ipv6 ? "dhcp6-overrides.route-metric"
+					       : "dhcp4-overrides.route-metric",
+					  RANK_DHCP)
+		       : *found ? RANK_FIXED
+				: best;
+		if (rank < best) {
 			best = rank;
 			(void)str_copy(address, 64, found);
 		}
