@@ -250,6 +250,46 @@ static int visit_interfaces(struct aside *aside, const char *path, const struct 
 		"without the links of the role's 'network'");
 }
 
+/* True for a definition of netplan that may be for several NICs. */
+static bool is_pattern(const json_t *set)
+{
+	const char *name = map_text(set, "match.name");
+
+	return json_object_get(set, "match") && !*map_text(set, "match.macaddress") &&
+	       (!*name || strpbrk(name, "*?["));
+}
+
+/* Cloud images have DHCP on `en*`. The NICs that stay keep it, each by a copy that has its MAC
+ * beside the pattern. That takes the MACs of all NICs of the map. */
+static int keep_for_others(
+	const struct aside *aside, const char *id, json_t *set, json_t *kind)
+{
+	const struct map *map = aside->map;
+	const struct facts *facts = map->context->facts;
+
+	if (!is_pattern(set) || !(map_is_on(set, "dhcp4") || map_is_on(set, "dhcp6")))
+		return 0;
+	for (size_t i = 0; i < map->count; i++)
+		if (map->links[i].kind == MAP_ETHERNET && !map->links[i].mac[0] &&
+			strcmp(map->links[i].id, "lo") != 0)
+			return 0;
+	for (size_t i = 0; i < facts->nic_count; i++) {
+		const char *mac = facts->nics[i].mac;
+		json_t *copy;
+		char name[128];
+
+		if (strlen(mac) != 17 || strlist_has(&aside->words, mac))
+			continue;
+		(void)snprintf(name, sizeof(name), "%.100s-%.2s%.2s%.2s%.2s%.2s%.2s", id,
+			mac, mac + 3, mac + 6, mac + 9, mac + 12, mac + 15);
+		copy = json_deep_copy(set);
+		TRY(json_object_set_new(kind, name, copy));
+		TRY(json_object_set_new(
+			json_object_get(copy, "match"), "macaddress", json_string(mac)));
+	}
+	return 0;
+}
+
 /* Of a definition of netplan. A pattern or a driver may be for a NIC of the map. */
 static void list_netplan_words(
 	const struct aside *aside, const char *id, const json_t *set, struct strlist *ret)
@@ -268,10 +308,7 @@ static void list_netplan_words(
 		if (json_is_string(member))
 			strlist_add(ret, json_string_value(member));
 	}
-	if (json_object_get(set, "match") && !*map_text(set, "match.macaddress") &&
-		(strpbrk(map_text(set, "match.name"), "*?[") ||
-			!*map_text(set, "match.name")) &&
-		aside->map->count)
+	if (is_pattern(set) && aside->map->count)
 		strlist_add(ret, aside->map->links[0].id);
 }
 
@@ -280,7 +317,7 @@ static int visit_netplan(struct aside *aside, const char *path, const struct buf
 	json_t *root CLEANUP(json_done) = NULL, *kind, *set;
 	struct buf ret CLEANUP(buf_done) = BUF_INIT;
 	const char *name, *id;
-	void *next, *next_set;
+	void *next;
 	struct err why = ERR_INIT;
 	bool changed = false;
 
@@ -295,7 +332,11 @@ static int visit_netplan(struct aside *aside, const char *path, const struct buf
 	}
 	json_object_foreach_safe(json_object_get(root, "network"), next, name, kind)
 	{
-		json_object_foreach_safe(kind, next_set, id, set)
+		json_t *before CLEANUP(json_done) = json_copy(kind);
+
+		if (!before)
+			return -ENOMEM;
+		json_object_foreach(before, id, set)
 		{
 			struct strlist words CLEANUP(strlist_done) = STRLIST_INIT;
 
@@ -303,6 +344,7 @@ static int visit_netplan(struct aside *aside, const char *path, const struct buf
 			if (!json_is_object(set) || !take(aside, &words))
 				continue;
 			changed = true;
+			TRY(keep_for_others(aside, id, set, kind));
 			(void)json_object_del(kind, id);
 		}
 		if (json_is_object(kind) && !json_object_size(kind))
