@@ -47,8 +47,9 @@ static bool is_known(const struct aside *aside, const char *word)
 	bool others = false;
 	char link[64];
 
-	/* eth0:1 is a further address of eth0, and eth0.5 a VLAN on it. */
-	(void)snprintf(link, sizeof(link), "%.*s", (int)strcspn(word, ":."), word);
+	/* eth0:1 is a further address of eth0, eth0.5 a VLAN on it, and eth0=home is eth0 with
+	 * the stanzas of `home`. */
+	(void)snprintf(link, sizeof(link), "%.*s", (int)strcspn(word, ":.="), word);
 	if (strlist_has(&aside->words, word) || strlist_has(&aside->words, link))
 		return true;
 	for (size_t i = 0; i < context->facts->nic_count; i++) {
@@ -62,7 +63,9 @@ static bool is_known(const struct aside *aside, const char *word)
 			 (is == NIC_NAME_UNKNOWN && strcmp(nic->name, link) == 0))
 			return true;
 	}
-	return !others && fnmatch("e[mnt][a-z0-9]*", word, 0) == 0;
+	/* A name with a MAC is of no other NIC, although this boot may have no driver for it. */
+	return !others && !str_has_prefix(word, "enx") &&
+	       fnmatch("e[mnt][a-z0-9]*", word, 0) == 0;
 }
 
 /* Names of links in a text of lines "KEY=VALUE" or "KEY VALUE...". */
