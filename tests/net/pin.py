@@ -236,7 +236,7 @@ MAP_LEASE = f"network: {{ethernets: {{lo: {{addresses: [10.255.0.7/32]}}, {LINK}
     "{interfaces: [ens3], dhcp4: yes, nameservers: {search: []}}}}\n"
 # As hosters have it: the route to the router stands behind the one that needs it.
 MAP_ROUTER = f"network: {{ethernets: {{{LINK}, addresses: [203.0.113.5/32], " \
-    "routes: [{to: default, via: 192.0.2.1}, {to: 192.0.2.1/32, scope: link}]}}}\n"
+    "routes: [{to: 10.9.0.5/16, via: 192.0.2.1}, {to: default, via: 192.0.2.1}, {to: 192.0.2.1/32, scope: link}]}}}\n"
 BRIDGED = ("192.0.2.17/24 brd 192.0.2.255 scope global", "2001:db8:1::17/64", "master br0",
            "default via 192.0.2.1 dev br0", "metric 50", "10.9.0.0/16 via 192.0.2.9 dev br0", "!192.0.2.18")
 ELSE = "192.0.2.18/24"

@@ -89,6 +89,22 @@ static const char *find_mac(const struct step_context *context, const char *name
 	return found;
 }
 
+/* 10.9.0.5/16 becomes 10.9.0.0/16, as networkd has it: ip(8) refuses the former. */
+static int clear_host_bits(json_t *route)
+{
+	char text[ADDRESS_TEXT_MAX];
+	struct address to;
+	unsigned int len;
+
+	if (sscanf(map_text(route, "to"), "%45[0-9.]/%u", text, &len) != 2 ||
+		!address_parse(text, &to))
+		return 0;
+	for (unsigned int bit = len; bit < 32; bit++)
+		to.bytes[bit / 8] &= (uint8_t) ~(0x80U >> bit % 8);
+	address_format(&to, text);
+	return json_object_set_new(route, "to", json_sprintf("%s/%u", text, len));
+}
+
 /* gateway4 and gateway6 become routes, and "default" a destination that every program knows. */
 static int complete_routes(json_t *set)
 {
@@ -114,6 +130,7 @@ static int complete_routes(json_t *set)
 				json_string(strchr(map_text(route, "via"), ':')
 						    ? "::/0"
 						    : "0.0.0.0/0")));
+		TRY(clear_host_bits(route));
 	}
 	return 0;
 }
