@@ -113,6 +113,7 @@ int uplink_look(
 	struct netlink netlink CLEANUP(netlink_close) = NETLINK_INIT;
 	struct netlink_links links;
 	struct netlink_routes routes;
+	uint32_t lowest = UINT32_MAX;
 	const struct rtmsg all = {.rtm_family = (uint8_t)family};
 	struct nlmsg request;
 	size_t none = 0;
@@ -129,11 +130,18 @@ int uplink_look(
 		ret->may_have_carrier |=
 			is_nic(&links, link) && (!link->up || link->carrier);
 		TRY(netlink_list_routes(&netlink, link->index, &routes, err));
-		for (size_t k = 0; k < routes.count && !ret->answers; k++) {
+		for (size_t k = 0; k < routes.count; k++) {
 			const struct nlmsg_route *route = &routes.items[k];
 
 			if (route->destination.prefix_len || !route->gateway.family ||
 				(family && route->gateway.family != family))
+				continue;
+			/* No packet takes a route of a higher metric, to a BMC for example. */
+			if (family && route->metric < lowest) {
+				lowest = route->metric;
+				ret->answers = false;
+			}
+			if (ret->answers || route->metric > lowest)
 				continue;
 			address_format(&route->gateway, ret->gateway);
 			ret->answers = gateway_answers(&netlink, route);

@@ -17,9 +17,9 @@ struct uplink {
 	char gateway[ADDRESS_TEXT_MAX]; /* that one or another; "": no default route */
 };
 
-/* Looks at the gateways of family (AF_UNSPEC: of both), and has the kernel ask for their MACs,
- * so that a later call sees the answer. Where there is none, any neighbour will do. Does not
- * block. Errors: errno of netlink. */
+/* Looks at the gateways of family that have the lowest metric (AF_UNSPEC: at all), and has the
+ * kernel ask for their MACs, so that a later call sees the answer. Where there is none, any
+ * neighbour will do. Does not block. Errors: errno of netlink. */
 int uplink_look(const struct sys_ops *sys, int family, struct uplink *ret,
 	struct err *err) MUST_USE;
 

@@ -90,6 +90,9 @@ SCENARIOS = {
                    f"network: {{ethernets: {{ens3: {{addresses: [{BAD}/24]}}}}}}\n", True),
     # Neither works, until a person at the console corrects the earlier one.
     "by-hand": ("networkd", files("networkd", NETWORKD, BAD), text(MAP, BAD), True),
+    # A gateway answers, which no packet takes.
+    "spare-gateway": ("networkd", files("networkd", NETWORKD, GOOD), text(MAP, BAD).replace(
+        "routes: [", "routes: [{to: default, via: 198.51.100.2, metric: 2000}, "), True),
     # cloud-init would have configured the OS at its first start, by DHCP.
     "new-image": ("netplan", {}, text(MAP, BAD), True),
     # The role gives the NIC another name, which udev keeps; NetworkManager heeds no alternative names.
@@ -279,7 +282,7 @@ def play(name, machine, before, role, back):
     if name == "new-image":
         subprocess.Popen([*pin.DHCPD[:-1], f"--dhcp-range={GOOD},{GOOD}", "--dhcp-leasefile=/dev/null"],
                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    if name == "no-gateway":
+    if name in ("no-gateway", "spare-gateway"):
         pin.run("ip", "address", "add", "198.51.100.2/24", "dev", "srv")
         subprocess.Popen(["bash", "-c", f"while sleep 1; do echo >/dev/udp/{BAD}/9; done"], stderr=subprocess.DEVNULL)
     if name == "switch-off":
