@@ -268,8 +268,12 @@ static void connect_cause(
 /* Why a name is not resolved; detail becomes who was asked. */
 static const char *name_cause(const char *text, char detail[CURL_ERROR_SIZE])
 {
+	const char *host = strrchr(detail, ' ');
 	char servers[RESOLVE_LINE_MAX];
 
+	/* libcurl's text ends with the name, and is the same for every cause. */
+	if (host && !resolve_is_answered(host + 1))
+		text = "no name server answers: is the address right, and UDP port 53 open?";
 	resolve_read("nameserver", servers);
 	(void)snprintf(
 		detail, CURL_ERROR_SIZE, "%s%.200s", servers[0] ? "asked " : "", servers);

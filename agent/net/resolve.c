@@ -34,6 +34,7 @@
  * 15 s in all. */
 #define SEARCH_MS 8000U
 #define FIRST_SERVER_MS 1000
+#define AGAIN_MS 500 /* the server has the answer in its cache by then */
 
 int __real_getaddrinfo(const char *host, const char *service,
 	const struct addrinfo *hints, struct addrinfo **ret);
@@ -76,42 +77,57 @@ void resolve_read(const char *word, char ret[RESOLVE_LINE_MAX])
 		(void)fclose(file);
 }
 
-/* A socket to the first of several name servers, or -1. */
-static int connect_first(void)
+/* Asks one server. Returns the length of its answer, 0 without one; ret_at: where the
+ * records begin. RFC 1035 4.1 has the messages. */
+static ssize_t ask_server(const char *address, const char *host, int type, int wait_ms,
+	uint8_t answer[NS_PACKETSZ], ssize_t *ret_at)
 {
 	const struct addrinfo hints = {
 		.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};
-	char servers[RESOLVE_LINE_MAX], *others = servers;
+	int fd CLEANUP(fd_close) = -1;
+	uint8_t query[NS_PACKETSZ];
 	struct addrinfo *server;
-	int fd;
+	ssize_t len = 0, at = res_mkquery(ns_o_query, host, ns_c_in, type, NULL, 0, NULL,
+				 query, sizeof(query));
 
-	resolve_read("nameserver", servers);
-	(void)strsep(&others, " ");
-	if (!others || __real_getaddrinfo(servers, "53", &hints, &server) != 0)
-		return -1;
+	if (at < 0 || __real_getaddrinfo(address, "53", &hints, &server) != 0)
+		return 0;
 	fd = socket(server->ai_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	if (fd >= 0 && connect(fd, server->ai_addr, server->ai_addrlen) < 0)
-		fd_close(&fd);
+	if (fd >= 0 && connect(fd, server->ai_addr, server->ai_addrlen) == 0 &&
+		send(fd, query, (size_t)at, 0) >= 0 &&
+		poll(&(struct pollfd){fd, POLLIN, 0}, 1, wait_ms) > 0)
+		len = recv(fd, answer, NS_PACKETSZ, 0);
 	freeaddrinfo(server);
-	return fd;
+	*ret_at = at;
+	return len >= at && memcmp(answer, query, 2) == 0 ? len : 0;
 }
 
-/* getaddrinfo() by that server alone, for one address. RFC 1035 4.1 has the messages. */
+bool resolve_is_answered(const char *host)
+{
+	char servers[RESOLVE_LINE_MAX], *others = servers;
+	uint8_t answer[NS_PACKETSZ];
+	ssize_t at;
+
+	resolve_read("nameserver", servers);
+	for (int i = 0; i < MAXNS && others; i++)
+		if (ask_server(strsep(&others, " "), host, ns_t_a, AGAIN_MS, answer, &at))
+			return true;
+	return false;
+}
+
+/* getaddrinfo() by the first of several servers alone, for one address. */
 static int ask_first(const char *host, const char *service, const struct addrinfo *hints,
 	struct addrinfo **ret)
 {
 	int type = hints->ai_family == AF_INET ? ns_t_a : ns_t_aaaa;
-	int fd CLEANUP(fd_close) = connect_first();
-	uint8_t query[NS_PACKETSZ], answer[NS_PACKETSZ];
-	ssize_t len, at = res_mkquery(ns_o_query, host, ns_c_in, type, NULL, 0, NULL,
-			     query, sizeof(query));
-	char text[INET6_ADDRSTRLEN];
+	char servers[RESOLVE_LINE_MAX], *others = servers, text[INET6_ADDRSTRLEN];
+	uint8_t answer[NS_PACKETSZ];
+	ssize_t len, at = 0;
 
-	if (fd < 0 || at < 0 || send(fd, query, (size_t)at, 0) < 0 ||
-		poll(&(struct pollfd){fd, POLLIN, 0}, 1, FIRST_SERVER_MS) <= 0)
-		return EAI_AGAIN;
-	len = recv(fd, answer, sizeof(answer), 0);
-	if (len < at || memcmp(answer, query, 2) != 0)
+	resolve_read("nameserver", servers);
+	(void)strsep(&others, " ");
+	len = others ? ask_server(servers, host, type, FIRST_SERVER_MS, answer, &at) : 0;
+	if (!len)
 		return EAI_AGAIN;
 	/* The records follow the question; aliases come before the address. */
 	for (int left = answer[7]; left > 0 && at < len; left--) {

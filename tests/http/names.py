@@ -59,7 +59,7 @@ class NameServer:
             if labels[0] == "site":
                 how = labels[1 + (kind == "AAAA")] if self.refuses else "nxdomain"
                 time.sleep(0.03 * self.refuses)
-            if how == "silent":
+            if how == "silent" or labels[0] == "dropped":
                 continue
             answer = b""
             if how == "good":
@@ -75,6 +75,15 @@ def resolves(name):
     if "no connection" not in done.stdout and "not found by DNS" not in done.stdout:
         print(f"{name}: {done.stdout}")
     return "no connection" in done.stdout
+
+
+def tells_silence():
+    """Whether servers that drop the question are told from one that denies the name."""
+    done = subprocess.run([AGENT, "validate", "https://dropped.silent.silent.example.:1/role"], stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60, check=False)
+    if "no name server answers" not in done.stdout:
+        print(f"FAIL servers that never answer: {done.stdout}")
+    return "no name server answers" in done.stdout
 
 
 def follows():
@@ -131,8 +140,8 @@ def main():
             passed, failed = passed + good, failed + (not good)
             if not good:
                 print(f"FAIL {name} with {place}: {'found' if found else 'not found'}")
-    moved = follows()
-    passed, failed = passed + moved, failed + (not moved)
+    for good in (follows(), tells_silence()):
+        passed, failed = passed + good, failed + (not good)
     print(f"{passed} passed, {failed} failed, 0 skipped")
     return 1 if failed or not passed else 0
 

@@ -184,7 +184,7 @@ def small_cut():
         _, url = script(route)
         expect(small(url), r"^E_NET ")
     expect(small("http://127.0.0.1:1/x"), r"^E_NET .*no connection")
-    expect(small("http://no-such-host.invalid/x"), r"^E_NET .*not found by DNS")
+    expect(small("http://no-such-host.invalid/x"), r"^E_NET .*(not found by DNS|no name server answers)")
 
 
 @case
