@@ -75,6 +75,10 @@ static const char *find_mac(const struct step_context *context, const char *name
 	const struct facts *facts = context->facts;
 	const char *found = "";
 
+	/* A root in a folder may be that of another machine. */
+	if (strcmp(name, "boot") == 0 && !context->env->initramfs &&
+		strlen(context->env->target_path) > 1)
+		return facts->lease.mac;
 	if (strcmp(name, "boot") == 0)
 		return facts->nic_count == 1 ? facts->nics[0].mac : facts_boot_mac(facts);
 	for (size_t i = 0; i < facts->nic_count; i++) {
