@@ -119,7 +119,7 @@ int command_validate(const struct options *options)
 			: ", but not to netboot a machine: that needs os.root");
 	if (node.role.network.ignored[0])
 		(void)printf(
-			"%s: warning: unknown keys in 'network': %s; only an OS with netplan gets them, and has no network if netplan does not know them either\n",
+			"%s: warning: keys in 'network' that are not checked: %s; only an OS with netplan gets them, and has no network if its netplan refuses them\n",
 			options->role, node.role.network.ignored);
 	return command_flush();
 }

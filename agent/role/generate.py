@@ -159,6 +159,7 @@ def c_tables(document, path, struct, name):
     value = document.keys[path.removesuffix("[]")].value if path else None
     more = "".join([f", .item_size = sizeof(struct {struct})" if path.endswith("[]") and value.struct else "",
                     f", .ignored = offsetof(struct {struct}, ignored)" if is_open(document, path) else "",
+                    f', .others = "{keys.NETPLAN_ONLY[path]}"' if path in keys.NETPLAN_ONLY else "",
                     ", .has_present = true" if value and value.present else "",
                     ", .not_empty = true" if value and value.not_empty else ""])
     return f"{before}\n{name} = {{.fields = (const struct field[]){{\n{fields}\t{{.key = NULL}}}}{more}}};\n"

@@ -49,6 +49,18 @@ def settings(path, names, value=SETTING):
 
 
 LINK = "network.ethernets[]"
+# The keys that netplan has beside those below (its src/parse.c).
+NETPLAN_ONLY = {
+    "network": "dummy-devices modems nm-devices openvswitch tunnels virtual-ethernets vrfs wifis",
+    LINK: "activation-mode auth delay-virtual-functions-rebind embedded-switch-mode emit-lldp generic-receive-offload "
+          "generic-segmentation-offload hairpin infiniband-mode ipv6-address-generation ipv6-address-token ipv6-mtu "
+          "ipv6-privacy large-receive-offload link-local neigh-suppress openvswitch optional-addresses port-mac-learning "
+          "ra-overrides receive-checksum-offload renderer routing-policy tcp-segmentation-offload tcp6-segmentation-offload "
+          "transmit-checksum-offload virtual-function-count wakeonwlan",
+    f"{LINK}.networkmanager": "device name stable-id uuid",
+    f"{LINK}.routes[]": "advertised-mss advertised-receive-window congestion-window",
+    f"{LINK}.parameters": "all-members-active packets-per-member path-cost port-priority",
+}
 NETWORK = [
     Key("network", map_with("role_network", present=True), "network", """
         The network configuration of the installed OS, with netplan's keys, whatever the OS configures its network
@@ -58,8 +70,9 @@ NETWORK = [
         aside, and given back when no role has this key any more. What they say of other links stays. The address
         of the link with the default route is the node's.
 
-        Other keys go to an OS with netplan as they are, and netplan configures no link at all if it does not know one of
-        them. In another OS they have no effect. `promenade validate` names them in a warning."""),
+        Other keys of netplan go to an OS with netplan as they are, and it configures no link at all if its version does not
+        know one of them. In another OS they have no effect. `promenade validate` names them in a warning. A key that
+        netplan does not have is a mistake."""),
     Member("network", "char ignored[240]", "keys that are not known here, for people"),
     Key("network.version", netplan_number(2, 2), None, "Version of netplan's format."),
     Key("network.renderer", SETTING, None, "Without effect: the program that the OS runs gets the configuration."),
@@ -128,22 +141,26 @@ NETWORK = [
     Key(f"{LINK}.parameters", map_with(), None, "Of a bond or a bridge."),
     *settings(f"{LINK}.parameters", """
         mode: Of a bond: `802.3ad` (LACP), `active-backup`, ... . Without it Linux takes `balance-rr`, which speaks no LACP.
-        mii-monitor-interval: Of a bond: how often the carrier is looked at, in ms.
-        min-links: Of a bond: so many members must have a carrier.
-        arp-interval: Of a bond: how often the targets are asked, in ms.
-        up-delay: Of a bond: from carrier to use, in ms.
-        down-delay: Of a bond: from no carrier to no use, in ms.
+        primary: Of a bond: the member that is used when it can be."""),
+    *settings(f"{LINK}.parameters", """
+        mii-monitor-interval: Of a bond: how often the carrier is looked at.
+        arp-interval: Of a bond: how often the targets are asked.
+        up-delay: Of a bond: from carrier to use.
+        down-delay: Of a bond: from no carrier to no use.""", LINK_MS),
+    *settings(f"{LINK}.parameters", """
         gratuitous-arp: Of a bond: ARP packets after a change of member.
         gratuitious-arp: The same, as netplan misspells it.
+        resend-igmp: Of a bond: IGMP reports after a change of member.""", netplan_number(0, 255)),
+    *settings(f"{LINK}.parameters", """
+        min-links: Of a bond: so many members must have a carrier.
         packets-per-slave: Of a bond with balance-rr.
-        resend-igmp: Of a bond: IGMP reports after a change of member.
-        learn-packet-interval: Of a bond: seconds between learning packets.
-        primary: Of a bond: the member that is used when it can be.
-        forward-delay: Of a bridge: in s.
-        hello-time: Of a bridge: in s.
-        max-age: Of a bridge: in s.
-        ageing-time: Of a bridge: in s.
-        priority: Of a bridge."""),
+        priority: Of a bridge.""", netplan_number(0, 65535)),
+    *settings(f"{LINK}.parameters", """
+        learn-packet-interval: Of a bond: the time between learning packets.
+        forward-delay: Of a bridge.
+        hello-time: Of a bridge.
+        max-age: Of a bridge.
+        ageing-time: Of a bridge.""", LINK_SECONDS),
     *settings(f"{LINK}.parameters", """
         all-slaves-active: Of a bond: take frames from inactive members.
         stp: Of a bridge: spanning tree.""", SWITCH),

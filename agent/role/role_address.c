@@ -138,6 +138,25 @@ const char *value_setting(const char *text)
 	return len && len <= 255 && !text[len] ? NULL : "one word or a number";
 }
 
+static bool is_duration(const char *text, const char *unit)
+{
+	size_t len = strspn(text, DIGITS);
+
+	return len && len <= 9 && (!text[len] || strcmp(text + len, unit) == 0);
+}
+
+const char *value_link_ms(const char *text)
+{
+	return is_duration(text, "ms") || is_duration(text, "s")
+		       ? NULL
+		       : "a time like 100 (milliseconds), 100ms or 1s";
+}
+
+const char *value_link_seconds(const char *text)
+{
+	return is_duration(text, "s") ? NULL : "whole seconds, like 4 or 4s";
+}
+
 /* Reads HOST[:PORT] at text, HOST being a name, an IPv4 or a bracketed IPv6 address.
  * Returns what follows, or NULL. */
 static const char *skip_authority(const char *text, bool *ret_port)

@@ -58,7 +58,13 @@ static void check_items(struct role_decoder *decoder, const struct field *field,
 			role_mistake_add(decoder->mistakes, item->key_place,
 				"'%s' in '%s': must be %s", role_show(item->key).text,
 				field->key, wanted);
-		if (item->kind == TREE_MAP)
+		if (item->key &&
+			role_has_word("ethernets bonds bridges vlans", item->key)) {
+			decoder->mistakes->has_unknown = true;
+			role_mistake_add(decoder->mistakes, item->key_place,
+				"'%s' is indented too far; align it with '%s'", item->key,
+				field->key);
+		} else if (item->kind == TREE_MAP)
 			decode_section(decoder, field->section, item, base);
 		else
 			role_refuse_kind(decoder, item->key ? item->key : field->key,
@@ -152,6 +158,11 @@ static const char *nearest_key(const struct field_section *section, const char *
 	unsigned int best = 3;
 	const char *nearest = NULL;
 
+	/* The kernel and ifupdown call them so. */
+	if (role_has_word("slaves bond-slaves", key) && find_field(section, "interfaces"))
+		return "interfaces";
+	if (strcmp(key, "miimon") == 0 && find_field(section, "mii-monitor-interval"))
+		return "mii-monitor-interval";
 	for (const struct field *field = section->fields; field->key; field++) {
 		unsigned int distance = role_word_distance(key, field->key);
 
@@ -164,6 +175,16 @@ static const char *nearest_key(const struct field_section *section, const char *
 	return nearest;
 }
 
+bool role_has_word(const char *words, const char *word)
+{
+	for (size_t len; words && *words; words += len + (words[len] == ' ')) {
+		len = strcspn(words, " ");
+		if (strncmp(words, word, len) == 0 && !word[len])
+			return true;
+	}
+	return false;
+}
+
 static void refuse_key(struct role_decoder *decoder, const struct field_section *section,
 	const struct tree_node *entry, char *base)
 {
@@ -172,7 +193,7 @@ static void refuse_key(struct role_decoder *decoder, const struct field_section 
 	struct role_shown shown = role_show(entry->key);
 	char keys[160];
 
-	if (section->ignored && !nearest && !strpbrk(entry->key, ":<")) {
+	if (role_has_word(section->others, entry->key)) {
 		if (!strstr(base + section->ignored, shown.text))
 			role_list_add(base + section->ignored, 240, shown.text);
 		return;
@@ -193,11 +214,14 @@ static void refuse_key(struct role_decoder *decoder, const struct field_section 
 	} else if (find_field(decoder->top, entry->key)) {
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"unknown key '%s' here; it belongs to the top level", shown.text);
-	} else if (home) {
+	} else if (home && (!section->ignored || strcmp(home, "network") == 0)) {
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"unknown key '%s' here; it belongs into '%s'", shown.text, home);
 	} else {
 		list_keys(section, keys, sizeof(keys));
+		if (section->others && strlen(keys) == sizeof(keys) - 1) /* cut */
+			(void)snprintf(keys, sizeof(keys),
+				"netplan's keys, see promenade-role(5)");
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"unknown key '%s'; known here: %s", shown.text, keys);
 	}

@@ -41,4 +41,7 @@ int role_check_network(
 int role_check(const struct tree_node *root, const struct role *role,
 	struct role_mistakes *mistakes) MUST_USE;
 
+/* True when word is one of words, which have a space between them and may be NULL. */
+bool role_has_word(const char *words, const char *word) MUST_USE;
+
 #endif

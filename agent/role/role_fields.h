@@ -67,10 +67,10 @@ struct field {
 struct field_section {
 	const struct field *fields; /* ends with key NULL */
 	size_t item_size;           /* ITEMS: size of one */
-	bool has_present; /* its struct begins with `bool present`: the key is given */
-	bool not_empty;   /* at least one key */
-	size_t ignored; /* offset of a char[240] for unknown keys, which are no mistakes unless
-			   one that is known is meant; 0: all are */
+	bool has_present;   /* its struct begins with `bool present`: the key is given */
+	bool not_empty;     /* at least one key */
+	const char *others; /* keys that only netplan has, with spaces between; or NULL */
+	size_t ignored; /* offset of a char[240] that lists them; 0 outside 'network' */
 };
 
 /* The whole documents; offsets are into struct role and struct cluster_document. */

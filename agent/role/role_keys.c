@@ -154,7 +154,7 @@ static const struct field_section map_network_ethernets_match = {.fields = (cons
 
 static const struct field_section map_network_ethernets_networkmanager = {.fields = (const struct field[]){
 	{.key = "passthrough", .type = FIELD_PAIRS, .check_key = value_setting, .check = value_setting, .takes_int = true, .takes_bool = true, .max = 64, .unkept = true},
-	{.key = NULL}}, .ignored = offsetof(struct role_network, ignored)};
+	{.key = NULL}}, .ignored = offsetof(struct role_network, ignored), .others = "device name stable-id uuid"};
 
 static const struct field_section map_network_ethernets_dhcp4_overrides = {.fields = (const struct field[]){
 	{.key = "route-metric", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
@@ -178,26 +178,26 @@ static const struct field_section map_network_ethernets_routes = {.fields = (con
 	{.key = "type", .type = FIELD_CONSTANT, .choices = (const struct field_choice[]){{"unicast", 0}, {"anycast", 0}, {"blackhole", 0}, {"broadcast", 0}, {"local", 0}, {"multicast", 0}, {"nat", 0}, {"prohibit", 0}, {"throw", 0}, {"unreachable", 0}, {"xresolve", 0}, {NULL, 0}}},
 	{.key = "scope", .type = FIELD_CONSTANT, .choices = (const struct field_choice[]){{"global", 0}, {"link", 0}, {"host", 0}, {NULL, 0}}},
 	{.key = "on-link", .type = FIELD_BOOL, .unkept = true},
-	{.key = NULL}}, .ignored = offsetof(struct role_network, ignored)};
+	{.key = NULL}}, .ignored = offsetof(struct role_network, ignored), .others = "advertised-mss advertised-receive-window congestion-window"};
 
 static const struct field_section map_network_ethernets_parameters = {.fields = (const struct field[]){
 	{.key = "mode", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "mii-monitor-interval", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "min-links", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "arp-interval", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "up-delay", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "down-delay", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "gratuitous-arp", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "gratuitious-arp", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "packets-per-slave", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "resend-igmp", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "learn-packet-interval", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
 	{.key = "primary", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "forward-delay", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "hello-time", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "max-age", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "ageing-time", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
-	{.key = "priority", .type = FIELD_TEXT, .check = value_setting, .takes_int = true, .takes_bool = true, .unkept = true},
+	{.key = "mii-monitor-interval", .type = FIELD_TEXT, .check = value_link_ms, .takes_int = true, .unkept = true},
+	{.key = "arp-interval", .type = FIELD_TEXT, .check = value_link_ms, .takes_int = true, .unkept = true},
+	{.key = "up-delay", .type = FIELD_TEXT, .check = value_link_ms, .takes_int = true, .unkept = true},
+	{.key = "down-delay", .type = FIELD_TEXT, .check = value_link_ms, .takes_int = true, .unkept = true},
+	{.key = "gratuitous-arp", .type = FIELD_NUMBER, .min = 0, .max = 255, .unkept = true},
+	{.key = "gratuitious-arp", .type = FIELD_NUMBER, .min = 0, .max = 255, .unkept = true},
+	{.key = "resend-igmp", .type = FIELD_NUMBER, .min = 0, .max = 255, .unkept = true},
+	{.key = "min-links", .type = FIELD_NUMBER, .min = 0, .max = 65535, .unkept = true},
+	{.key = "packets-per-slave", .type = FIELD_NUMBER, .min = 0, .max = 65535, .unkept = true},
+	{.key = "priority", .type = FIELD_NUMBER, .min = 0, .max = 65535, .unkept = true},
+	{.key = "learn-packet-interval", .type = FIELD_TEXT, .check = value_link_seconds, .takes_int = true, .unkept = true},
+	{.key = "forward-delay", .type = FIELD_TEXT, .check = value_link_seconds, .takes_int = true, .unkept = true},
+	{.key = "hello-time", .type = FIELD_TEXT, .check = value_link_seconds, .takes_int = true, .unkept = true},
+	{.key = "max-age", .type = FIELD_TEXT, .check = value_link_seconds, .takes_int = true, .unkept = true},
+	{.key = "ageing-time", .type = FIELD_TEXT, .check = value_link_seconds, .takes_int = true, .unkept = true},
 	{.key = "all-slaves-active", .type = FIELD_BOOL, .unkept = true},
 	{.key = "stp", .type = FIELD_BOOL, .unkept = true},
 	{.key = "lacp-rate", .type = FIELD_CONSTANT, .choices = (const struct field_choice[]){{"slow", 0}, {"fast", 0}, {NULL, 0}}},
@@ -208,7 +208,7 @@ static const struct field_section map_network_ethernets_parameters = {.fields = 
 	{.key = "fail-over-mac-policy", .type = FIELD_CONSTANT, .choices = (const struct field_choice[]){{"none", 0}, {"active", 0}, {"follow", 0}, {NULL, 0}}},
 	{.key = "primary-reselect-policy", .type = FIELD_CONSTANT, .choices = (const struct field_choice[]){{"always", 0}, {"better", 0}, {"failure", 0}, {NULL, 0}}},
 	{.key = "arp-ip-targets", .type = FIELD_TEXTS, .check = value_address, .max = 16, .unkept = true},
-	{.key = NULL}}, .ignored = offsetof(struct role_network, ignored)};
+	{.key = NULL}}, .ignored = offsetof(struct role_network, ignored), .others = "all-members-active packets-per-member path-cost port-priority"};
 
 static const struct field_section map_network_ethernets = {.fields = (const struct field[]){
 	{.key = "dhcp4", .type = FIELD_BOOL, .unkept = true},
@@ -235,7 +235,7 @@ static const struct field_section map_network_ethernets = {.fields = (const stru
 	{.key = "id", .type = FIELD_NUMBER, .min = 0, .max = 4094, .unkept = true},
 	{.key = "link", .type = FIELD_TEXT, .check = value_link_name, .unkept = true},
 	{.key = "parameters", .type = FIELD_SECTION, .section = &map_network_ethernets_parameters},
-	{.key = NULL}}, .ignored = offsetof(struct role_network, ignored)};
+	{.key = NULL}}, .ignored = offsetof(struct role_network, ignored), .others = "activation-mode auth delay-virtual-functions-rebind embedded-switch-mode emit-lldp generic-receive-offload generic-segmentation-offload hairpin infiniband-mode ipv6-address-generation ipv6-address-token ipv6-mtu ipv6-privacy large-receive-offload link-local neigh-suppress openvswitch optional-addresses port-mac-learning ra-overrides receive-checksum-offload renderer routing-policy tcp-segmentation-offload tcp6-segmentation-offload transmit-checksum-offload virtual-function-count wakeonwlan"};
 
 static const struct field_section map_network = {.fields = (const struct field[]){
 	{.key = "version", .type = FIELD_NUMBER, .min = 2, .max = 2, .unkept = true},
@@ -244,7 +244,7 @@ static const struct field_section map_network = {.fields = (const struct field[]
 	{.key = "bonds", .type = FIELD_ITEMS, .check_key = value_link_name, .max = 16, .section = &map_network_ethernets, .unkept = true},
 	{.key = "bridges", .type = FIELD_ITEMS, .check_key = value_link_name, .max = 16, .section = &map_network_ethernets, .unkept = true},
 	{.key = "vlans", .type = FIELD_ITEMS, .check_key = value_link_name, .max = 64, .section = &map_network_ethernets, .unkept = true},
-	{.key = NULL}}, .ignored = offsetof(struct role_network, ignored), .has_present = true};
+	{.key = NULL}}, .ignored = offsetof(struct role_network, ignored), .others = "dummy-devices modems nm-devices openvswitch tunnels virtual-ethernets vrfs wifis", .has_present = true};
 
 static const struct field_section map_artifacts = {.fields = (const struct field[]){
 	{.key = "url", .type = FIELD_TEXT, .check = value_url, .hidden = true, .max = 8, .required = true, .offset = offsetof(struct role_artifact, source.url)},

@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "role/role_decode.h"
+#include "role/role_value.h"
 
 enum kind { ETHERNET, BOND, BRIDGE, VLAN, KIND_COUNT };
 
@@ -69,19 +70,25 @@ static void check_only(struct checker *checker, const struct tree_node *node,
 					  &only, sizeof(only)) < 0;
 }
 
+/* It may be of a kind that is only netplan's, such as a tunnel. */
+static const struct tree_node *find_link(const struct checker *checker, const char *name)
+{
+	for (const struct tree_node *kind = checker->network->first; kind;
+		kind = kind->next)
+		if (tree_child(kind, name))
+			return tree_child(kind, name);
+	return NULL;
+}
+
 /* The name must be that of another link. */
 static void check_name(struct checker *checker, const struct tree_node *link,
 	const struct tree_node *node, const char *key)
 {
 	const char *name = text_of(node);
-	/* Open vSwitch has names of its own. */
-	bool found = !*name || tree_child(checker->network, "openvswitch");
 
-	/* It may be of a kind that is only netplan's, such as a tunnel. */
-	for (const struct tree_node *kind = checker->network->first; kind && !found;
-		kind = kind->next)
-		found = tree_child(kind, name) && strcmp(name, link->key) != 0;
-	if (!found)
+	/* Open vSwitch has names of its own. */
+	if (*name && !tree_child(checker->network, "openvswitch") &&
+		(!find_link(checker, name) || strcmp(name, link->key) == 0))
 		role_mistake_add(checker->mistakes, node->place,
 			"'%s': 'network' has no other link '%s'; add it or correct the name",
 			key, role_show(name).text);
@@ -120,8 +127,7 @@ static void check_kind(
 				"'%s': '%s' is missing, without which a link in '%s' cannot work",
 				link->key, keys[i].key, kinds[kind]);
 	}
-	if (match && !tree_child(match, "macaddress") && !tree_child(match, "name") &&
-		!tree_child(match, "driver"))
+	if (match && match->kind == TREE_MAP && !match->count)
 		role_mistake_add(checker->mistakes, match->key_place,
 			"'match': must have one of: macaddress, name, driver");
 	while (known < ARRAY_LEN(modes) && strcmp(mode, modes[known]) != 0)
@@ -165,11 +171,25 @@ static bool reaches(const struct tree_node *link, const char *address)
 	const struct tree_node *node;
 
 	for (node = first_of(link, "addresses"); node; node = node->next)
-		if (is_in(address, text_of(node)))
+		if (value_link_address(text_of(node)) || /* a mistake already */
+			is_in(address, text_of(node)))
 			return true;
 	for (node = first_of(link, "routes"); node; node = node->next)
 		if (!tree_child(node, "via") &&
 			is_in(address, text_of(tree_child(node, "to"))))
+			return true;
+	return false;
+}
+
+/* True when address is one of the link's own. */
+static bool has_address(const struct tree_node *link, const char *address)
+{
+	size_t len = strlen(address);
+
+	for (const struct tree_node *node = first_of(link, "addresses"); node;
+		node = node->next)
+		if (strncasecmp(text_of(node), address, len) == 0 &&
+			text_of(node)[len] == '/')
 			return true;
 	return false;
 }
@@ -193,6 +213,10 @@ static void check_gateway(struct checker *checker, const struct tree_node *link,
 	if (strcmp(to, "default") != 0 && strcmp(to, "0.0.0.0/0") != 0 &&
 		strcmp(to, "::/0") != 0)
 		return;
+	if (*gateway && has_address(link, gateway))
+		role_mistake_add(checker->mistakes, node->place,
+			"'%s': '%s' is an address of '%s' itself; give that of the router",
+			node->key, role_show(gateway).text, link->key);
 	(void)snprintf(
 		text, sizeof(text), "the default route of IPv%c", ipv6 ? '6' : '4');
 	for (const char *const *key = (const char *const[]){"metric", "table", NULL};
@@ -202,6 +226,65 @@ static void check_gateway(struct checker *checker, const struct tree_node *link,
 				text_of(tree_child(route, *key)));
 	check_only(checker, node ? node : route, text,
 		"remove one, or give it another 'metric'");
+}
+
+/* Networks of two addresses have none of their own and none for broadcasts (RFC 3021). */
+static void check_host(struct checker *checker, const struct tree_node *node)
+{
+	char host[16];
+	struct in_addr address;
+	unsigned int prefix;
+	uint32_t last, own;
+
+	if (sscanf(text_of(node), "%15[0-9.]/%2u", host, &prefix) != 2 || prefix > 30 ||
+		inet_pton(AF_INET, host, &address) != 1)
+		return;
+	last = UINT32_MAX >> prefix;
+	own = ntohl(address.s_addr) & last;
+	if (own == 0 || own == last)
+		role_mistake_add(checker->mistakes, node->place,
+			"'addresses': '%s' is the %s; give that of this machine",
+			role_show(text_of(node)).text,
+			own ? "broadcast address" : "address of the network");
+}
+
+/* What a member receives goes to its bond. */
+static void check_member(
+	struct checker *checker, const struct tree_node *link, const char *name)
+{
+	const struct tree_node *member = find_link(checker, name);
+	const struct tree_node *vlans = tree_child(checker->network, "vlans");
+	const char *key = first_of(member, "addresses") ? "addresses" : "dhcp4";
+
+	if (first_of(member, "addresses") || is_on(tree_child(member, key)))
+		role_mistake_add(checker->mistakes, tree_child(member, key)->key_place,
+			"'%s': cannot work on a member of '%s'; move it there", key,
+			link->key);
+	/* With other modes a VLAN may get its frames from one member. */
+	if (strcmp(text_of(tree_child(tree_child(link, "parameters"), "mode")),
+		    "802.3ad") != 0)
+		return;
+	for (const struct tree_node *vlan = vlans && member ? vlans->first : NULL; vlan;
+		vlan = vlan->next)
+		if (strcmp(text_of(tree_child(vlan, "link")), name) == 0)
+			role_mistake_add(checker->mistakes, vlan->place,
+				"'link': '%s' is a member of a bond with LACP; write 'link: %s'",
+				role_show(name).text, link->key);
+}
+
+static void check_mtu(struct checker *checker, const struct tree_node *vlan)
+{
+	const char *name = text_of(tree_child(vlan, "link"));
+	const struct tree_node *mtu = tree_child(vlan, "mtu");
+	uint64_t own, most;
+
+	if (str_to_u64(text_of(mtu), UINT16_MAX, &own) &&
+		str_to_u64(text_of(tree_child(find_link(checker, name), "mtu")),
+			UINT16_MAX, &most) &&
+		own > most)
+		role_mistake_add(checker->mistakes, mtu->place,
+			"'mtu': is above that of '%s'; lower it, or raise that one",
+			role_show(name).text);
 }
 
 static void check_link(
@@ -215,12 +298,17 @@ static void check_link(
 	check_only(checker, link, text, "give one of them another name");
 	if (parent)
 		check_name(checker, link, parent, "link");
+	if (kind == VLAN)
+		check_mtu(checker, link);
 	for (node = first_of(link, "interfaces"); node; node = node->next) {
 		check_name(checker, link, node, "interfaces");
+		if (kind == BOND)
+			check_member(checker, link, text_of(node));
 		(void)snprintf(text, sizeof(text), "member '%.80s'", text_of(node));
 		check_only(checker, node, text, "a link can be in one bond or bridge");
 	}
 	for (node = first_of(link, "addresses"); node; node = node->next) {
+		check_host(checker, node);
 		/* That of a host may be on several links, as for guests behind a router. */
 		if (str_has_suffix(text_of(node), "/32") ||
 			str_has_suffix(text_of(node), "/128"))
@@ -257,7 +345,7 @@ int role_check_network(const struct tree_node *network, struct role_mistakes *mi
 			(node->kind == TREE_LIST ||
 				(node->first && node->first->kind != TREE_MAP)))
 			role_mistake_add(mistakes, node->key_place,
-				"'%s' is no kind of links; put a NIC into 'ethernets'",
+				"'%s': must be a map with a map for each link",
 				role_show(node->key).text);
 
 	for (unsigned int kind = 0; kind < KIND_COUNT; kind++) {

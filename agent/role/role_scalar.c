@@ -72,6 +72,10 @@ void role_refuse_kind(struct role_decoder *decoder, const char *key,
 		return;
 	if (is_key(node, wanted))
 		refuse_slip(decoder, key, node, role_slip_of_colon(node->text));
+	else if (is_null && strstr(wanted, "{}")) /* others may need its name */
+		role_mistake_add(decoder->mistakes, node->place,
+			"'%s' has no value; write {} behind it for a link without settings",
+			role_show(key).text);
 	else if (is_null)
 		role_mistake_add(decoder->mistakes, node->place,
 			"'%s' has no value; give it one or leave the key out",

@@ -42,6 +42,8 @@ value_check value_link_address; /* with its prefix length */
 value_check value_link_mac;     /* also of InfiniBand, which has 20 bytes */
 value_check value_destination;  /* "default", a subnet or an address */
 value_check value_setting;      /* a word or a number of netplan */
+value_check value_link_ms;      /* 100, 100ms, 1s */
+value_check value_link_seconds; /* 4, 4s */
 value_check value_mac;          /* six pairs of hex digits with colons */
 value_check value_url;          /* http or https, no user, no fragment */
 value_check value_url_https;

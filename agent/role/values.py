@@ -174,6 +174,9 @@ TIME = Value("FIELD_TIME", "int64_t %s", "a time in UTC like `2027-01-31T12:00:0
     "T(?:[01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]Z$"})
 SETTING = _text("setting", "a word or a number", r"^[A-Za-z0-9*?~/.,:+_\[\]!-]{1,255}$", type=["string", "integer", "boolean"],
                 field=", .takes_int = true, .takes_bool = true")
+_DURATION = {"type": ["string", "integer"], "minimum": 0, "field": ", .takes_int = true"}
+LINK_MS = _text("link_ms", "milliseconds, or a number with `ms` or `s`", r"^[0-9]{1,9}(m?s)?$", **_DURATION)
+LINK_SECONDS = _text("link_seconds", "seconds, also with `s`", r"^[0-9]{1,9}s?$", **_DURATION)
 BOOL = Value("FIELD_BOOL", "bool %s", "`true` or `false`", {"type": "boolean"}, absent=False)
 SWITCH = Value("FIELD_BOOL", "", BOOL.words, {
     "enum": [True, False, "yes", "no", "on", "off", "true", "false"]})

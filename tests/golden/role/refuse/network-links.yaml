@@ -4,7 +4,7 @@ kind: Role
 name: n
 os: {root: {label: r}}
 network:
-  eno7: {dhcp4: true}
+  vrfs: {dhcp4: true}
   ethernets:
     eno1: {addresses: [10.0.0.17/24], gateway4: 10.0.1.1}
     eno2: {addresses: [10.0.0.17/16], routes: [{to: default, via: 10.0.0.1}], link: eno1}
@@ -17,5 +17,5 @@ network:
   vlans:
     eno1: {id: 50, link: eno7}
     vlan8: {id: 8}
-  interfaces:
+  tunnels:
     - {name: eno9, type: ethernet}
