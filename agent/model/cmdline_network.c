@@ -503,6 +503,10 @@ int cmdline_network_read(const struct cmdline *cmdline, struct cmdline_network *
 			reader.name = words[i].name;
 			if (word->value && cmdline_is_name(word->name, reader.name))
 				read_list(&words[i], &reader, word->value, ret);
+			else if (words[i].read == read_bond &&
+				 !strcmp(word->name, "bond"))
+				read_list(
+					&words[i], &reader, "bond0", ret); /* as dracut */
 		}
 	read_ipam(&reader, ret);
 	/* Ubuntu's initramfs and MAAS: ip=off ip6=dhcp */

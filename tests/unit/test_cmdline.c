@@ -404,6 +404,7 @@ static void reads_the_lines_of_tools(void **state)
 			"vlan=eth0.100:eth0 bond=bond0:eth0,eth1:balance-rr",
 			"eth0.100 static 172.20.0.2/24 via 172.20.0.1; vlan 100 on eth0; "
 			"bond0 of 2 mode=balance-rr; "},
+		{"dracut, a bond of defaults", "bond", "bond0 of 2 mode=balance-rr; "},
 		{"Talos, servers alone", "ip=:::::::10.0.0.1:10.0.0.2:10.0.0.3",
 			"boot dhcp dns 10.0.0.1 dns 10.0.0.2 ntp 10.0.0.3; "},
 		{"CoreOS",
