@@ -42,7 +42,7 @@ openssh-client openssl openvswitch-switch ovmf procps qemu-system-x86 qemu-utils
 
 # Go itself is the host's or comes by tests/cluster/kube/toolchain.sh.
 cluster="
-ca-certificates dpkg iproute2 musl-tools openssl python3 tar util-linux
+ca-certificates dpkg gpg gpg-agent iproute2 musl-tools openssl python3 tar util-linux
 "
 
 usage() {

@@ -99,15 +99,34 @@ class Pages(unittest.TestCase):
         self.assertIn("'worker-07' from https://prov.example", boot.console)
         return boot
 
-    def test_matchbox(self):
-        self.start("sh", "-ec", commands(page("agent/doc/matchbox.md").split("4. Look")[0]) + "wait\n")
+    def know_a_key(self):
+        """An image that knows a key asks for the role's signature."""
+        os.mkdir(self.machine.path("keys"))
+        rig.run("openssl", "ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", self.folder + "/role.key")
+        rig.run("openssl", "ec", "-in", self.folder + "/role.key", "-pubout", "-out", self.machine.path("keys/a.pem"))
+
+    def boots_by_matchbox(self, *options):
+        steps = commands(page("agent/doc/matchbox.md").split("4. Look")[0])
+        self.start("sh", "-ec", steps.replace("matchbox -address", " ".join(["matchbox", *options, "-address"])) + "wait\n")
         script = self.get("boot.ipxe", 8080)
         for name, value in (("uuid", UUID), ("mac:hexhyp", MAC.replace(":", "-"))):
             script = script.replace("${" + name + "}", value)
         script = self.get(re.sub(r"\$\{.*?\}", "", script.split()[2]), 8080)
         self.assertIn("initrd /assets/initramfs.cpio.zst", script)
         kernel = re.search(r"^kernel /assets/vmlinuz (.*)", script, re.M).group(1)
-        self.boots(*kernel.replace("${mac:hexhyp}", MAC.replace(":", "-")).split())
+        return self.boots(*kernel.replace("${mac:hexhyp}", MAC.replace(":", "-")).split())
+
+    def test_matchbox(self):
+        self.boots_by_matchbox()
+
+    def test_matchbox_that_signs_by_openpgp(self):
+        gpg = ["gpg", "--homedir", self.folder, "--batch", "--passphrase", "", "--pinentry-mode", "loopback"]
+        self.addCleanup(rig.run, "gpgconf", "--homedir", self.folder, "--kill", "gpg-agent")
+        rig.run(*gpg, "--quick-generate-key", "Matchbox", "rsa2048")
+        rig.run(*gpg, "--output", self.folder + "/ring", "--export-secret-keys")
+        self.know_a_key()
+        boot = self.boots_by_matchbox("-key-ring-path", self.folder + "/ring")
+        self.assertRegex(boot.console, "/generic.sig.* the role counts as unsigned")
 
     def test_tinkerbell(self):
         text = page("agent/doc/tinkerbell.md")
@@ -124,12 +143,10 @@ class Pages(unittest.TestCase):
         rig.run("sh", "-ec", commands(text))
         shutil.copytree("/var/www/html/seed", self.site.files + "/seed")
         self.site.start("nginx")
-        # An image that knows a key asks for a signature; this server has a page for whatever is asked.
+        # This server has a page for whatever is asked.
         with open(self.site.files + "/seed/CZ3101/role.yaml.sig", "w", encoding="ascii") as out:
             out.write("<html>Welcome</html>")
-        os.mkdir(self.machine.path("keys"))
-        rig.run("openssl", "ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", self.folder + "/role.key")
-        rig.run("openssl", "ec", "-in", self.folder + "/role.key", "-pubout", "-out", self.machine.path("keys/a.pem"))
+        self.know_a_key()
         url = re.search(r"`(promenade\.role=\S+)`", text).group(1)
         self.boots(url.replace("prov.example", f"prov.example:{rig.PORT}"))
 
