@@ -35,9 +35,11 @@
 #define LACP_EVERY_MS 1000U
 #define LACP_NEWS_MS 250U
 
-/* After a port has opened DISCOVERs are sent so often, for so long. */
+/* After a port has opened DISCOVERs are sent so often, for so long. When spanning tree opens it
+ * is only computed: a Linux bridge was 3 s late after 50 s. */
 #define OPEN_EVERY_MS 500U
 #define OPENING_MS 3000U
+#define OPENING_COMPUTED_MS 10000U
 
 /* LLDP and slow LACP come every 30 s, CDP every 60 s. Then a port is known, or never will be. */
 #define KNOWN_MS 65000U
@@ -271,13 +273,15 @@ static void publish(struct net *net, size_t i, const struct waits *waits)
 static void follow_port(struct net_link *link, const struct wire *wire, uint64_t now_ms)
 {
 	struct dhcp_client *client = &link->client;
+	bool computed = wire->blocked_until_ms && !wire_is_open(wire);
 
 	if (!link->opened_ms &&
 		(wire_is_open(wire) || wire->lacp.open ||
 			(wire->blocked_until_ms && now_ms >= wire->blocked_until_ms)))
 		link->opened_ms = now_ms;
 	if (link->opened_ms > wire->since_ms + OPEN_EVERY_MS &&
-		now_ms - link->opened_ms < OPENING_MS &&
+		now_ms - link->opened_ms <
+			(computed ? OPENING_COMPUTED_MS : OPENING_MS) &&
 		client->state == DHCP_STATE_SELECTING && !client->ipv6_only &&
 		client->next_ms > now_ms + OPEN_EVERY_MS)
 		client->next_ms = now_ms + OPEN_EVERY_MS;
