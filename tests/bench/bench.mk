@@ -4,7 +4,8 @@
 
 RUNS ?= 3
 PAIRS ?= 5
-BENCH_TOOLS := $(BUILD)/musl/bench/artifact_tool $(BUILD)/musl/bench/newroot_init $(BUILD)/musl/install/install_one
+BENCH_TOOLS := $(BUILD)/musl/bench/artifact_tool $(BUILD)/musl/bench/newroot_init $(BUILD)/musl/install/install_one \
+	$(BUILD)/musl/net/nettool
 
 # The release's objects, so that its compiler, flags and C library are what is measured.
 $(filter-out %/newroot_init,$(BENCH_TOOLS)): $(BUILD)/musl/%: tests/%.c $(OBJECTS_musl) $(wildcard agent/*/*.h agent/*/*/*.h)

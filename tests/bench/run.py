@@ -3,7 +3,7 @@
 """Speed and size as ratios of one run, in a table (BUILD/bench.txt and the terminal). No test: it
 fails only when something cannot be measured.
 
-usage: run.py [--build DIR] [--runs N] [--pairs N] [size|check|role|download|memory|image|boot|cluster]..."""
+usage: run.py [--build DIR] [--runs N] [--pairs N] [size|check|role|ports|download|memory|image|boot|cluster]..."""
 import argparse
 import os
 import platform
@@ -27,10 +27,11 @@ import mkinitramfs  # noqa: E402
 import newc  # noqa: E402
 import rig  # noqa: E402
 import rows  # noqa: E402
+import switch_ports  # noqa: E402
 
 AGENT_LIMIT = 2560 * 1024  # agent/gates.sh
 ROLE_LIMIT_S = 0.2
-PARTS = ("size", "check", "role", "download", "memory", "image", "boot", "cluster")
+PARTS = ("size", "check", "role", "ports", "download", "memory", "image", "boot", "cluster")
 ON_THE_RIG = {"download", "memory", "boot"}
 NOTES = """
 Ratios are medians of pairs measured in turns, with their least and greatest.
@@ -160,6 +161,8 @@ def main(arguments=None):
         result += image_write.image_rows(build, packed, options.pairs)
     if "role" in parts:
         result.append(role_row(build))
+    if "ports" in parts:
+        result += switch_ports.port_rows(build)
     if "cluster" in parts:
         result += kubernetes.cluster_rows(options.pairs, print)
     if set(parts) & ON_THE_RIG:
