@@ -320,7 +320,7 @@ static int follow(
 	struct net_link *link = net->chosen;
 	struct net_choice choice = {.link = link, .way = net->way};
 	const struct address *before = config_gateway(&net->config), *after;
-	bool turns;
+	bool turns, is_news;
 	int code;
 
 	if (net->way == NET_WAY_ROUTER && link->client.state >= DHCP_STATE_BOUND &&
@@ -338,10 +338,11 @@ static int follow(
 	/* Routers that take turns are no news, and must not keep other networks from theirs. */
 	turns = net->doubted && choice.way == net->way && before && after &&
 		!address_equal(before, after);
+	is_news = !turns || !address_equal(&choice.config.address, &net->config.address);
 	code = apply(net, &choice, ret, err);
 	if (!turns)
 		link->tried[choice.way].failed_ms = 0; /* it may lead further now */
-	return code < 0 ? begin_again(net, code) : turns ? 2 : 1;
+	return code < 0 ? begin_again(net, code) : is_news ? 1 : 2;
 }
 
 int net_keep(struct net *net, struct fact_lease *ret, struct err *err)
@@ -420,8 +421,13 @@ void net_doubt(struct net *net, enum net_proof proof, const char *why)
 	if (!net->chosen)
 		return;
 	doubt(net, proof, why);
-	if (net->chosen->tried[net->way].proof < NET_PROOF_SERVER)
-		net->chosen->tried[net->way].router++;
+	if (net->chosen->tried[net->way].proof >= NET_PROOF_SERVER)
+		return;
+	net->chosen->tried[net->way].router++;
+	/* Routers may have told their prefixes before anybody listened. */
+	if (net->way == NET_WAY_ROUTER)
+		slaac_solicit(net->env->sys, net->chosen->link.index, net->env->now_ms(),
+			&net->chosen->solicited_ms);
 }
 
 /* Changes to another network, if it is one. Returns 1, or 2 where it was in use before. */

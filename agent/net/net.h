@@ -105,8 +105,9 @@ int net_up(struct net *net, struct fact_lease *ret, struct err *err) MUST_USE;
  * network: net_up() has failed or it was lost since. To be called every second or so for
  * as long as the network is wanted. Does not block; logs what is awaited. Returns 1 when
  * *ret is new, as net_up() has it: the network is back, or what it gives has changed;
- * 2 when another router has its turn; else 0. Errors: E_NET, once, when the network is lost (the address is off the link
- * then); errno of netlink when a configuration is refused, again every ten seconds. */
+ * 2 when another router has its turn and the address stays; else 0. Errors: E_NET, once, when
+ * the network is lost (the address is off the link then); errno of netlink when a configuration
+ * is refused, again every ten seconds. */
 int net_keep(struct net *net, struct fact_lease *ret, struct err *err) MUST_USE;
 
 /* The network in use gave no role: the request got as far as proof, and failed for the

@@ -66,6 +66,11 @@ bool net_find_config(struct net *net, uint64_t now_ms, struct net_choice *choice
 	/* Where none has led to a server, the machine goes on with the first. */
 	config_keep_router(config,
 		net->settled && tried->proof < NET_PROOF_SERVER ? 0 : tried->router);
+	/* An address that has led to a server is not changed. */
+	if (by_router && tried->router &&
+		(tried->proof < NET_PROOF_SERVER || link != net->chosen ||
+			net->way != NET_WAY_ROUTER))
+		slaac_match_router(&net->netlink, wires_of(net, link), config);
 	net_add_words(net, link, link->ip, config);
 	/* RFC 8106 5.3.1: the name servers of both count, those of DHCPv6 first. */
 	joins = !config->dns_count;

@@ -194,13 +194,17 @@ int packet_open_wire(struct err *err)
 	struct sock_filter code[] = {
 		BPF_STMT(BPF_LD | BPF_W | BPF_ABS,
 			(uint32_t)(SKF_AD_OFF + SKF_AD_PKTTYPE)),
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PACKET_OUTGOING, 9, 0),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PACKET_OUTGOING, 13, 0),
 		BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0), /* the destination's first bytes */
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0x0180c200, 8, 0), /* of bridges */
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0x01000ccc, 7, 0), /* of Cisco */
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0xffffffff, 6, 0),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0x0180c200, 12, 0), /* of bridges */
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0x01000ccc, 11, 0), /* of Cisco */
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0xffffffff, 10, 0),
 		BPF_STMT(BPF_ALU | BPF_AND | BPF_K, 0xffff0000),
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0x33330000, 4, 0), /* IPv6 to many */
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0x33330000, 8, 0), /* IPv6 to many */
+		BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 20), /* a router may answer us alone */
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_ICMPV6, 0, 2),
+		BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 54),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 134, 4, 0), /* RFC 4861 4.2 */
 		BPF_STMT(
 			BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_RANDOM)),
 		BPF_STMT(BPF_ALU | BPF_AND | BPF_K, SAMPLE - 1),

@@ -1044,6 +1044,35 @@ def stray_router_on_the_link(lab):
     await_that(lambda: "fe80::bad" not in lab.show("route", "get", "2001:db8::1"), "the other router", 20)
 
 
+def prefix_option(first):
+    """For advertise(): a prefix to make addresses of, by its first 32 bits in hex."""
+    return f"030440c0{'00000e10' * 2}00000000{first}{'00' * 12}"
+
+
+@test
+def stray_router_with_a_prefix_of_its_own(lab):
+    """The address changes with the router."""
+    lab.link("eth0", "fd00:77::1/64")
+    advertise(lab, options=prefix_option("fd000bad"), source="fe80::bad")
+    client = lab.up("ip=auto6", "keep=600", "nowhere=fd00:bad:")
+    advertise(lab, options=prefix_option("fd000077"), source="fe80::1")
+    client.await_text("address=fd00:77:")
+    await_that(lambda: re.search("via fe80::1 .*src fd00:77:", lab.show("route", "get", "fd00:99::1")), "its route")
+
+
+@test
+def sound_routers_take_turns_with_one_address(lab):
+    """Both have both prefixes, and the server is down."""
+    lab.link("eth0", "fd00:77::1/64")
+    for source in ("fe80::1", "fe80::2"):
+        advertise(lab, options=prefix_option("fd000077") + prefix_option("fd000078"), source=source)
+    client = lab.up("ip=auto6", "keep=600", "nowhere=fd00:")
+    client.await_text("gateway=fe80::1")
+    client.await_text("gateway=fe80::2")
+    time.sleep(2)
+    claim(len(set(re.findall("address=.*", client.text()))) == 1, client.text())
+
+
 @test
 def name_server_of_a_router_that_was_heard_before(lab):
     """The kernel hands name servers on once and keeps none: a later process asks the router again."""
@@ -1143,10 +1172,13 @@ def router_that_does_not_forward(lab):
     claim("proto ra" in lab.show("-6", "route", "show", "default"), monitor.text())
 
 
-def advertise(lab, flags=0, options=""):
+def advertise(lab, flags=0, options="", source="::"):
     """A router on eth0 that says what dnsmasq cannot; options are in hex (RFC 4861 4.2)."""
-    lab.start(lab.outside, ["python3", "-c", f"""import contextlib, socket, time
+    if source != "::":
+        run("ip", "-n", lab.outside, "address", "replace", source + "/64", "dev", "seth0", "nodad")
+    return lab.start(lab.outside, ["python3", "-c", f"""import contextlib, socket, time
 out = socket.socket(socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_ICMPV6)
+out.bind(('{source}', 0, 0, socket.if_nametoindex('seth0')))
 out.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_HOPS, 255)
 out.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_LOOP, 0)
 while not time.sleep(0.5):

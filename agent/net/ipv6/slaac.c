@@ -49,6 +49,12 @@ void slaac_ignore_routers(const struct env *env, const char *link)
 	(void)fs_write_setting(env->sys, env->run_fd, path, "0");
 }
 
+static bool is_usable(const struct nlmsg_address *item)
+{
+	return item->address.family == AF_INET6 && item->scope == RT_SCOPE_UNIVERSE &&
+	       !(item->flags & (IFA_F_TENTATIVE | IFA_F_DADFAILED | IFA_F_DEPRECATED));
+}
+
 /* Prefers the address that is in use, which servers know by now, and a stable one to a
  * temporary one (RFC 8981). */
 static bool find_address(const struct netlink_addresses *list,
@@ -59,10 +65,7 @@ static bool find_address(const struct netlink_addresses *list,
 	for (size_t i = 0; i < list->count; i++) {
 		const struct nlmsg_address *item = &list->items[i];
 
-		if (item->address.family != AF_INET6 ||
-			item->scope != RT_SCOPE_UNIVERSE ||
-			(item->flags &
-				(IFA_F_TENTATIVE | IFA_F_DADFAILED | IFA_F_DEPRECATED)))
+		if (!is_usable(item))
 			continue;
 		if (!found || !(item->flags & IFA_F_TEMPORARY) ||
 			address_equal(&item->address, wanted))
@@ -104,6 +107,21 @@ bool slaac_look(struct netlink *netlink, int index, const struct address *wanted
 	add_routers(&routes, &config);
 	*ret = config;
 	return true;
+}
+
+void slaac_match_router(
+	struct netlink *netlink, const struct wire *wire, struct net_config *config)
+{
+	const struct address *router = config_gateway(config);
+	struct netlink_addresses list;
+
+	if (!router || !wire_is_foreign(wire, router, &config->address) ||
+		netlink_list_addresses(netlink, wire->index, &list, NULL) < 0)
+		return;
+	for (size_t i = 0; i < list.count; i++)
+		if (is_usable(&list.items[i]) &&
+			!wire_is_foreign(wire, router, &list.items[i].address))
+			config->address = list.items[i].address;
 }
 
 /* A new server goes first. One that is known keeps its place: two routers that name different

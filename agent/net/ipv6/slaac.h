@@ -10,6 +10,7 @@
 #include "host/env.h"
 #include "net/config.h"
 #include "net/netlink.h"
+#include "net/wire/wire.h"
 
 /* Before a link goes up (ours): it takes what routers advertise, whatever the defaults of the
  * kernel are, and looks for duplicates of its addresses within a quarter of a second. When it
@@ -25,6 +26,11 @@ void slaac_ignore_routers(const struct env *env, const char *link);
  * is there (family 0: any). Reads only. */
 bool slaac_look(struct netlink *netlink, int index, const struct address *wanted,
 	struct net_config *ret) MUST_USE;
+
+/* Where config has an address from another router than its own, it gets one that fits, if the link
+ * has any. The kernel does not keep which router gave a prefix; wire has heard it. */
+void slaac_match_router(
+	struct netlink *netlink, const struct wire *wire, struct net_config *config);
 
 /* Adds to the names and servers of a link's routers what one of them has said. */
 void slaac_take(struct net_config *known, const struct nlmsg_rdnss *said);

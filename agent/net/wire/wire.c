@@ -7,7 +7,6 @@
 #include <linux/if_ether.h>
 
 #include "base/str.h"
-#include "net/address.h"
 
 /* What follows a frame's length, and names the protocol (IEEE 802.2, SNAP with Cisco's OUI). */
 #define LLC_STP "\x42\x42\x03"
@@ -137,6 +136,47 @@ static bool is_router(const uint8_t *frame, size_t len)
 	       frame[54] == 134; /* RFC 4861 4.2 */
 }
 
+/* The options begin at 70; one of type 3 has a prefix at 16 (RFC 4861 4.6.2). */
+static void read_router(struct wire *wire, const uint8_t *frame, size_t len)
+{
+	struct wire_router said = {.address = {0}};
+	size_t count = 0;
+
+	wire->router = true;
+	memcpy(said.address, frame + 22, sizeof(said.address));
+	for (size_t at = 70; at + 32 <= len && frame[at + 1];
+		at += (size_t)frame[at + 1] * 8)
+		if (frame[at] == 3 && count < WIRE_PREFIXES_MAX)
+			memcpy(said.prefixes[count++], frame + at + 16,
+				sizeof(said.prefixes[0]));
+	for (size_t i = 0; i < WIRE_ROUTERS_MAX; i++)
+		if (!wire->routers[i].address[0] ||
+			!memcmp(wire->routers[i].address, said.address,
+				sizeof(said.address))) {
+			wire->routers[i] = said;
+			break;
+		}
+}
+
+bool wire_is_foreign(const struct wire *wire, const struct address *router,
+	const struct address *address)
+{
+	bool denied = false, advertised = false;
+
+	for (size_t i = 0; i < WIRE_ROUTERS_MAX; i++) {
+		const struct wire_router *one = &wire->routers[i];
+		bool has = false;
+
+		for (size_t k = 0; k < WIRE_PREFIXES_MAX; k++)
+			has |= !memcmp(one->prefixes[k], address->bytes,
+				sizeof(one->prefixes[k]));
+		advertised |= has;
+		denied |= !has &&
+			  !memcmp(one->address, router->bytes, sizeof(one->address));
+	}
+	return denied && advertised;
+}
+
 void wire_take(struct wire *wire, unsigned int vlan, const uint8_t *frame, size_t len)
 {
 	unsigned int type = len > ETH_HLEN ? get16(frame + 12) : 0;
@@ -155,7 +195,7 @@ void wire_take(struct wire *wire, unsigned int vlan, const uint8_t *frame, size_
 	} else if (type < ETH_P_802_3_MIN) {
 		read_llc(wire, frame + ETH_HLEN, len - ETH_HLEN);
 	} else if (is_router(frame, len)) {
-		wire->router = true;
+		read_router(wire, frame, len);
 	} else if (type == ETH_P_IP || type == ETH_P_ARP) {
 		wire->untagged = true;
 	}

@@ -12,10 +12,20 @@
 #include <stdint.h>
 
 #include "base/compiler.h"
+#include "net/address.h"
 #include "net/wire/lacp.h"
 
 #define WIRE_VLANS_MAX 8U
 #define WIRE_TEXT_MAX 256U
+
+#define WIRE_ROUTERS_MAX 4U
+#define WIRE_PREFIXES_MAX 4U
+
+/* A router of IPv6 and the prefixes of its last advertisement, 64 bits of each; the rest is zero. */
+struct wire_router {
+	uint8_t address[16];
+	uint8_t prefixes[WIRE_PREFIXES_MAX][8];
+};
 
 struct wire {
 	int index; /* of the link; 0: nobody listens */
@@ -36,6 +46,7 @@ struct wire {
 	char system[32],
 		port[32];   /* of the switch: printable and without blanks, or "" */
 	bool port_has_name; /* port is a name, not a mere number or MAC address */
+	struct wire_router routers[WIRE_ROUTERS_MAX]; /* the first ones heard */
 	struct lacp lacp;
 	bool settled; /* the machine has its network: this port need not open */
 };
@@ -48,6 +59,11 @@ size_t wire_vlans(const struct wire *wire, unsigned int ids[WIRE_VLANS_MAX]) MUS
 
 /* True when frames of hosts or routers come without a tag: the port is open to them. */
 bool wire_is_open(const struct wire *wire) MUST_USE;
+
+/* True when other routers advertise the prefix of address, and this one was heard not to: it may
+ * not know the way back (RFC 8028). */
+bool wire_is_foreign(const struct wire *wire, const struct address *router,
+	const struct address *address) MUST_USE;
 
 /* Sets text to what was heard: "the switch wants LACP, port 1/0/12 of switch leaf3"; "" after
  * silence. Returns what a person can do about a machine that has no network there, or NULL.
