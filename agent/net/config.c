@@ -113,8 +113,19 @@ void config_prefer_router(struct netlink *netlink, const struct nlmsg_link *link
 	const struct net_config *config)
 {
 	struct nlmsg_route shape = {.index = link->index, .protocol = RTPROT_STATIC};
+	const struct address *gateway = config_gateway(config);
 
 	add_routes(netlink, &shape, config);
+	if (!gateway || gateway->family != AF_INET6)
+		return;
+	/* A unique local address (fc00::/7) gets no answer from global ones (2000::/3) outside of
+	 * its site: for those the kernel chooses the source, by RFC 6724. */
+	shape.destination = (struct address){AF_INET6, 3, {0x20}};
+	shape.gateway = *gateway;
+	shape.metric = 1;
+	if ((config->address.bytes[0] & 0xfe) != 0xfc)
+		shape.source = config->address;
+	IGNORE_RESULT(netlink_add_route(netlink, &shape, NULL));
 }
 
 void config_complete(struct net_config *config, const struct net_config *from, bool joins)

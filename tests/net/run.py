@@ -1074,6 +1074,17 @@ def sound_routers_take_turns_with_one_address(lab):
 
 
 @test
+def global_server_is_asked_from_the_global_address(lab):
+    """The machine's own address is the local one, which came first."""
+    lab.link("eth0", "fd00:77::1/64")
+    advertise(lab, options=prefix_option("fd000077"), source="fe80::1")
+    lab.up("ip=auto6", "keep=600")
+    lab.show("address", "add", "2001:db8:1::5/64", "dev", "eth0", "nodad")
+    for server, source in (("2001:db8:9::1", "2001:db8:1::5"), ("fd00:99::1", "fd00:77:")):
+        claim(f"src {source}" in lab.show("route", "get", server), lab.show("-6", "route"))
+
+
+@test
 def name_server_of_a_router_that_was_heard_before(lab):
     """The kernel hands name servers on once and keeps none: a later process asks the router again."""
     lab.link("eth0", "fd00:77::1/64")
