@@ -311,8 +311,9 @@ static bool parse_rdnss_option(struct nlmsg_bytes option, struct nlmsg_rdnss *rd
 	if (option.len < 8)
 		return false;
 	len = (size_t)option.at[1] * 8;
-	if (len < 16 || len > option.len || !memcmp(option.at + 4, never, sizeof(never)))
+	if (len < 16 || len > option.len)
 		return false;
+	rdnss->withdrawn = !memcmp(option.at + 4, never, sizeof(never));
 	if (option.at[0] == ND_OPTION_DNSSL && len - 8 <= DHCP_MESSAGE_MAX) {
 		struct dhcp_value names = {.len = len - 8};
 

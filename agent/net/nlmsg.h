@@ -97,6 +97,7 @@ struct nlmsg_rdnss {
 	size_t count;
 	struct address servers[NLMSG_RDNSS_MAX];
 	char search[256];
+	bool withdrawn; /* their lifetime is 0 */
 };
 
 /* Starts a request of type with flags and a body (copied). The sequence number is set by

@@ -1085,6 +1085,26 @@ def global_server_is_asked_from_the_global_address(lab):
 
 
 @test
+def routers_join_and_withdraw_their_names(lab):
+    """Two with a server and a search domain each; then one of them says that its own have ended."""
+    def names(number, lifetime):
+        return advertise(lab, options=prefix_option("fd000077") + f"19030000{lifetime:08x}fd000077{number:024x}"
+                         f"1f020000{lifetime:08x}0264{0x30 + number:02x}{'00' * 5}", source=f"fe80::{number}")
+    lab.link("eth0", "fd00:77::1/64")
+    first = names(1, 600)
+    client = lab.up("ip=auto6", "keep=600")
+    names(2, 600)
+    await_that(lambda: "search d1 d2" in lab.resolver(), "both domains")
+    time.sleep(1)
+    applied = client.text().count("\nup\n")
+    time.sleep(2)
+    claim(client.text().count("\nup\n") == applied, "it is applied again and again")
+    first.stop()
+    names(1, 0)
+    await_that(lambda: lab.resolver().startswith("nameserver fd00:77::2\nsearch d2\n"), "the second one's alone")
+
+
+@test
 def name_server_of_a_router_that_was_heard_before(lab):
     """The kernel hands name servers on once and keeps none: a later process asks the router again."""
     lab.link("eth0", "fd00:77::1/64")

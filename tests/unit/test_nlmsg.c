@@ -355,7 +355,7 @@ static void rdnss(void **state UNUSED)
 		bool good;
 	} cases[] = {
 		{24, 3, 600, true},
-		{24, 3, 0, false},
+		{24, 3, 0, true},
 		{24, 2, 600, false},
 		{24, 0, 600, false},
 		{24, 4, 600, false},
@@ -373,6 +373,7 @@ static void rdnss(void **state UNUSED)
 
 		assert_int_equal(nlmsg_parse_rdnss(&view, &found), cases[i].good);
 		if (cases[i].good) {
+			assert_int_equal(found.withdrawn, !cases[i].lifetime);
 			assert_int_equal(found.index, 3);
 			assert_int_equal(found.count, 1);
 			assert_int_equal(found.servers[0].bytes[15], 1);

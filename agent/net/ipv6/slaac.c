@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 #include "base/fs.h"
+#include "base/str.h"
 
 #define SOLICIT_EVERY_MS 4000U /* RFC 4861 10, RTR_SOLICITATION_INTERVAL */
 
@@ -126,22 +127,53 @@ void slaac_match_router(
 
 /* A new server goes first. One that is known keeps its place: two routers that name different
  * ones would change the configuration with each advertisement. */
-static void take_server(struct net_config *known, const struct address *server)
+static void take_server(
+	struct net_config *known, const struct address *server, bool withdrawn)
 {
 	for (size_t i = 0; i < known->dns_count; i++)
-		if (address_equal(&known->dns[i], server))
+		if (address_equal(&known->dns[i], server)) {
+			if (withdrawn)
+				memmove(known->dns + i, known->dns + i + 1,
+					(--known->dns_count - i) * sizeof(known->dns[0]));
 			return;
+		}
+	if (withdrawn)
+		return;
 	memmove(known->dns + 1, known->dns, sizeof(known->dns) - sizeof(known->dns[0]));
 	known->dns[0] = *server;
 	known->dns_count += known->dns_count < NET_SERVERS_MAX;
 }
 
+/* So does a domain; a new one goes last, if it fits. */
+static void take_domain(struct net_config *known, const char *domain, bool withdrawn)
+{
+	struct buf list CLEANUP(buf_done) = BUF_INIT;
+	char before[sizeof(known->search)], *rest = before;
+	bool due = !withdrawn;
+
+	memcpy(before, known->search, sizeof(before));
+	for (const char *one; (one = strsep(&rest, " "));) {
+		bool same = !strcmp(one, domain);
+
+		due &= !same;
+		if (*one && !(same && withdrawn))
+			buf_printf(&list, "%s%s", list.len ? " " : "", one);
+	}
+	if (due)
+		buf_printf(&list, "%s%s", list.len ? " " : "", domain);
+	if (list.len < sizeof(known->search))
+		(void)str_copy(known->search, sizeof(known->search), buf_text(&list));
+}
+
 void slaac_take(struct net_config *known, const struct nlmsg_rdnss *said)
 {
-	if (said->search[0])
-		memcpy(known->search, said->search, sizeof(known->search));
+	char domains[sizeof(said->search)], *rest = domains;
+
+	memcpy(domains, said->search, sizeof(domains));
+	while (rest && *rest)
+		take_domain(known, strsep(&rest, " "), said->withdrawn);
 	for (size_t i = said->count; i-- > 0;)
-		take_server(known, &said->servers[i]);
+		take_server(known, &said->servers[i], said->withdrawn);
 }
 
 void slaac_solicit(

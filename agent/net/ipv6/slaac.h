@@ -32,7 +32,8 @@ bool slaac_look(struct netlink *netlink, int index, const struct address *wanted
 void slaac_match_router(
 	struct netlink *netlink, const struct wire *wire, struct net_config *config);
 
-/* Adds to the names and servers of a link's routers what one of them has said. */
+/* Adds to the names and servers of a link's routers what one of them has said, or removes
+ * what it withdraws. */
 void slaac_take(struct net_config *known, const struct nlmsg_rdnss *said);
 
 /* Asks the routers of a link for an advertisement (RFC 4861 6.3.7). The kernel does so when
