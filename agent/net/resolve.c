@@ -10,7 +10,7 @@
  * which a server refuses to answer, and never searches for a name that has a dot.
  *
  * And musl asks all servers at once, so that a public one may deny a name before the site's own
- * has answered. glibc believes the first of the list, which is therefore asked alone at last.
+ * has answered. Each one is therefore asked alone at last.
  */
 #include "net/resolve.h"
 
@@ -33,7 +33,7 @@
 /* A question that nobody answers costs 2 s (config_write_resolver()), and a connection has
  * 15 s in all. */
 #define SEARCH_MS 8000U
-#define FIRST_SERVER_MS 1000
+#define ONE_SERVER_MS 1000
 #define AGAIN_MS 500 /* the server has the answer in its cache by then */
 
 int __real_getaddrinfo(const char *host, const char *service,
@@ -115,18 +115,15 @@ bool resolve_is_answered(const char *host)
 	return false;
 }
 
-/* getaddrinfo() by the first of several servers alone, for one address. */
-static int ask_first(const char *host, const char *service, const struct addrinfo *hints,
-	struct addrinfo **ret)
+/* getaddrinfo() by one server, for one address. */
+static int ask_one(const char *server, const char *host, const char *service,
+	const struct addrinfo *hints, struct addrinfo **ret)
 {
 	int type = hints->ai_family == AF_INET ? ns_t_a : ns_t_aaaa;
-	char servers[RESOLVE_LINE_MAX], *others = servers, text[INET6_ADDRSTRLEN];
+	char text[INET6_ADDRSTRLEN];
 	uint8_t answer[NS_PACKETSZ];
-	ssize_t len, at = 0;
+	ssize_t at = 0, len = ask_server(server, host, type, ONE_SERVER_MS, answer, &at);
 
-	resolve_read("nameserver", servers);
-	(void)strsep(&others, " ");
-	len = others ? ask_server(servers, host, type, FIRST_SERVER_MS, answer, &at) : 0;
 	if (!len)
 		return EAI_AGAIN;
 	/* The records follow the question; aliases come before the address. */
@@ -147,12 +144,27 @@ static int ask_first(const char *host, const char *service, const struct addrinf
 	return EAI_NONAME;
 }
 
+/* getaddrinfo() by each of several servers alone, until one knows the name. */
+static int ask_each(const char *host, const char *service, const struct addrinfo *hints,
+	struct addrinfo **ret)
+{
+	char servers[RESOLVE_LINE_MAX], *others = servers;
+
+	resolve_read("nameserver", servers);
+	if (!strchr(servers, ' '))
+		return EAI_NONAME;
+	for (int i = 0; i < MAXNS && others; i++)
+		if (ask_one(strsep(&others, " "), host, service, hints, ret) == 0)
+			return 0;
+	return EAI_NONAME;
+}
+
 /* Asks for the name as it is, then in each domain until end_ms. */
 static int look_up(const char *host, const char *service, const struct addrinfo *hints,
-	bool first_alone, uint64_t end_ms, struct addrinfo **ret)
+	bool alone, uint64_t end_ms, struct addrinfo **ret)
 {
 	int (*ask)(const char *, const char *, const struct addrinfo *,
-		struct addrinfo **) = first_alone ? ask_first : __real_getaddrinfo;
+		struct addrinfo **) = alone ? ask_each : __real_getaddrinfo;
 	char name[256], search[RESOLVE_LINE_MAX] = "", *domains = search;
 	int code = ask(host, service, hints, ret);
 

@@ -28,8 +28,8 @@ NAMES = ([f"good.{aaaa}.example" for aaaa in CODES] + [f"{a}.good.example" for a
          + ["nxdomain.nxdomain.example", "none.refused.example", "silent.silent.example"])
 # They are in the second domain; the server refuses to answer for the first.
 SEARCH, SEARCHED = "refused.refused.example good.none.example", ("prov", "prov.boot")
-# The first server alone knows them, and the second one denies them sooner.
-OF_SITE = ("site.good.none.example", "site.none.good.example")
+# One server alone knows them (site: the first, later: the second), and the other one denies them sooner.
+OF_SITE = ("site.good.none.example", "site.none.good.example", "later.good.none.example")
 
 
 class NameServer:
@@ -56,9 +56,10 @@ class NameServer:
                 data = socket.inet_aton(f"127.0.0.{9 if self.asked.count('A moved.none.example') == 1 else 1}")
                 labels[0] = "good"
             how = "refused" if self.refuses else labels[kind == "AAAA"]
-            if labels[0] == "site":
-                how = labels[1 + (kind == "AAAA")] if self.refuses else "nxdomain"
-                time.sleep(0.03 * self.refuses)
+            if labels[0] in ("site", "later"):
+                knows = self.refuses == (labels[0] == "site")
+                how = labels[1 + (kind == "AAAA")] if knows else "nxdomain"
+                time.sleep(0.03 * knows)
             if how == "silent" or labels[0] == "dropped":
                 continue
             answer = b""
