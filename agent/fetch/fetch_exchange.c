@@ -4,6 +4,7 @@
 #include "fetch/fetch_exchange.h"
 
 #include <errno.h>
+#include <net/ethernet.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
@@ -262,11 +263,11 @@ static int set_proxy(CURL *easy, const struct fetch *fetch)
 				      : 0;
 }
 
-/* A header's 40 bytes more must fit through a tunnel of IPv6's least MTU, 1280. */
+/* The size that likely fits through any path, tunnels in tunnels too (RFC 4821 7.2). */
 static int on_socket(void *context, curl_socket_t fd, curlsocktype purpose UNUSED)
 {
 	const struct fetch *fetch = context;
-	int size = 1200;
+	int size = 1024;
 
 	if (fetch->env->small_packets) /* it works without, mostly */
 		(void)setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &size, sizeof(size));
@@ -463,14 +464,15 @@ static int follow_redirect(struct fetch_exchange *exchange, struct err *err)
 }
 
 /* A link with a smaller MTU on the way drops large packets, and says nothing where a firewall
- * drops its ICMP: TCP connects, and then nothing comes. */
+ * drops its ICMP: TCP connects, and then nothing comes, or no more than a small packet with the head. */
 static bool is_swallowed(const struct fetch_exchange *exchange, CURLcode result)
 {
-	curl_off_t connected = 0;
+	curl_off_t connected = 0, received = 0;
 
 	(void)curl_easy_getinfo(exchange->easy, CURLINFO_CONNECT_TIME_T, &connected);
+	(void)curl_easy_getinfo(exchange->easy, CURLINFO_SIZE_DOWNLOAD_T, &received);
 	return result == CURLE_OPERATION_TIMEDOUT &&
-	       (exchange->connected || connected > 0) && exchange->head.status == 0 &&
+	       (exchange->connected || connected > 0) && received < ETH_DATA_LEN &&
 	       !exchange->fetch->env->small_packets;
 }
 
@@ -487,7 +489,7 @@ static int start_smaller(
 		"'%s': the server accepts the connection, and then nothing comes. Does a link on the way drop large packets? Trying small ones; if they help, give the machines that link's MTU by DHCP option 26",
 		url);
 	env->small_packets = true;
-	if (exchange->request.body_type ||
+	if (exchange->request.body_type || exchange->head.status ||
 		used_ms + exchange->fetch->config.limits.connect_ms > exchange->max_ms)
 		return fetch_error_curl(exchange, result, err);
 	(void)curl_multi_remove_handle(exchange->fetch->multi, exchange->easy);

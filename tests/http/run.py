@@ -413,7 +413,16 @@ def small_path_that_drops_large_packets():
             time.sleep(30)
     where.serve = first_silent
     expect(small(url, "connect_ms=1000", "log=1"), r"Does a link on the way drop large packets", r"\nok ")
-    need(sizes[0] > 1200 >= sizes[1], sizes)
+    need(sizes[0] > 1024 >= sizes[1], sizes)
+
+
+@case
+def small_path_that_passes_the_head_alone():
+    """The head of the answer fits into a small packet, and the body does not."""
+    where, url = script(fixed(200, b"role"))
+    where.serve = lambda conn: (conn.recv(4096), conn.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 9000\r\n\r\n"),
+                                time.sleep(30))
+    expect(small(url, "small_ms=1500", "log=1"), r"Does a link on the way drop large packets")
 
 
 @case
