@@ -8,6 +8,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "crypto/certificate.h"
 #include "net/resolve.h"
 
 #define URL_TEXT_MAX 200
@@ -27,13 +28,15 @@ struct certificate_cause {
 	bool clock;
 };
 
+#define OTHER_NAME_SIGN "not match with the expected CN"
+
 static const struct certificate_cause certificate_causes[] = {
 	{"starts in the future", "is not valid yet",
 		"set this machine's clock (promenade.ntp=ADDRESS, DHCP option 42) or issue the certificate anew",
 		true},
 	{"validity has expired", "has expired",
 		"renew it, or fix this machine's clock if that is wrong", true},
-	{"not match with the expected CN", "is for another name than the URL's",
+	{OTHER_NAME_SIGN, "is for another name than the URL's",
 		"use a name that the certificate holds, or issue it for this one", false},
 	{"not correctly signed by the trusted CA", "is by no CA of the policy",
 		"put the server's CA into the policy of the image, or give the server a certificate by that CA",
@@ -200,6 +203,30 @@ static void chain_text(const struct fetch_exchange *exchange, char *text, size_t
 			      : "if that is an intermediate CA, add it to the chain that it sends");
 }
 
+/* The first names of the server's certificate, in a text like that of chain_text(). */
+static void names_text(const struct fetch_exchange *exchange, char *text, size_t size)
+{
+	struct certificate_info has CLEANUP(certificate_info_done) = {.ca = false};
+	const struct curl_certinfo *info = NULL;
+	const struct curl_slist *item = NULL;
+	char names[160] = "";
+
+	if (curl_easy_getinfo(exchange->easy, CURLINFO_CERTINFO, &info) == CURLE_OK &&
+		info && info->num_of_certs > 0)
+		item = info->certinfo[0];
+	while (item && !str_has_prefix(item->data, "Cert:"))
+		item = item->next;
+	if (!item || certificate_read(
+			     item->data + 5, strlen(item->data + 5), "", &has, NULL) < 0)
+		return;
+	for (size_t i = 0; i < has.dns.count; i++)
+		str_add_item(names, sizeof(names), "%s", has.dns.items[i]);
+	for (size_t i = 0; i < has.addresses.count; i++)
+		str_add_item(names, sizeof(names), "%s", has.addresses.items[i]);
+	(void)snprintf(text, size, "it has '%s'; ", names[0] ? names : has.common_name);
+	str_make_printable(text);
+}
+
 static int certificate_error(const struct fetch_exchange *exchange, const char *url,
 	const char *sign, struct err *err)
 {
@@ -217,6 +244,8 @@ static int certificate_error(const struct fetch_exchange *exchange, const char *
 			if (!exchange->identified || trust != FETCH_TRUST_POLICY)
 				cause = other;
 		}
+		if (strcmp(cause->sign, OTHER_NAME_SIGN) == 0)
+			names_text(exchange, chain, sizeof(chain));
 		if (cause->clock)
 			clock_text(clock, sizeof(clock));
 		return err_set(err, E_TLS, "'%s': the server's certificate %s%s; %s%s",
@@ -322,7 +351,7 @@ int fetch_error_curl(
 			return err_set(err, E_TLS, "'%s': %s", url, other_causes[i].text);
 	if (strstr(detail, TLS_ALERT_SIGN))
 		return err_set(err, E_TLS,
-			"'%s': the server refused this machine in the TLS handshake; %s (%s)",
+			"'%s': the server refused this machine in the TLS handshake, or does not serve the URL's name (SNI); %s (%s)",
 			url, words->refused, detail);
 	for (size_t i = 0; i < ARRAY_LEN(curl_causes); i++) {
 		if (curl_causes[i].result != result)

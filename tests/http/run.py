@@ -263,7 +263,7 @@ def small_redirects():
 def small_tls_causes():
     for which, cause in (("expired", r"has expired, by this machine's clock \(20\d\d-.*renew it"),
                          ("future", r"is not valid yet, by this machine's clock .*promenade.ntp"),
-                         ("name", r"is for another name"), ("unknown", r"is by no CA of the policy")):
+                         ("name", r"is for another name.*it has 'somewhere.else'"), ("unknown", r"is by no CA of the policy")):
         where = SITE.https(which)
         where.routes["/x"] = fixed(200, b"role")
         expect(small(where.url("/x")), rf"^E_TLS status=0 .*{cause}")
