@@ -59,7 +59,7 @@ NETPLAN_ONLY = {
           "transmit-checksum-offload virtual-function-count wakeonwlan",
     f"{LINK}.networkmanager": "device name stable-id uuid",
     f"{LINK}.routes[]": "advertised-mss advertised-receive-window congestion-window",
-    f"{LINK}.parameters": "all-members-active packets-per-member path-cost port-priority",
+    f"{LINK}.parameters": "aging-time all-members-active packets-per-member path-cost port-priority",
 }
 NETWORK = [
     Key("network", map_with("role_network", present=True), "network", """

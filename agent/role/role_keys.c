@@ -208,7 +208,7 @@ static const struct field_section map_network_ethernets_parameters = {.fields = 
 	{.key = "fail-over-mac-policy", .type = FIELD_CONSTANT, .choices = (const struct field_choice[]){{"none", 0}, {"active", 0}, {"follow", 0}, {NULL, 0}}},
 	{.key = "primary-reselect-policy", .type = FIELD_CONSTANT, .choices = (const struct field_choice[]){{"always", 0}, {"better", 0}, {"failure", 0}, {NULL, 0}}},
 	{.key = "arp-ip-targets", .type = FIELD_TEXTS, .check = value_address, .max = 16, .unkept = true},
-	{.key = NULL}}, .ignored = offsetof(struct role_network, ignored), .others = "all-members-active packets-per-member path-cost port-priority"};
+	{.key = NULL}}, .ignored = offsetof(struct role_network, ignored), .others = "aging-time all-members-active packets-per-member path-cost port-priority"};
 
 static const struct field_section map_network_ethernets = {.fields = (const struct field[]){
 	{.key = "dhcp4", .type = FIELD_BOOL, .unkept = true},
