@@ -105,8 +105,6 @@ static int turn(struct watch *watch, bool back, struct err *err)
 
 	log_event(LOG_LEVEL_WARN, "network", "change",
 		"the %s network configuration is tried now", back ? "earlier" : "new");
-	if (!back)
-		TRY(trial_keep_earlier(env, err));
 	run(env, before, ARRAY_LEN(before));
 	rc = trial_turn(env, back, err);
 	IGNORE_RESULT(uplink_clear(env->sys, NULL)); /* the manager does what it can */

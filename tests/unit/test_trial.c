@@ -200,6 +200,26 @@ static void test_what_was_never_tried_is_not_refused(void **state)
 	end(&world);
 }
 
+static void test_a_fix_outlasts_a_power_cut(void **state)
+{
+	static const char *const fixed[] = {"fixed", "gone", "added"};
+	int (*const after_cut[])(struct world * world) = {take_back, settle};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(after_cut); i++) {
+		struct world world;
+
+		start(&world);
+		assert_int_equal(write_new(&world), 0);
+		assert_int_equal(take_back(&world), 0);
+		make(&world, paths[0], fixed[0]);
+		make(&world, paths[2], fixed[2]);
+		assert_int_equal(after_cut[i](&world), 0);
+		assert_texts(&world, fixed);
+		end(&world);
+	}
+}
+
 static void test_files_are_not_given_back_from_nothing(void **state)
 {
 	struct world world;
@@ -322,6 +342,7 @@ int main(void)
 		cmocka_unit_test(test_each_effect_may_fail),
 		cmocka_unit_test(test_a_boot_between_the_two_refuses_none),
 		cmocka_unit_test(test_what_was_never_tried_is_not_refused),
+		cmocka_unit_test(test_a_fix_outlasts_a_power_cut),
 		cmocka_unit_test(test_files_are_not_given_back_from_nothing),
 		cmocka_unit_test(test_refused_is_left_out_until_it_is_another),
 		cmocka_unit_test(test_what_was_taken_back_may_be_refused),

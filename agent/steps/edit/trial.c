@@ -105,8 +105,21 @@ static int copy_all(struct env *env, const char *from, const char *to, struct er
 			    : 0;
 }
 
+/* What differs from the earlier configuration after all of it was in place is a person's work.
+ * Before that it may be the rest of a turn. */
+static int keep_earlier(struct env *env, struct err *err)
+{
+	struct stat st;
+
+	if (fs_stat(env->target_fd, BACK, false, &st) < 0 || !st.st_size)
+		return 0;
+	TRY(copy_all(env, "", EARLIER, err));
+	return fs_replace(env->sys, env->target_fd, BACK, &empty, err);
+}
+
 int trial_turn(struct env *env, bool back, struct err *err)
 {
+	static const struct fs_content whole = {"whole\n", 6, 0600};
 	const char *from = back ? EARLIER : TRIED;
 
 	/* `nmcli networking off`, by which a turn begins, must not outlast a power cut. */
@@ -116,16 +129,13 @@ int trial_turn(struct env *env, bool back, struct err *err)
 		TRY(copy_all(env, "", TRIED, err));
 		TRY(fs_replace(env->sys, env->target_fd, BACK, &empty, err));
 	}
+	TRY(keep_earlier(env, err));
 	/* Somebody may have removed it. Without any file there would be no network. */
 	if (!fs_exists(env->target_fd, from))
 		return err_errno(err, ENOENT, "give back '%s'", from);
 	TRY(copy_all(env, from, "", err));
-	return back ? 0 : fs_remove(env->sys, env->target_fd, BACK, err);
-}
-
-int trial_keep_earlier(struct env *env, struct err *err)
-{
-	return copy_all(env, "", EARLIER, err);
+	return back ? fs_replace(env->sys, env->target_fd, BACK, &whole, err)
+		    : fs_remove(env->sys, env->target_fd, BACK, err);
 }
 
 /* Of a step that changes no such file, and of what is taken back, only the step counts. */

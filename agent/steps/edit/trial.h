@@ -8,6 +8,7 @@
  *	earlier/  the files before; made is the record of what the agent had made (steps/made.h)
  *	tried/    the files that are on trial, where the earlier ones are in place: `back`;
  *	          or those that were refused
+ *	back      is empty until all of the earlier ones are in place
  *	refused   `trial` of the last one that failed, and the serial of its role
  *
  * Whatever is copied is complete before the name that speaks of it is there, so that
@@ -44,13 +45,10 @@ bool trial_is_back(const struct env *env) MUST_USE;
 /* True from the refusal of a configuration until another one is put on trial. */
 bool trial_has_refused(const struct env *env) MUST_USE;
 
-/* Puts the earlier configuration in place, or with back false the one on trial. May be killed
- * at any instant, and called again. Errors: errno. */
+/* Puts the earlier configuration in place, or with back false the one on trial. What a person
+ * has changed in either stays a part of it. May be killed at any instant, and called again.
+ * Errors: errno. */
 int trial_turn(struct env *env, bool back, struct err *err) MUST_USE;
-
-/* Makes what a person has changed in the earlier configuration a part of it. Only after
- * trial_turn() has put all of that in place. Errors: errno. */
-int trial_keep_earlier(struct env *env, struct err *err) MUST_USE;
 
 /* Ends the trial: what is in place stays. Errors: errno. */
 int trial_end(struct env *env, struct err *err) MUST_USE;
