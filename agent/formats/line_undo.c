@@ -212,6 +212,28 @@ static int undo(const struct text *before, const struct text *written,
 	return add_lines(ret, now, copied, now->count) < 0 ? -ENOMEM : 1;
 }
 
+/* The lines that only one of the two has; SIZE_MAX when they cannot be compared. */
+static size_t count_differences(const struct text *before, const char *bytes)
+{
+	struct text text CLEANUP(text_done) = {.count = 0};
+	size_t count;
+
+	if (split(bytes, &text) < 0 || match(before, &text) <= 0)
+		return SIZE_MAX;
+	count = before->count + text.count;
+	for (size_t i = 0; i < before->count; i++)
+		count -= text.same[i] == NO_LINE ? 0 : 2;
+	return count;
+}
+
+/* True when undone is nearer to before than now is, or that cannot be told. */
+static bool is_nearer(const struct text *before, const char *undone, const char *now)
+{
+	size_t count = count_differences(before, undone);
+
+	return count == SIZE_MAX || count < count_differences(before, now);
+}
+
 static bool ends_in_line(const char *text)
 {
 	return !*text || str_has_suffix(text, "\n");
@@ -250,8 +272,12 @@ int line_undo(const char *before, const char *written, const char *now, struct b
 		rc = match(&texts[1], &texts[2]);
 	if (rc == 1)
 		rc = undo(&texts[0], &texts[1], &texts[2], &text);
-	if (rc == 1 && buf_add(ret, buf_text(&text),
-			       cut_newline(&text, &texts[0], before, now)) < 0)
+	/* Where a person has put the earlier text back, lines that recur can be taken for written
+	 * ones, and what was removed beside them would come twice. */
+	if (rc == 1 && !is_nearer(&texts[0], buf_text(&text), buf_text(&copies[2])))
+		rc = buf_add_str(ret, now) < 0 ? -ENOMEM : 1;
+	else if (rc == 1 && buf_add(ret, buf_text(&text),
+				    cut_newline(&text, &texts[0], before, now)) < 0)
 		rc = -ENOMEM;
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
 		text_done(&texts[i]);

@@ -45,6 +45,11 @@ static void takes_back_what_was_written(void **state)
 		{"a\ndead\n", "a\n", "a\nnew\ndead\n", "a\nnew\ndead\n"},
 		{"a\n", "a\nours\n", "a\nb\n", "a\nb\n"},
 		{"a\nx\n", "a\nX\n", "a\nb\n", NULL},
+		/* netplan: the original is back, with another address. */
+		{"#\nn:\n v\n e:\n  a:\n   18\n  b:\n   x\n",
+			"n:\n e:\n  b:\n   - x\n v\n",
+			"#\nn:\n v\n e:\n  a:\n   19\n  b:\n   x\n",
+			"#\nn:\n v\n e:\n  a:\n   19\n  b:\n   x\n"},
 		/* daemon.json: its last key has no comma. */
 		{"{\n\"a\": 1\n}\n", "{\n\"a\": 1,\n\"x\": 2\n}\n",
 			"{\n\"p\": 3,\n\"a\": 1,\n\"x\": 2\n}\n",
