@@ -287,14 +287,14 @@ static void add_networkd_network(const struct map *map, const struct map_link *l
 								      : "UseMTU=yes\n");
 }
 
-/* Kind=!* excludes VLANs and bonds, which have the MAC of the link below them. A member gets
+/* Kind= (before systemd 251 only Type=) excludes links with the MAC of one below. A member gets
  * that of its bond, which the other members' files match as well and say the same. */
 static void add_networkd_match(const struct map_link *link, struct buf *text)
 {
 	buf_add_str(text, "[Match]\n");
 	if (link->mac[0])
-		buf_printf(text, "MACAddress=%s%s%s\nKind=!*\n", link->mac,
-			*map_text(link->set, "macaddress") ? " " : "",
+		buf_printf(text, "MACAddress=%s%s%s\nKind=!*\nType=!vlan bond bridge\n",
+			link->mac, *map_text(link->set, "macaddress") ? " " : "",
 			map_text(link->set, "macaddress"));
 	else if (!json_object_get(link->set, "match"))
 		buf_printf(text, "Name=%s\n", link->name);
