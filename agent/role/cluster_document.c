@@ -49,7 +49,8 @@ static void check_machines(const struct tree_node *machines,
 static int parse(const char *bytes, size_t len, struct cluster_document *ret,
 	struct role_mistakes *mistakes)
 {
-	const struct tree_format format = {"a cluster document", "promenade/v1"};
+	const struct tree_format format = {
+		.noun = "a cluster document", .api_version = "promenade/v1"};
 	const struct tree_node *machines;
 
 	TRY(tree_read(bytes, len, &format, &ret->tree, mistakes));

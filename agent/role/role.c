@@ -13,7 +13,8 @@
 static int parse(
 	const char *bytes, size_t len, struct role *ret, struct role_mistakes *mistakes)
 {
-	const struct tree_format format = {"a role", "promenade/v1"};
+	const struct tree_format format = {
+		.noun = "a role", .api_version = "promenade/v1"};
 	struct tree tree CLEANUP(tree_done) = {NULL, NULL};
 	const struct tree_node *kind;
 

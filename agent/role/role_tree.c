@@ -290,6 +290,8 @@ static bool refuse_control(struct builder *builder, const yaml_event_t *event)
 static void refuse_marks(
 	struct builder *builder, const yaml_char_t *anchor, const yaml_char_t *tag)
 {
+	if (builder->format->foreign)
+		return;
 	if (anchor)
 		role_mistake_add(builder->mistakes, builder->place,
 			"anchor '&%s': %s has no anchors; write the value where it is used",
@@ -362,6 +364,25 @@ static int add_node(struct builder *builder, enum tree_kind kind, struct tree_no
 	return attach(builder, node);
 }
 
+static int keep_anchor(
+	const struct builder *builder, const yaml_char_t *anchor, struct tree_node *node)
+{
+	if (!anchor || !builder->format->foreign)
+		return 0;
+	node->anchor = strdup((const char *)anchor);
+	return node->anchor ? 0 : -ENOMEM;
+}
+
+static int count_events(struct builder *builder, size_t count)
+{
+	builder->events += (unsigned int)count;
+	if (builder->events <= TREE_EVENTS_MAX)
+		return 0;
+	role_mistake_add(builder->mistakes, builder->place,
+		"more than %u values and brackets so far", TREE_EVENTS_MAX);
+	return -E_TOO_BIG;
+}
+
 static bool awaits_key(const struct builder *builder)
 {
 	return builder->depth && builder->open[builder->depth - 1]->kind == TREE_MAP &&
@@ -423,11 +444,15 @@ static int take_scalar(struct builder *builder, const yaml_event_t *event)
 	if (awaits_key(builder))
 		return take_key(builder, event);
 	TRY(add_node(builder, TREE_SCALAR, &node));
+	TRY(keep_anchor(builder, event->data.scalar.anchor, node));
 	if (refuse_control(builder, event)) {
 		node->kind = TREE_REFUSED;
 		return 0;
 	}
-	node->plain = event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
+	/* For netplan all values are texts: a password 00123456 is no number. */
+	node->plain = event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
+		      !(builder->format->foreign && event->data.scalar.length > 1 &&
+			      event->data.scalar.value[0] == '0');
 	builder->quoted = event->data.scalar.style == YAML_SINGLE_QUOTED_SCALAR_STYLE ||
 			  event->data.scalar.style == YAML_DOUBLE_QUOTED_SCALAR_STYLE;
 	node->text = strdup((const char *)event->data.scalar.value);
@@ -451,19 +476,53 @@ static int take_start(struct builder *builder, const yaml_event_t *event)
 		return too_deep(builder, builder->place);
 	TRY(add_node(builder, map ? TREE_MAP : TREE_LIST, &node));
 	builder->open[builder->depth++] = node;
+	return keep_anchor(builder,
+		map ? event->data.mapping_start.anchor
+		    : event->data.sequence_start.anchor,
+		node);
+}
+
+/* A copy counts like what is written out, a long text like many values. So the limits of depth
+ * and events also end aliases of aliases, and one inside its own anchor. */
+static int add_copy(struct builder *builder, const struct tree_node *from)
+{
+	struct tree_node *node;
+
+	TRY(count_events(builder, 1 + (from->text ? strlen(from->text) / 64 : 0)));
+	TRY(add_node(builder, from->kind, &node));
+	node->plain = from->plain;
+	if (from->text) {
+		node->text = strdup(from->text);
+		return node->text ? 0 : -ENOMEM;
+	}
+	if (builder->depth == ROLE_DEPTH_MAX)
+		return too_deep(builder, builder->place);
+	builder->open[builder->depth++] = node;
+	for (const struct tree_node *entry = from->first; entry; entry = entry->next) {
+		builder->key = entry->key ? strdup(entry->key) : NULL;
+		if (entry->key && !builder->key)
+			return -ENOMEM;
+		TRY(add_copy(builder, entry));
+	}
+	builder->depth--;
 	return 0;
 }
 
 static int take_alias(struct builder *builder, const yaml_event_t *event)
 {
+	const char *name = (const char *)event->data.alias.anchor;
 	struct tree_node *node;
 
 	if (awaits_key(builder))
 		return refuse_complex_key(builder, event->start_mark);
+	for (node = builder->tree->newest; node && builder->format->foreign;
+		node = node->older)
+		if (node->anchor && strcmp(node->anchor, name) == 0)
+			return add_copy(builder, node);
 	role_mistake_add(builder->mistakes, builder->place,
-		"alias '*%s': %s has no aliases; write the value out",
-		role_show((const char *)event->data.alias.anchor).text,
-		builder->format->noun);
+		"alias '*%s': %s has no %s; write the value out", role_show(name).text,
+		builder->format->noun,
+		builder->format->foreign ? "such anchor" : "aliases");
 	return add_node(builder, TREE_REFUSED, &node);
 }
 
@@ -476,6 +535,8 @@ static int take_document(struct builder *builder, const yaml_event_t *event)
 			strchr(builder->format->noun, ' ') + 1);
 		return 1;
 	}
+	if (builder->format->foreign)
+		return 0;
 	if (event->data.document_start.version_directive ||
 		event->data.document_start.tag_directives.start !=
 			event->data.document_start.tag_directives.end)
@@ -490,11 +551,7 @@ static int take_event(struct builder *builder, const yaml_event_t *event)
 {
 	builder->place = place_of(&event->start_mark);
 	builder->end = place_of(&event->end_mark);
-	if (++builder->events > TREE_EVENTS_MAX) {
-		role_mistake_add(builder->mistakes, builder->place,
-			"more than %u values and brackets so far", TREE_EVENTS_MAX);
-		return -E_TOO_BIG;
-	}
+	TRY(count_events(builder, 1));
 	switch (event->type) {
 	case YAML_DOCUMENT_START_EVENT:
 		return take_document(builder, event);
@@ -603,6 +660,7 @@ void tree_done(struct tree *tree)
 
 		free(node->text);
 		free(node->key);
+		free(node->anchor);
 		free(node);
 		node = older;
 	}

@@ -29,6 +29,7 @@ struct tree_node {
 	char *text; /* scalar; valid UTF-8 without NUL */
 	char *key;  /* of an entry of a map, else NULL */
 	struct role_place key_place;
+	char *anchor;                   /* in a foreign format, or NULL */
 	struct tree_node *first, *last; /* entries of a map or list, in document order */
 	struct tree_node *next;         /* the entry after this one */
 	size_t count;
@@ -44,6 +45,7 @@ struct tree {
 struct tree_format {
 	const char *noun;        /* "a role" */
 	const char *api_version; /* that it begins with; NULL: nothing in particular */
+	bool foreign; /* of another program: an alias is a copy; tags and directives pass */
 };
 
 /* Reads len bytes. 0: *ret is the whole document (caller tree_done()s, also on failure),

@@ -48,13 +48,12 @@ json_t *yaml_of_node(const struct tree_node *node)
 	return json_incref(container);
 }
 
-int yaml_read(
-	const char *bytes, size_t len, const char *name, json_t **ret, struct err *err)
+int yaml_read_as(const struct tree_format *format, const char *bytes, size_t len,
+	const char *name, json_t **ret, struct err *err)
 {
 	struct tree tree CLEANUP(tree_done) = {NULL, NULL};
 	struct role_mistakes mistakes = {.count = 0};
-	const struct tree_format format = {"a Kubernetes object", NULL};
-	int rc = tree_read(bytes, len, &format, &tree, &mistakes);
+	int rc = tree_read(bytes, len, format, &tree, &mistakes);
 
 	if (mistakes.count) {
 		role_mistakes_sort(&mistakes);
@@ -66,6 +65,14 @@ int yaml_read(
 	}
 	*ret = rc < 0 ? NULL : yaml_of_node(tree.root);
 	return *ret ? 0 : err_errno(err, ENOMEM, "read '%s'", name);
+}
+
+int yaml_read(
+	const char *bytes, size_t len, const char *name, json_t **ret, struct err *err)
+{
+	static const struct tree_format format = {.noun = "a Kubernetes object"};
+
+	return yaml_read_as(&format, bytes, len, name, ret, err);
 }
 
 /* Length of the document at bytes: up to the next line that begins with "---", which ends

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/str.h"
 
+struct tree_format;
 struct tree_node;
 
 /* Reads one document of len bytes (at most 256 KiB); name is for messages. Scalars
@@ -24,6 +25,10 @@ struct tree_node;
  * -ENOMEM. */
 int yaml_read(const char *bytes, size_t len, const char *name, json_t **ret,
 	struct err *err) MUST_USE;
+
+/* The same for what is no object of Kubernetes. */
+int yaml_read_as(const struct tree_format *format, const char *bytes, size_t len,
+	const char *name, json_t **ret, struct err *err) MUST_USE;
 
 /* The documents of a stream, split at lines that begin with "---", in order, as one JSON
  * array; empty documents are left out. Otherwise as yaml_read(). */

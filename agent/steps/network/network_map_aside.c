@@ -326,7 +326,8 @@ static int visit_netplan(struct aside *aside, const char *path, const struct buf
 
 	if (!strstr(buf_text(text), "network"))
 		return 0; /* comments alone */
-	if (yaml_read(text->bytes, text->len, path, &root, &why) < 0) {
+	if (yaml_read_as(&os_netplan_format, text->bytes, text->len, path, &root, &why) <
+		0) {
 		if (aside->edits)
 			strlist_printf(&aside->edits->warnings,
 				"'%s' stays as it is beside the role's 'network', because it cannot be read: %s",

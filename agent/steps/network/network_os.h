@@ -16,6 +16,7 @@
 #include "base/str.h"
 #include "host/env.h"
 #include "model/facts.h"
+#include "role/role_tree.h"
 #include "steps/step.h"
 
 /* Where something was read. */
@@ -139,6 +140,9 @@ void os_link_set_own_mac(const struct os_network *os, struct os_link *link,
 /* Notes whether one of these names may be the boot link's. */
 void os_link_set_names(
 	const struct os_network *os, struct os_link *link, const char *names);
+
+/* For tree_read() of netplan's files. */
+extern const struct tree_format os_netplan_format;
 
 /* Reads /etc/netplan. Errors: as os_network_read(). */
 int os_network_read_netplan(struct os_network *os, struct err *err) MUST_USE;

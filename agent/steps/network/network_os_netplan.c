@@ -12,6 +12,8 @@
 
 static const char *const folders[] = {"/etc/netplan", "/usr/lib/netplan", "/lib/netplan"};
 
+const struct tree_format os_netplan_format = {.noun = "a netplan file", .foreign = true};
+
 static const char *text_of(const struct tree_node *node)
 {
 	return node && node->kind == TREE_SCALAR ? node->text : "";
@@ -24,7 +26,7 @@ static bool is_true(const struct tree_node *node)
 	for (size_t i = 0; i < ARRAY_LEN(words); i++)
 		if (strcasecmp(text_of(node), words[i]) == 0)
 			return true;
-	return node && node->kind == TREE_REFUSED; /* an alias may say so */
+	return false;
 }
 
 static void take_renderer(const struct tree_node *node, enum fact_network_manager *ret)
@@ -82,8 +84,8 @@ static int take_definition(struct os_network *os, const struct tree_node *node,
 	link->virtual = !ethernet || strcmp(node->key, "lo") == 0;
 	link->mtu |= tree_child(node, "mtu") != NULL;
 	link->more |= tree_child(node, "routes") || tree_child(node, "nameservers");
-	if (dhcp || node->kind == TREE_REFUSED)
-		link->dhcp = is_true(dhcp ? dhcp : node);
+	if (dhcp)
+		link->dhcp = is_true(dhcp);
 	link->partial |= tree_child(match, "driver") != NULL;
 	if (mac)
 		os_link_set_mac(os, link, text_of(mac));
@@ -118,7 +120,8 @@ static int take_definition(struct os_network *os, const struct tree_node *node,
 static int take_network(
 	struct os_network *os, const struct tree_node *network, struct os_place *place)
 {
-	const struct tree_node *kind = network ? network->first : NULL;
+	const struct tree_node *kind =
+		network && network->kind == TREE_MAP ? network->first : NULL;
 
 	take_renderer(tree_child(network, "renderer"), &os->renderer);
 	for (; kind; kind = kind->next) {
@@ -137,7 +140,6 @@ static int take_network(
 /* A file that does not parse gives nothing to links: netplan refuses it, too. */
 static int read_definitions(struct os_network *os, const char *name, struct err *err)
 {
-	static const struct tree_format format = {.noun = "a netplan file"};
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	struct role_mistakes mistakes = {.count = 0};
 	struct os_place place = {.line = 0};
@@ -150,7 +152,7 @@ static int read_definitions(struct os_network *os, const char *name, struct err 
 	}
 	if (rc < 0) /* a dangling link says nothing */
 		return rc == -ENOENT ? 0 : rc;
-	rc = tree_read(buf_text(&text), text.len, &format, &tree, &mistakes);
+	rc = tree_read(buf_text(&text), text.len, &os_netplan_format, &tree, &mistakes);
 	if (rc == 0)
 		rc = take_network(os, tree_child(tree.root, "network"), &place);
 	return rc == -ENOMEM || rc == -EMLINK
