@@ -193,6 +193,10 @@ static bool is_of_source(const struct source *source, const char *path, char nam
 
 	if (!str_has_prefix(file, source->prefix) || strstr(file, "promenade"))
 		return false;
+	/* The backups that NetworkManager leaves out. */
+	if (str_has_suffix(file, "~") ||
+		(source == &ifcfg_files && has_word("*.bak *.orig *.rej *.rpmnew", file)))
+		return false;
 	(void)snprintf(name, 256, "%.*s",
 		(int)(strlen(file) - prefix - strlen(source->suffix)), file + prefix);
 	return strcmp(name, "lo") != 0;

@@ -102,9 +102,10 @@ static int count_source(struct reader *reader, struct err *err)
 		PIN_INTERFACES, SOURCES_MAX);
 }
 
-/* Reads the files of folder whose names match pattern. Ours is not read, only noted. */
-static int include_matching(
-	struct reader *reader, const char *folder, const char *pattern, struct err *err)
+/* Reads the files of folder whose names match pattern. Ours is not read, only noted.
+ * source-directory leaves out names as those of backups. */
+static int include_matching(struct reader *reader, const char *folder,
+	const char *pattern, bool directory, struct err *err)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 
@@ -117,7 +118,8 @@ static int include_matching(
 	for (size_t i = 0; i < names.count; i++) {
 		char path[512];
 
-		if (fnmatch(pattern, names.items[i], 0) != 0 ||
+		if (fnmatch(pattern, names.items[i], FNM_PERIOD) != 0 ||
+			(directory && strpbrk(names.items[i], ".~")) ||
 			strstr(names.items[i], PIN_OWN_NAME))
 			continue;
 		(void)snprintf(path, sizeof(path), "%s/%s", folder, names.items[i]);
@@ -145,11 +147,11 @@ static int include_all(struct reader *reader, const struct os_place *place,
 			path[strlen(path) - 1] = '\0';
 		slash = strrchr(path, '/');
 		if (directory || !slash) {
-			TRY(include_matching(reader, path, "*", err));
+			TRY(include_matching(reader, path, "*", directory, err));
 			continue;
 		}
 		*slash = '\0';
-		TRY(include_matching(reader, path, slash + 1, err));
+		TRY(include_matching(reader, path, slash + 1, false, err));
 	}
 	return 0;
 }
