@@ -276,6 +276,18 @@ static bool has_lease(const struct map *map, const struct map_link *link)
 	       find_lease(map, link, 0) == lease->vlan_id;
 }
 
+/* A number, which a role may have in quotes. */
+static long long number_or(const json_t *set, const char *path, long long other)
+{
+	const json_t *value = map_get(set, path);
+
+	return json_is_string(value) ? atoll(json_string_value(value))
+	       : value               ? json_integer_value(value)
+				     : other;
+}
+
+#define TABLE_MAIN 254
+
 /* The default route of the link and that family, or NULL. */
 static const json_t *default_route(const struct map_link *link, bool ipv6)
 {
@@ -285,7 +297,7 @@ static const json_t *default_route(const struct map_link *link, bool ipv6)
 	json_array_foreach(json_object_get(link->set, "routes"), at, route)
 	{
 		if (strcmp(map_text(route, "to"), ipv6 ? "::/0" : "0.0.0.0/0") == 0 &&
-			!json_object_get(route, "table") &&
+			number_or(route, "table", TABLE_MAIN) == TABLE_MAIN &&
 			(!*map_text(route, "type") ||
 				strcmp(map_text(route, "type"), "unicast") == 0))
 			return route;
@@ -338,16 +350,6 @@ bool map_has_family(const struct step_context *context, bool ipv6)
 #define RANK_DHCP (1LL << 32)
 #define RANK_FIXED (RANK_DHCP + 1)
 
-/* A number, which a role may have in quotes. */
-static long long metric_or(const json_t *set, const char *path, long long other)
-{
-	const json_t *value = map_get(set, path);
-
-	return json_is_string(value) ? atoll(json_string_value(value))
-	       : value               ? json_integer_value(value)
-				     : other;
-}
-
 /* True when the OS may have its default route on a NIC that the map leaves to it. */
 static bool leaves_uplink(const struct map *map)
 {
@@ -369,6 +371,8 @@ int map_node_address(
 	*address = '\0';
 	TRY(map_read(context, &map, NULL));
 	best = RANK_FIXED + !leaves_uplink(&map);
+	if (!leaves_uplink(&map) && !map_has_family(context, ipv6))
+		ipv6 = !ipv6;
 	for (size_t i = 0; i < map.count; i++) {
 		const struct map_link *link = &map.links[i];
 		const json_t *route = default_route(link, ipv6);
@@ -381,8 +385,8 @@ int map_node_address(
 			(void)str_copy(
 				found, sizeof(found), context->facts->lease.address);
 		/* DHCP gives a default route, too. */
-		rank = route    ? metric_or(route, "metric", 0)
-		       : dhcp   ? metric_or(link->set,
+		rank = route    ? number_or(route, "metric", 0)
+		       : dhcp   ? number_or(link->set,
                                         ipv6 ? "dhcp6-overrides.route-metric"
 					       : "dhcp4-overrides.route-metric",
 					  RANK_DHCP)
