@@ -83,6 +83,7 @@ NIC = "[Match]\nName=enp0s3\n[Network]\n"
 ETHERNET = "type=ethernet\ninterface-name=enp0s3\n"
 BOND = ", bonds: {{bond0: {{interfaces: [enp0s3, enp0s4], {}}}}}"
 VLAN = ", vlans: {{vlan10: {{id: 10, link: enp0s3, {}}}}}"
+STORAGE = network("enp0s4: {addresses: [10.0.0.17/24]}")
 
 # name: (manager, files of the OS, --node-ip or None, what the control plane says: "" for that address, settings)
 CASES = {
@@ -166,6 +167,27 @@ CASES = {
     # It is not clear which link is the one that booted.
     "two-static": ("netplan", netplan("eth0: {addresses: [10.0.0.17/24]}, eth1: {addresses: [10.1.0.17/24]}"), None, UNKNOWN),
     "dhcp-or-static": ("netplan", netplan("eth0: {dhcp4: true}, eth1: {addresses: [10.1.0.17/24]}"), None, LIKELY),
+    # The role's map names another NIC alone.
+    "beside-netplan": ("netplan", netplan("all: {match: {name: 'en*'}, dhcp4: true}"), V4, "", STORAGE),
+    "beside-networkmanager": ("networkmanager", {}, V4, "", STORAGE),
+    "beside-ifupdown": ("ifupdown", interfaces("auto enp0s3\niface enp0s3 inet dhcp\n"), V4, "", STORAGE),
+    "beside-static": ("networkd", networkd(NIC + "Address=192.0.2.17/24\n"), "192.0.2.17", "", STORAGE),
+    "beside-nothing": ("networkd", {}, None, UNKNOWN, STORAGE),
+    # The map has the main table by its number, or the other family alone.
+    "map-main-table": ("networkd", {}, "10.0.0.17", "", network(
+        "boot: {addresses: [192.0.2.17/24]}, "
+        "enp0s4: {addresses: [10.0.0.17/24], routes: [{to: default, via: 10.0.0.1, table: 254}]}")),
+    "map-ipv6-alone": ("networkd", {}, "2001:db8::17", "", network("boot: {addresses: ['2001:db8::17/64']}")),
+    # What the managers leave out, and what else YAML has.
+    "backup-ifupdown": ("ifupdown", {
+        **interfaces("source-directory interfaces.d\nauto enp0s3\n"),
+        "etc/network/interfaces.d/a.old": "iface enp0s3 inet static\n  address 192.0.2.18/24\n",
+        "etc/network/interfaces.d/b": "iface enp0s3 inet static\n  address 192.0.2.17/24\n"}, "192.0.2.17"),
+    "backup-rhel-8": ("networkmanager", {"etc/sysconfig/network-scripts/ifcfg-enp0s3.bak":
+                                         "DEVICE=enp0s3\nONBOOT=yes\nIPADDR=192.0.2.18\n"}, V4),
+    "netplan-list": ("netplan", {"etc/netplan/50.yaml": "network: [a]\n"}, V4),
+    "netplan-alias": ("netplan", netplan("enp0s4: &a {addresses: [192.0.2.17/24]}, enp0s3: *a"), "192.0.2.17"),
+    "netplan-alias-in-itself": ("netplan", netplan("enp0s4: &a {b: *a, c: *a}"), V4),
     # Distributions, installers and clouds.
     "debian-11": ("networkd", {  # what its systemd brings for containers
         "usr/lib/systemd/network/80-container-ve.network": "[Match]\nName=ve-*\nDriver=veth\n[Network]\nAddress=0.0.0.0/28\n",
@@ -201,7 +223,7 @@ CASES = {
         "enp0s4: {addresses: [10.0.0.17/24], routes: [{to: default, via: 10.0.0.1, metric: 500}]}")),
     "map-unreachable": ("networkd", {}, V4, "", network(
         "boot: {dhcp4: true}, enp0s4: {addresses: [10.0.0.17/24], routes: [{to: 0.0.0.0/0, type: unreachable, metric: 9999}]}")),
-    "map-storage-alone": ("networkd", networkd(NIC + "DHCP=yes\n"), None, UNKNOWN, network("enp0s4: {addresses: [10.0.0.17/24]}")),
+    "map-storage-alone": ("networkd", networkd(NIC + "DHCP=yes\n"), V4, "", STORAGE),
     # Somebody names the address.
     "role-node-ip": ("netplan", netplan("eth0: {dhcp4: true}, eth1: {addresses: [10.1.0.17/24]}"),
                      "10.1.0.17", "", {"args": "node-ip: 10.1.0.17"}),

@@ -135,11 +135,22 @@ static bool is_refused(const struct step_context *context)
 	return false;
 }
 
+/* link: NULL where the OS has none, and only NetworkManager asks for DHCP then. */
+static bool is_of_boot_nic(const struct os_network *os, const struct os_link *link)
+{
+	if (link && !link->dhcp)
+		return os_is_boot_link(link);
+	return os->lease->client_id[0] &&
+	       (link ? !link->other && !link->virtual
+		     : os->manager == FACT_NETWORK_NETWORKMANAGER);
+}
+
 int kubelet_node_ip(
 	const struct step_context *context, char address[64], bool *ret_certain)
 {
 	struct os_network os CLEANUP(os_network_done) = {.env = NULL};
 	struct node_address found;
+	int beside_map = 0;
 
 	*address = '\0';
 	*ret_certain = true;
@@ -149,8 +160,10 @@ int kubelet_node_ip(
 	if (context->role->network.present &&
 		context->facts->target.network_manager != FACT_NETWORK_NONE &&
 		!is_refused(context)) {
-		TRY(map_node_address(context, address, ret_certain));
-		if (*ret_certain || context->facts->lease.known)
+		beside_map = map_node_address(context, address, ret_certain);
+		if (beside_map < 0)
+			return beside_map;
+		if (!beside_map && (*ret_certain || context->facts->lease.known))
 			return 0;
 		*ret_certain = true;
 	}
@@ -158,6 +171,9 @@ int kubelet_node_ip(
 		return find_without_lease(context, address);
 	TRY(os_network_read(context, &os, NULL));
 	found = os_node_address(&os);
+	/* The map may set aside what the OS says of other links, and nothing is added. */
+	if (beside_map && !is_of_boot_nic(&os, found.link))
+		found = (struct node_address){.certain = false};
 	(void)str_copy(address, 64, found.address);
 	*ret_certain = found.certain;
 	return 0;

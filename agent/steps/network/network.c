@@ -4,7 +4,7 @@
  * configuration stays in force; where it uses DHCP, the client is made to send the client
  * identifier that the initramfs sent, so that the server gives the same lease. A boot link
  * that the OS does not configure is configured. With `network:` in the role, that is the
- * configuration (network_map.h).
+ * configuration (network_map.h), and only a boot link that it leaves to the OS is pinned.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -141,6 +141,14 @@ static int add_networkd_copy(
 	return edits_add_link(edits, file, link->file, "as the OS has the link");
 }
 
+/* The role's map sets the file aside, or replaces netplan's pattern by a definition that has
+ * the pin. */
+static bool goes_aside(const struct os_link *link, struct edits *edits)
+{
+	return edits_find(edits, link->file) ||
+	       (!link->named && !link->mine && edits_find(edits, link->place.path));
+}
+
 static int add_networkd_copies(const struct pin *pin, struct edits *edits)
 {
 	for (size_t i = 0; i < pin->os->count; i++) {
@@ -148,7 +156,8 @@ static int add_networkd_copies(const struct pin *pin, struct edits *edits)
 
 		if (link->dhcp && !link->other && !link->virtual && !link->port &&
 			!(pin->dhcp && (link->identified || link->pinned)) &&
-			link->renderer != FACT_NETWORK_NETWORKMANAGER)
+			link->renderer != FACT_NETWORK_NETWORKMANAGER &&
+			!goes_aside(link, edits))
 			TRY(add_networkd_copy(pin, link, edits));
 		if (os_is_boot_link(link))
 			break; /* no later one counts */
@@ -349,6 +358,32 @@ static int pin_for_manager(const struct pin *pin, struct edits *edits)
 	return 0;
 }
 
+/* Beside the role's map, the boot NIC gets no configuration of ours; where the OS has DHCP on
+ * it, that asks for the same lease. */
+static int pin_beside_map(const struct pin *pin, struct edits *edits, struct err *err)
+{
+	enum fact_network_manager manager = pin->os->manager;
+	size_t first = edits->count;
+	bool by_networkmanager;
+	int rc = 0;
+
+	if (!pin->dhcp || !os_uses_dhcp(pin->os))
+		return 0;
+	if (manager == FACT_NETWORK_IFUPDOWN)
+		return edits_find(edits, PIN_DHCLIENT) || edits_find(edits, PIN_DHCPCD)
+			       ? 0
+			       : pin_dhcp_client(pin, edits, err);
+	(void)has_both_renderers(pin->os, &by_networkmanager);
+	if (manager != FACT_NETWORK_NETWORKMANAGER)
+		rc = add_networkd_copies(pin, edits);
+	if (rc == 0 &&
+		(by_networkmanager || pin->os->renderer == FACT_NETWORK_NETWORKMANAGER))
+		rc = add_default(pin, edits);
+	for (size_t i = first; i < edits->count; i++)
+		edits->items[i].owner = step_network_ops.name;
+	return rc < 0 ? err_errno(err, ENOMEM, "pin the address") : 0;
+}
+
 static int network_compute(
 	struct step_context *context, struct edits *ret, struct err *err)
 {
@@ -357,14 +392,19 @@ static int network_compute(
 	struct map_link link;
 	struct pin pin;
 
-	if (context->role->network.present)
-		return map_compute(context, ret, err);
+	if (context->role->network.present) {
+		TRY(map_compute(context, ret, err));
+		if (!map_leaves_boot_nic(context))
+			return 0;
+	}
 	if (!context->role->node.pin_address || !context->facts->lease.known)
 		return 0;
 	TRY(os_network_read(context, &os, err));
 	if (!os.pinned) /* describe_address() says so */
 		return 0;
 	TRY(pin_init(&pin, &os, err));
+	if (context->role->network.present)
+		return pin_beside_map(&pin, ret, err);
 	TRY(read_own_link(&pin, &link, &root, err));
 	if (pin_for_manager(&pin, ret) < 0)
 		return err_errno(err, ENOMEM, "pin the address");

@@ -361,6 +361,23 @@ static bool leaves_uplink(const struct map *map)
 	return json_object_size(map_get(map->root, "ethernets")) < facts->nic_count;
 }
 
+bool map_leaves_boot_nic(const struct step_context *context)
+{
+	struct map map CLEANUP(map_done) = {.root = NULL};
+	const struct fact_lease *lease = &context->facts->lease;
+
+	if (!lease->known || map_read(context, &map, NULL) < 0)
+		return false;
+	for (size_t i = 0; i < map.count; i++) {
+		const struct map_link *link = &map.links[i];
+
+		if (link->kind == MAP_ETHERNET && strcmp(link->id, "lo") != 0 &&
+			(!link->mac[0] || strcasecmp(link->mac, lease->mac) == 0))
+			return false;
+	}
+	return true;
+}
+
 int map_node_address(
 	const struct step_context *context, char address[64], bool *ret_certain)
 {
@@ -398,7 +415,7 @@ int map_node_address(
 		}
 	}
 	*ret_certain = *address != '\0';
-	return 0;
+	return !*address && best == RANK_FIXED && map_leaves_boot_nic(context);
 }
 
 /* The client identifier by which the DHCP server knows the machine. */

@@ -71,8 +71,12 @@ const struct map_link *map_above(
 /* True when the role's map gives a link addresses of that family. */
 bool map_has_family(const struct step_context *context, bool ipv6) MUST_USE;
 
+/* True when the NIC of this boot's lease is none of the map's for sure. */
+bool map_leaves_boot_nic(const struct step_context *context) MUST_USE;
+
 /* The address that the node will have: that of the link with the default route. certain is
- * false where kubelet must find it out. Errors: -ENOMEM. */
+ * false where kubelet must find it out. Returns 1 when the map leaves that route and the boot NIC
+ * to the OS. Errors: -ENOMEM. */
 int map_node_address(
 	const struct step_context *context, char address[64], bool *ret_certain) MUST_USE;
 

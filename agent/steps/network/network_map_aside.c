@@ -289,6 +289,11 @@ static int keep_for_others(
 		TRY(json_object_set_new(kind, name, copy));
 		TRY(json_object_set_new(
 			json_object_get(copy, "match"), "macaddress", json_string(mac)));
+		if (map->context->role->node.pin_address &&
+			strcmp(mac, facts->lease.mac) == 0 &&
+			!json_object_get(copy, "dhcp-identifier"))
+			TRY(json_object_set_new(
+				copy, "dhcp-identifier", json_string("mac")));
 	}
 	return 0;
 }

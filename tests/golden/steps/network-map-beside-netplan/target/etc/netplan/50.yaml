@@ -1,0 +1,3 @@
+network:
+  ethernets:
+    all-en: {match: {name: "en*"}, dhcp4: true}
