@@ -142,6 +142,7 @@ static void nic_without_a_driver_is_named(void **state UNUSED)
 {
 	struct fact_unclaimed nic = {"0000:3b:00.0", "network", 0x1077, 0x8070};
 	const struct facts facts = {.unclaimed = &nic, .unclaimed_count = 1};
+	const struct cmdline_ip by_dhcp = {.method = CMDLINE_IP_DHCP};
 	struct wire wires[1] = {{.since_ms = 0}};
 	struct net net = {.request = {.facts = &facts}, .wires = wires, .boot_name = ""};
 	struct net_wait wait CLEANUP(net_wait_done) = {.advice = NULL};
@@ -152,7 +153,7 @@ static void nic_without_a_driver_is_named(void **state UNUSED)
 		"no driver in this image claims the network controller 1077:8070 at 0000:3b:00.0; add it with `make initramfs ADD=1077:8070`");
 	assert_null(wait.advice); /* that is one */
 	net_wait_done(&wait);
-	net.links[0] = (struct net_link){.present = true, .boot = true};
+	net.links[0] = (struct net_link){.present = true, .boot = true, .ip = &by_dhcp};
 	net.count = 1;
 	net.boot = &net.links[0];
 	net_wait_describe(&net, 0, &wait);
