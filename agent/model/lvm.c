@@ -10,6 +10,10 @@
 
 #define DEPTH_MAX 8U
 
+/* What searching one text may cost, several times what a thousand volumes need. A hostile one could
+ * hold the boot for minutes; beyond this nothing is found in it. */
+#define STEPS_MAX 10000000U
+
 static uint64_t get64(const unsigned char *bytes)
 {
 	uint64_t value;
@@ -56,7 +60,8 @@ bool lvm_find_text(const unsigned char header[LVM_SECTOR], struct lvm_place *ret
 struct lvm_node {
 	const char *name, *value; /* in the text; no value: a section */
 	size_t name_len, value_len;
-	size_t end; /* the node behind this one and all in it */
+	size_t end;   /* the node behind this one and all in it */
+	size_t steps; /* of the first: what all searches have cost */
 };
 
 static const char *skip_space(const char *p)
@@ -127,13 +132,20 @@ static bool is_named(const struct lvm_node *node, const char *name)
 	       memcmp(node->name, name, node->name_len) == 0;
 }
 
+static bool may_spend(const struct lvm_copy *group, size_t steps)
+{
+	return (group->nodes->steps += steps) < STEPS_MAX;
+}
+
 /* The node of this name in a section; NULL: none, also in no section. */
 static const struct lvm_node *find(
 	const struct lvm_copy *group, const struct lvm_node *section, const char *name)
 {
 	for (size_t i = section ? (size_t)(section - group->nodes) + 1 : 0;
-		section && i < section->end; i = group->nodes[i].end)
-		if (is_named(&group->nodes[i], name))
+		section && i < section->end && may_spend(group, 1);
+		i = group->nodes[i].end)
+		if (is_named(&group->nodes[i], name) &&
+			may_spend(group, group->nodes[i].value_len))
 			return &group->nodes[i];
 	return NULL;
 }
@@ -208,7 +220,8 @@ static bool get_name(const struct lvm_node *node, char ret[LVM_NAME_SIZE])
 /* The group is the one section at the top. */
 static const struct lvm_node *find_group(const struct lvm_copy *group)
 {
-	for (size_t i = 1; i < group->node_count; i = group->nodes[i].end)
+	for (size_t i = 1; i < group->node_count && may_spend(group, 1);
+		i = group->nodes[i].end)
 		if (!group->nodes[i].value)
 			return &group->nodes[i];
 	return NULL;
@@ -231,13 +244,23 @@ void lvm_copy_done(struct lvm_copy *copy)
 	*copy = (struct lvm_copy){.member = NULL};
 }
 
+/* By lvmlockd, or by the older clvmd. */
+static bool is_shared(const struct lvm_copy *group)
+{
+	const struct lvm_node *top = find_group(group);
+	char lock[32];
+
+	get_string(group, top, "lock_type", lock, sizeof(lock));
+	return (lock[0] && strcmp(lock, "none") != 0) ||
+	       has_word(group, top, "status", "CLUSTERED");
+}
+
 int lvm_check_group(const struct lvm_copy *group, struct err *err)
 {
 	const struct lvm_node *top = find_group(group);
-	char owner[LVM_NAME_SIZE], lock[32];
+	char owner[LVM_NAME_SIZE];
 
 	get_string(group, top, "system_id", owner, sizeof(owner));
-	get_string(group, top, "lock_type", lock, sizeof(lock));
 	if (has_word(group, top, "status", "EXPORTED"))
 		return err_set(err, E_ROOT,
 			"VG '%s' is exported; `vgimport %s` makes it usable", group->name,
@@ -246,19 +269,21 @@ int lvm_check_group(const struct lvm_copy *group, struct err *err)
 		return err_set(err, E_ROOT,
 			"VG '%s' belongs to the system ID '%s'; `vgchange --systemid '' %s` on that machine gives it up",
 			group->name, owner, group->name);
-	if (lock[0] && strcmp(lock, "none") != 0)
+	if (is_shared(group))
 		return err_set(err, E_ROOT,
-			"VG '%s' is shared by '%s', which is not supported yet",
-			group->name, lock);
+			"VG '%s' is shared with other machines, which is not supported yet",
+			group->name);
 	return 0;
 }
 
-/* "MAJOR:MINOR" of the physical volume with this id; NULL: it is not here. */
+/* "MAJOR:MINOR" of the physical volume with this id; NULL: it is not here, or says that it is
+ * another group's. */
 static const char *find_disk(const struct lvm_copy *group, const char *id)
 {
 	for (const struct lvm_copy *here = group->all;
 		here < group->all + group->all_count; here++)
-		if (strcmp(here->member->uuid, id) == 0 && here->number[0])
+		if (strcmp(here->member->uuid, id) == 0 && here->number[0] &&
+			(!here->name[0] || strcmp(here->id, group->id) == 0))
 			return here->number;
 	return NULL;
 }
@@ -441,18 +466,12 @@ bool lvm_has_volume(const struct lvm_copy *group, const struct lvm_volume *volum
 
 void lvm_describe(const struct lvm_copy *group, char *text, size_t size)
 {
-	const struct lvm_node *top = find_group(group);
 	struct buf line CLEANUP(buf_done) = BUF_INIT;
 	struct lvm_volume volume;
 	size_t at = 0;
-	char lock[32];
 
-	get_string(group, top, "lock_type", lock, sizeof(lock));
 	buf_printf(&line, "%s%schange %llu:", group->name,
-		(lock[0] && strcmp(lock, "none") != 0) ||
-				has_word(group, top, "status", "CLUSTERED")
-			? FACT_GROUP_SHARED
-			: " (",
+		is_shared(group) ? FACT_GROUP_SHARED : " (",
 		(unsigned long long)group->seqno);
 	while (line.len < size &&
 		lvm_next_volume(group, &at, &volume, &(struct err)ERR_INIT)) {

@@ -92,6 +92,9 @@ static void texts(void **state UNUSED)
 		{"pvmove", "", "",
 			"vg0/root vg0-root: on another LV (pvmove0), which is not supported yet; if `pvmove` was cut short, let it end\n",
 			2},
+		{"linear-and-striped", "\"RESIZEABLE\"", "\"CLUSTERED\"",
+			"VG 'a-b' is shared with other machines, which is not supported yet\n",
+			2},
 		/* A hostile text. */
 		{"linear-and-striped", "root {", "r/.t {", "a-b/? : " DAMAGED STRIPED, 2},
 		{"linear-and-striped", "a-b {", "../ {", "damaged\n", 2},
@@ -133,6 +136,50 @@ static void texts(void **state UNUSED)
 	}
 }
 
+/* A group may name a disk that has gone over to another one, or that was never its own. */
+static void disk_of_another_group(void **state UNUSED)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct fact_partition members[] = {
+		{.uuid = "VZB40A-1rQE-GtC0-NmeN-2GCm-se8K-7OMMt7"},
+		{.uuid = "G8Y7O9-tFvB-BEwn-pelh-rhjV-Pdwh-e6CuL5"}};
+	struct lvm_copy copies[] = {
+		{.member = &members[0], .number = "254:0", .all = copies, .all_count = 2},
+		{.member = &members[1],
+			.number = "254:16",
+			.name = "vg0",
+			.id = "other"}};
+	struct lvm_volume volume;
+	size_t at = 0;
+
+	read_file("linear-and-striped", &text);
+	copies->text = strdup(text.bytes);
+	lvm_parse(copies);
+	assert_int_equal(lvm_next_volume(copies, &at, &volume, NULL), -E_ROOT);
+	lvm_copy_done(copies);
+}
+
+/* Each of many stripes is looked up behind many other keys. */
+static void slow_text(void **state UNUSED)
+{
+	struct buf real CLEANUP(buf_done) = BUF_INIT, text CLEANUP(buf_done) = BUF_INIT,
+			found CLEANUP(buf_done) = BUF_INIT;
+	const char *at;
+
+	read_file("linear-and-striped", &real);
+	at = strstr(real.bytes, "stripe_count = 2");
+	while (text.len < 4000)
+		buf_add_str(&text, "a=1 ");
+	buf_add(&text, real.bytes, (size_t)(at - real.bytes));
+	buf_add_str(&text, "stripe_count = 60000 stripes = [");
+	for (int i = 0; i < 60000; i++)
+		buf_add_str(&text, "\"pv0\",0,");
+	buf_printf(&text, "] %s", at);
+	describe(text.bytes, 2, &found);
+	assert_non_null(strstr(buf_text(&found), ROOT));
+	assert_null(strstr(buf_text(&found), "striped 60000"));
+}
+
 static void area(void **state UNUSED)
 {
 	struct buf header CLEANUP(buf_done) = BUF_INIT;
@@ -156,6 +203,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(texts),
+		cmocka_unit_test(disk_of_another_group),
+		cmocka_unit_test(slow_text),
 		cmocka_unit_test(area),
 	};
 
