@@ -247,7 +247,9 @@ static int find_boot(struct step_context *context, bool known,
 			const struct fact_partition *part =
 				&facts->disks[d].partitions[p];
 
-			if (!starts_hidden_root(context, part, known, &plan))
+			/* A logical volume may be a pod's, with all that is looked for. */
+			if (storage_is_lv(&facts->disks[d]) ||
+				!starts_hidden_root(context, part, known, &plan))
 				continue;
 			has_twin = found && are_twins(facts, found, part) &&
 				   strcmp(first.kernel, plan.kernel) == 0 &&

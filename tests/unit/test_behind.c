@@ -66,6 +66,20 @@ static void test_open(void **state)
 	assert_true(plan_sees_root(&w->facts, &root));
 }
 
+/* Whoever has a logical volume, as a pod may, can put there a kernel, the note and the word "iscsi". */
+static void test_volume_is_no_boot(void **state)
+{
+	struct world *w = *state;
+
+	(void)str_copy(w->env.target_path, sizeof(w->env.target_path), "/sysroot");
+	make_boot(w, 0, "ext4");
+	w->disk.partition_count = 2;
+	(void)str_copy(w->parts[1].type, sizeof(w->parts[1].type), "crypto_LUKS");
+	assert_int_equal(look(w, false), 0);
+	(void)str_copy(w->disk.id, sizeof(w->disk.id), "dm-uuid-LVM-1");
+	assert_int_equal(look(w, false), -E_ROOT);
+}
+
 /* The disk may be that of a virtual machine, which runs meanwhile: no journal is replayed. */
 static void test_look_writes_nothing(void **state)
 {
@@ -142,6 +156,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_open),
+		TEST(test_volume_is_no_boot),
 		TEST(test_look_writes_nothing),
 		TEST(test_half_is_not_written),
 		TEST(test_unit),
