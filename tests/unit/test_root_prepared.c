@@ -82,6 +82,27 @@ static void test_search(void **state)
 	assert_true(root_needs_check(&w->env, &w->parts[0]));
 }
 
+/* An OS that is not taken has no say in which disks are mapped, and under which names. */
+static void test_multipath_is_the_roots(void **state)
+{
+	struct world *w = *state;
+	struct root_prepared prepared;
+
+	for (int i = 0; i < 2; i++) {
+		make_volume(w, i, "ext4", "root");
+		put_record(w, i, "a role\n", "1\n");
+		open_volume(w, i, NULL);
+		put(w, "usr/lib/systemd/system/multipathd.service", "");
+		put(w, "etc/systemd/system/sysinit.target.wants/multipathd.service", "");
+		put(w, "etc/multipath/wwids", i ? "/35b/\n" : "/35a/\n");
+		close_volume(w);
+	}
+	assert_string_equal(found_on(w), "");
+	look(w, &w->parts[1], &prepared);
+	root_prepared_done(&prepared);
+	assert_string_equal(buf_text(&w->env.multipath), "/35b/\n");
+}
+
 /* Whoever may write to a data disk does not decide what the machine becomes. */
 static void test_search_believes_root_alone(void **state)
 {
@@ -447,6 +468,7 @@ int main(void)
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 	const struct CMUnitTest tests[] = {
 		TEST(test_search),
+		TEST(test_multipath_is_the_roots),
 		TEST(test_search_believes_root_alone),
 		TEST(test_search_wants_proof),
 		TEST(test_search_with_a_broken_tpm),

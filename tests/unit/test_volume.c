@@ -167,10 +167,10 @@ static void test_no_disk(void **state UNUSED)
 	temp_root_text(
 		&root, "etc/systemd/system/sysinit.target.wants/multipathd.service", "");
 	temp_root_text(&root, "etc/multipath/wwids", "# Valid WWIDs:\n");
-	multipath_ask(&root.env, root.env.run_fd);
+	multipath_ask(root.env.run_fd, &root.env.multipath);
 	assert_int_equal(root.env.multipath.len, 0);
 	temp_root_text(&root, "etc/multipath/wwids", "# Valid WWIDs:\n/35a/\n");
-	multipath_ask(&root.env, root.env.run_fd);
+	multipath_ask(root.env.run_fd, &root.env.multipath);
 	assert_int_not_equal(root.env.multipath.len, 0);
 	temp_root_close(&root);
 }

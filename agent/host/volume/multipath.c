@@ -14,18 +14,17 @@
 #include "host/volume/volume.h"
 #include "model/storage.h"
 
-void multipath_ask(struct env *env, int fd)
+void multipath_ask(int fd, struct buf *ret)
 {
 	struct buf names CLEANUP(buf_done) = BUF_INIT;
 
-	if (env->multipath.len || !probe_unit_enabled(fd, "multipathd.service") ||
-		fs_read(fd, "etc/multipath/wwids", FS_TEXT_MAX, &env->multipath, NULL) <
-			0)
+	if (!probe_unit_enabled(fd, "multipathd.service") ||
+		fs_read(fd, "etc/multipath/wwids", FS_TEXT_MAX, ret, NULL) < 0)
 		return;
-	if (!strchr(buf_text(&env->multipath), '/'))
-		buf_done(&env->multipath); /* multipathd runs, and has no disk */
+	if (!strchr(buf_text(ret), '/'))
+		buf_done(ret); /* multipathd runs, and has no disk */
 	else if (fs_read(fd, "etc/multipath/bindings", FS_TEXT_MAX, &names, NULL) == 0)
-		IGNORE_RESULT(buf_printf(&env->multipath, "\n%s", buf_text(&names)));
+		IGNORE_RESULT(buf_printf(ret, "\n%s", buf_text(&names)));
 }
 
 /* The name by which the OS has the disk, whose id is as scsi_id writes it: wwids

@@ -9,9 +9,10 @@
 #include "host/env.h"
 #include "model/facts.h"
 
-/* Notes in env->multipath which disks the OS, whose top fd is, uses by multipathd. Without that
- * daemon a map would only be in its way, so that none is made before an OS has been seen. */
-void multipath_ask(struct env *env, int fd);
+/* Reads, for env->multipath, which disks the OS whose top fd is uses by multipathd. Without that
+ * daemon a map would only be in its way, so that none is made before an OS has been chosen. ret:
+ * caller buf_done()s. */
+void multipath_ask(int fd, struct buf *ret);
 
 /* The kind "multipath" of volume_assemble(): maps the disks that env->multipath names. */
 bool multipath_assemble(struct env *env, struct facts *facts) MUST_USE;

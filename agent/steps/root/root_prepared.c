@@ -31,6 +31,7 @@ enum weight {
 struct found {
 	struct root_prepared os;
 	struct proof proof;
+	struct buf multipath;
 	enum weight weight;
 	bool on_lv;
 };
@@ -159,6 +160,7 @@ static void found_done(struct found *found)
 {
 	root_prepared_done(&found->os);
 	proof_done(&found->proof);
+	buf_done(&found->multipath);
 }
 
 /* Notes the OS whose top fd is, if it is one. */
@@ -174,7 +176,6 @@ static int look_for_os(
 			       ? err_set(err, E_ROOT,
 					 "a role is kept there, and no OS of root's")
 			       : 0;
-	multipath_ask(search->env, fd);
 	(void)str_copy(here.os.device, sizeof(here.os.device), partition->path);
 	here.on_lv = storage_is_lv(storage_disk_of(search->ask->facts, partition));
 	if (has_role(fd) && take_role(search, fd, &here, &why) < 0) {
@@ -184,6 +185,7 @@ static int look_for_os(
 		found_done(&here);
 		here.weight = WEIGHT_OS;
 	}
+	multipath_ask(fd, &here.multipath);
 	if (array_append(&search->items, &search->count, &here, sizeof(here)) == 0)
 		return 1;
 	found_done(&here);
@@ -275,6 +277,10 @@ int root_find_prepared(struct env *env, const struct root_search *ask,
 	}
 	if (best)
 		best->os = (struct root_prepared){.found = false}; /* moved */
+	if (best && !env->multipath.len) {
+		env->multipath = best->multipath;
+		best->multipath = (struct buf)BUF_INIT;
+	}
 	for (size_t i = 0; i < search.count; i++)
 		found_done(&search.items[i]);
 	free(search.items);
