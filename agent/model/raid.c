@@ -13,8 +13,8 @@
 uint64_t raid_place(unsigned int place, uint64_t size_bytes)
 {
 	/* mdadm super1.c, load_super1(); md_p.h, MD_NEW_SIZE_SECTORS. */
-	const uint64_t places[] = {4096, 0, (size_bytes & ~4095ULL) - 8192,
-		(size_bytes & ~65535ULL) - 65536};
+	const uint64_t places[] = {(size_bytes & ~65535ULL) - 65536,
+		(size_bytes & ~4095ULL) - 8192, 0, 4096};
 
 	return size_bytes < 2 * 65536 ? UINT64_MAX : places[place];
 }
@@ -103,7 +103,7 @@ static bool is_enough(const struct raid_member *array, uint64_t places)
 /* The kernel takes a member that missed the last change alone (md.c, super_1_validate()). */
 static bool is_fresh(const struct raid_member *newest, const struct raid_member *member)
 {
-	return member->events + 1 >= newest->events;
+	return newest->events - member->events <= 1;
 }
 
 struct members {
@@ -151,15 +151,12 @@ static int check_members(const struct members *members, struct err *err)
 	return 0;
 }
 
-static int check_array(const struct raid_member *array, struct err *err)
+/* A spare may have counted on when the others were gone (md.c, super_1_load()). */
+static bool is_newer(const struct raid_member *a, const struct raid_member *b)
 {
-	if (!array->disks || array->disks > RAID_MEMBERS_MAX)
-		return err_set(err, E_ROOT, "its superblock on %s makes no sense",
-			array->part->path);
-	if (array->features & MD_FEATURE_RESHAPE_ACTIVE)
-		return err_set(err, E_ROOT,
-			"a reshape of it is not complete: start this machine without promenade until /proc/mdstat shows that it is");
-	return 0;
+	bool is_active = place_of(a, a->number);
+
+	return is_active == !!place_of(b, b->number) ? a->events > b->events : is_active;
 }
 
 /* "device 1, 3 (of 0 to 3)", as `mdadm --examine` numbers them. */
@@ -183,9 +180,11 @@ int raid_judge(const struct raid_member *members, size_t count, enum raid_lack l
 
 	memset(ret, 0, sizeof(*ret));
 	for (size_t i = 1; i < count; i++)
-		if (members[i].events > all.newest->events)
+		if (is_newer(&members[i], all.newest))
 			all.newest = &members[i];
-	TRY(check_array(all.newest, err));
+	if (!all.newest->disks || all.newest->disks > RAID_MEMBERS_MAX)
+		return err_set(err, E_ROOT, "its superblock on %s makes no sense",
+			all.newest->part->path);
 	TRY(check_members(&all, err));
 	for (unsigned int i = 0; i < RAID_NUMBERS_MAX; i++)
 		missing |= place_of(all.newest, i);
@@ -214,6 +213,9 @@ int raid_judge(const struct raid_member *members, size_t count, enum raid_lack l
 			lacks);
 	if (missing && lack == RAID_LACK_NOTHING)
 		return err_set(err, E_ROOT, "%s is missing: connect it", lacks);
+	if (all.newest->features & MD_FEATURE_RESHAPE_ACTIVE)
+		return err_set(err, E_UNSUPPORTED,
+			"a reshape of it is not complete: start this machine without promenade until /proc/mdstat shows that it is");
 	if (incomplete)
 		(void)snprintf(ret->warning, sizeof(ret->warning),
 			"%s is missing, has failed or is being rebuilt", lacks);

@@ -33,7 +33,8 @@ struct raid_member {
 	uint16_t roles[RAID_NUMBERS_MAX]; /* by number: its place, or MD_DISK_ROLE_... */
 };
 
-/* Where a device of this size may have a superblock, in bytes: the place-th of four.
+/* Where a device of this size may have a superblock, in bytes: the place-th of four, in
+ * libblkid's order. Where there is one at the end, one at the front is among the array's data.
  * UINT64_MAX: it is too small. */
 uint64_t raid_place(unsigned int place, uint64_t size_bytes) MUST_USE;
 
@@ -55,7 +56,7 @@ struct raid_start {
 };
 
 /* Judges one array by the members (1 to RAID_MEMBERS_MAX) that are here. Errors: E_ROOT, with
- * what is wrong and what to do. */
+ * what is wrong and what to do; E_UNSUPPORTED for one that the OS's own mdadm may start. */
 int raid_judge(const struct raid_member *members, size_t count, enum raid_lack lack,
 	struct raid_start *ret, struct err *err) MUST_USE;
 

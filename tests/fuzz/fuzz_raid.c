@@ -44,7 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 		struct raid_start start;
 		int rc = raid_judge(members, count, lack, &start, NULL);
 
-		demand(rc == 0 || (rc == -E_ROOT && !started));
+		demand(rc == 0 || ((rc == -E_ROOT || rc == -E_UNSUPPORTED) && !started));
 		started = rc == 0;
 		demand(!started || start.use);
 		demand(count == RAID_MEMBERS_MAX || !(start.use >> count));

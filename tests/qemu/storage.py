@@ -226,6 +226,8 @@ for disk in a b c; do mdadm -q --zero-superblock /dev/vd$disk; dd if=/dev/zero o
     Case("raid5", "md 1.2 5 /dev/vda /dev/vdb /dev/vdc; fs md0", "found /dev/md0", "same md0"),
     Case("array_on_array", "md 1.2 1 /dev/vda /dev/vdb; mdadm -q --create /dev/md5 --run --homehost=box -l 0 -n 2 /dev/md0 /dev/vdc; "
          "fs md5; stop", "found /dev/md5", "same md5"),
+    Case("array_in_array", "md 1.0 1 /dev/vda /dev/vdb; mdadm -q --create /dev/md5 --run --homehost=box -l 0 -n 2 /dev/md0 /dev/vdc; "
+         "fs md5; stop", "found /dev/md5", "[ -e /sys/block/md5/slaves/md0 ] && same md5"),
     Case("old_disk_left_in", "md 1.2 1 /dev/vda /dev/vdb; mdadm -q /dev/md0 --fail /dev/vdb --remove /dev/vdb; "
          "mdadm -q /dev/md0 --add /dev/vdc; mdadm -q --wait /dev/md0; fs md0", "found /dev/md0", "same md0"),
     Case("copied_disk", "md 1.2 1 /dev/vda /dev/vdb; fs md0; dd if=/dev/vda of=/dev/vdc bs=1M; writes >/writes",

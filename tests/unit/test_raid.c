@@ -94,6 +94,7 @@ static void test_verdicts(void **state)
 		{"raid6-degraded", "a", RAID_LACK_ANY, 0, "the others have not all data"},
 		{"journal", "abcd", RAID_LACK_NOTHING, 15, NULL},
 		{"reshape", "abcde", RAID_LACK_ANY, 0, "a reshape of it is not complete"},
+		{"reshape", "ab", RAID_LACK_OLD, 0, "is missing"},
 	};
 	struct raid_member members[5];
 
@@ -107,7 +108,9 @@ static void test_verdicts(void **state)
 
 		print_message("%s %s: %s\n", rows[i].array, rows[i].members, text);
 		assert_int_equal(rc < 0 ? 0 : start.use, rows[i].use);
-		assert_int_equal(rc, rows[i].use ? 0 : -E_ROOT);
+		assert_int_equal(rc, rows[i].use               ? 0
+				     : strstr(text, "reshape") ? -E_UNSUPPORTED
+							       : -E_ROOT);
 		if (rows[i].says)
 			assert_non_null(strstr(text, rows[i].says));
 		else
@@ -158,6 +161,19 @@ static void test_usurper(void **state)
 		"/dev/sdc and /dev/sda were each written without the other: take out the one whose data you do not want");
 }
 
+/* A controller has lost the active disks, and the kernel went on writing to the spare's superblock. */
+static void test_stray_spare(void **state)
+{
+	struct raid_member members[5];
+	struct raid_start start;
+
+	(void)state;
+	assert_int_equal(read_members("raid10", "abcde", members), 5);
+	members[4].events += 5;
+	assert_int_equal(raid_judge(members, 5, RAID_LACK_NOTHING, &start, NULL), 0);
+	assert_int_equal(start.use, 15);
+}
+
 static void test_names(void **state)
 {
 	struct raid_member members[2];
@@ -178,6 +194,7 @@ int main(void)
 		cmocka_unit_test(test_verdicts),
 		cmocka_unit_test(test_copies),
 		cmocka_unit_test(test_usurper),
+		cmocka_unit_test(test_stray_spare),
 		cmocka_unit_test(test_names),
 	};
 
