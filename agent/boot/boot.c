@@ -14,6 +14,7 @@
 #include "host/probe/probe.h"
 #include "pid1/init.h"
 #include "model/plan.h"
+#include "model/storage.h"
 #include "steps/behind.h"
 #include "steps/checks.h"
 #include "steps/run.h"
@@ -180,6 +181,18 @@ static int find_root(struct boot *boot, struct err *err)
 		&boot->machine.facts, &boot->asked.role, PLAN_END_PIVOT, &plan, err);
 }
 
+/* True when the OS may need an array beside its root that starts once its disks were waited for.
+ * Any old member would cost each boot that time, so the role or a failure must speak for it. */
+static bool lacks_array(const struct boot *boot)
+{
+	bool allowed = boot->asked.role.os.degraded == ROLE_DEGRADED_ALLOW;
+
+	return (allowed ? boot->env.raid_lack != RAID_LACK_ANY
+			: boot->env.raid_lack == RAID_LACK_NOTHING &&
+				       boot->attempts.failures) &&
+	       storage_has_refused(&boot->machine.facts);
+}
+
 /* Disks that are slow to appear (SAS, FC) are waited for as long as the root is missing.
  */
 static int wait_for_root(struct boot *boot, struct err *err)
@@ -193,8 +206,12 @@ static int wait_for_root(struct boot *boot, struct err *err)
 		.end_ms = since + DISK_WAIT_MS};
 	int rc;
 
-	while ((rc = find_root(boot, err)) == -E_ROOT &&
-		boot->env.now_ms() < wait.end_ms) {
+	for (;;) {
+		rc = find_root(boot, err);
+		if (rc == 0 && lacks_array(boot))
+			rc = err_set(err, E_ROOT, "an array lacks a disk");
+		if (rc != -E_ROOT || boot->env.now_ms() >= wait.end_ms)
+			break;
 		wait.next_ms = boot->env.now_ms() + DISK_LOOK_MS;
 		boot_wait(&boot->network, wait.next_ms, &wait);
 		boot->machine.disks_known = false; /* a person may give one the label */
@@ -279,7 +296,8 @@ static int run_stages(struct boot *boot, struct run *run, struct err *err)
 		prepared->serial != boot->asked.role.serial)
 		TRY(boot_load_storage(&boot->machine, err));
 	rc = find_root(boot, err);
-	if (rc == -E_ROOT && !behind_is_known(&boot->env, &boot->machine.facts))
+	if ((rc == 0 && lacks_array(boot)) ||
+		(rc == -E_ROOT && !behind_is_known(&boot->env, &boot->machine.facts)))
 		rc = wait_for_root(boot, err);
 	/* What the role names is refused, not hidden: no other OS may take its place. */
 	if (rc == -E_ROOT &&

@@ -176,6 +176,15 @@ size_t storage_count_disks(const struct facts *facts)
 	return count;
 }
 
+bool storage_has_refused(const struct facts *facts)
+{
+	for (size_t d = 0; d < facts->disk_count; d++)
+		for (size_t p = 0; p < facts->disks[d].partition_count; p++)
+			if (facts->disks[d].partitions[p].refused)
+				return true;
+	return false;
+}
+
 const struct fact_disk *storage_disk_of(
 	const struct facts *facts, const struct fact_partition *partition)
 {

@@ -36,6 +36,9 @@ bool storage_is_same_disk(const struct fact_disk *a, const struct fact_disk *b) 
 /* How many disks there are, without the volumes on them. */
 size_t storage_count_disks(const struct facts *facts) MUST_USE;
 
+/* True when a volume was left alone because its start may lose data. */
+bool storage_has_refused(const struct facts *facts) MUST_USE;
+
 /* The disk that the partition, one of facts, is on; NULL for one that is not. */
 const struct fact_disk *storage_disk_of(
 	const struct facts *facts, const struct fact_partition *partition) MUST_USE;

@@ -262,6 +262,12 @@ for disk in a b c; do mdadm -q --zero-superblock /dev/vd$disk; dd if=/dev/zero o
          "cp -a /os/. /mnt; rm /mnt/etc/fstab; umount /mnt; stop; dd if=/dev/zero of=/dev/vdb bs=1M count=2; exec /agent init",
          "^left: /dev/md0 / mapped"),
 ], helpers=MD, root="root: {label: root}, degraded: allow")
+# The root needs no word of the role; the array that it mounts does.
+KINDS["usr_on_md"] = Kind("md-mod raid1", "", [
+    Case("enter_half_of_usr", "md 1.2 1 /dev/vda /dev/vdb; /sbin/mke2fs -qF -t ext4 -L usr /dev/md0; stop; hide /dev/vdb; "
+         "/sbin/mke2fs -qF -t ext4 -L root /dev/vdc; mount -t ext4 /dev/vdc /mnt; cp -a /os/. /mnt; "
+         "echo LABEL=usr /usr ext4 defaults 0 2 >/mnt/etc/fstab; umount /mnt; exec /agent init", "^left: /dev/md0 /usr mapped"),
+], helpers=MD, root="root: {label: root}, degraded: allow")
 
 # An OS whose multipathd has this disk, as the files say that it writes.
 PATHS = """
