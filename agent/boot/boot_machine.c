@@ -81,7 +81,8 @@ int boot_load_storage(struct boot_machine *machine, struct err *err)
 static int find_prepared(struct boot_machine *machine, const struct role_os *named,
 	struct root_prepared *ret, struct err *err)
 {
-	struct root_search ask = {&machine->facts, machine->policy, NULL};
+	struct root_search ask = {&machine->facts, machine->policy, NULL,
+		!named && behind_is_known(machine->env, &machine->facts)};
 	bool asked = machine->env->multipath.len;
 
 	if (named && plan_find_os(&machine->facts, named, &ask.named, NULL) < 0)
@@ -97,7 +98,7 @@ static int find_prepared(struct boot_machine *machine, const struct role_os *nam
 int boot_find_named(
 	struct boot_machine *machine, const struct role_os *named, struct err *err)
 {
-	struct root_search ask = {&machine->facts, machine->policy, NULL};
+	struct root_search ask = {&machine->facts, machine->policy, NULL, false};
 	struct root_prepared here = {.found = false};
 
 	if (plan_find_os(&machine->facts, named, &ask.named, NULL) < 0 ||
@@ -127,11 +128,7 @@ int boot_search(struct boot_machine *machine, struct err *err)
 	if (machine->searched)
 		return 0;
 	machine->searched = true;
-	TRY(find_prepared(machine, NULL, &machine->prepared, err));
-	if (!machine->prepared.device[0] && !machine->prepared.is_unclear)
-		machine->prepared.found = machine->prepared.is_behind =
-			behind_is_known(machine->env, &machine->facts);
-	return 0;
+	return find_prepared(machine, NULL, &machine->prepared, err);
 }
 
 const char *boot_last_resort(const struct boot_machine *machine)

@@ -30,7 +30,7 @@ static struct policy policy;
 static void look(
 	struct world *w, const struct fact_partition *named, struct root_prepared *ret)
 {
-	const struct root_search ask = {&w->facts, &policy, named};
+	const struct root_search ask = {&w->facts, &policy, named, false};
 	struct err err = ERR_INIT;
 
 	if (root_find_prepared(&w->env, &ask, ret, &err) < 0)
@@ -101,6 +101,30 @@ static void test_multipath_is_the_roots(void **state)
 	look(w, &w->parts[1], &prepared);
 	root_prepared_done(&prepared);
 	assert_string_equal(buf_text(&w->env.multipath), "/35b/\n");
+}
+
+/* Beside a root on LUKS, a tenant's OS is the only one that can be seen. */
+static void test_hidden_os_is_a_rival(void **state)
+{
+	struct world *w = *state;
+	const struct root_search ask = {&w->facts, &policy, NULL, true};
+	struct root_prepared prepared;
+
+	make_volume(w, 0, "ext4", "data");
+	assert_int_equal(root_find_prepared(&w->env, &ask, &prepared, NULL), 0);
+	assert_true(prepared.found && prepared.is_behind);
+	/* A virtual machine's does not keep the machine from its own. */
+	(void)str_copy(w->disk.id, sizeof(w->disk.id), "dm-uuid-LVM-1");
+	open_volume(w, 0, NULL);
+	put_folders(w);
+	put(w, "etc/os-release", "ID=debian\n");
+	close_volume(w);
+	assert_int_equal(root_find_prepared(&w->env, &ask, &prepared, NULL), 0);
+	assert_true(prepared.found && prepared.is_behind);
+	put_record(w, 0, "a tenant's\n", "1\n");
+	assert_string_equal(found_on(w), "a");
+	assert_int_equal(root_find_prepared(&w->env, &ask, &prepared, NULL), 0);
+	assert_false(prepared.found);
 }
 
 /* Whoever may write to a data disk does not decide what the machine becomes. */
@@ -468,6 +492,7 @@ int main(void)
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 	const struct CMUnitTest tests[] = {
 		TEST(test_search),
+		TEST(test_hidden_os_is_a_rival),
 		TEST(test_multipath_is_the_roots),
 		TEST(test_search_believes_root_alone),
 		TEST(test_search_wants_proof),

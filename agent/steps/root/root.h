@@ -28,13 +28,14 @@ struct root_search {
 	/* The root that a server's role names: nothing else is mounted, and its record
 	 * counts without a proof. NULL: all disks are looked at. */
 	const struct fact_partition *named;
+	/* behind_is_known(): one more OS that was prepared, and that nothing can prove. */
+	bool has_hidden;
 };
 
 /* What root_find_prepared() found. */
 struct root_prepared {
 	char device
 		[FACT_PATH_SIZE]; /* of the OS, /dev/vda1; "": none, or nobody can say which */
-	bool is_unclear;          /* nobody can say which */
 	bool is_behind; /* only the OS's own initramfs opens it (steps/behind.h): no role is
 			    known */
 	bool found;     /* the OS was prepared for this machine; else all is empty: */

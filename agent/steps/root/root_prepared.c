@@ -199,9 +199,10 @@ static void weigh_by_tpm(struct search *search)
 		struct found *here = &search->items[i];
 		struct err why = ERR_INIT;
 		char record[65];
-		int rc = here->os.found ? proof_record(search->ask->facts, &here->os.role,
-						  here->os.serial, record, &why)
-					: 1;
+		int rc = here->os.found && !here->os.is_behind
+				 ? proof_record(search->ask->facts, &here->os.role,
+					   here->os.serial, record, &why)
+				 : 1;
 
 		if (rc == 0 &&
 			proof_is_by_tpm(search->env, &here->proof, record, &why) == 1)
@@ -263,6 +264,15 @@ int root_find_prepared(struct env *env, const struct root_search *ask,
 	struct found *best = NULL;
 	int rc = root_visit_all(env, ask->facts, &visitor, err);
 
+	if (rc == 0 && ask->has_hidden &&
+		array_append(&search.items, &search.count,
+			&(struct found){
+				.os = {.device = "a volume that is not opened here",
+					.is_behind = true,
+					.found = true},
+				.weight = WEIGHT_ROLE},
+			sizeof(*search.items)) < 0)
+		rc = err_errno(err, ENOMEM, "note an OS");
 	/* A stick that somebody has left in the machine is no rival of its disks. */
 	search.on_removable = true;
 	if (rc == 0 && !search.count && !ask->named)
@@ -272,8 +282,7 @@ int root_find_prepared(struct env *env, const struct root_search *ask,
 		weigh_by_tpm(&search);
 	if (rc == 0) {
 		best = choose(&search);
-		*ret = best ? best->os
-			    : (struct root_prepared){.is_unclear = search.count > 0};
+		*ret = best ? best->os : (struct root_prepared){.found = false};
 	}
 	if (best)
 		best->os = (struct root_prepared){.found = false}; /* moved */
