@@ -28,13 +28,17 @@ static void map_all(const char *text)
 	lvm_parse(&group);
 	if (group.name[0] && lvm_check_group(&group, &err) < 0 && !err.text[0])
 		abort();
-	if (group.name[0])
+	if (group.name[0]) {
 		IGNORE_RESULT(lvm_may_be_stale(&group));
+		lvm_describe(&group, member.group, sizeof(member.group));
+	}
 	while (group.name[0] && (rc = lvm_next_volume(&group, &at, &volume, &err)) != 0) {
 		if (rc < 0 ? !err.text[0] || volume.table.len
 			   : strchr(volume.map, '/') || !volume.map[0] ||
 					strlen(volume.uuid) != 68)
 			abort();
+		if (rc > 0)
+			IGNORE_RESULT(lvm_has_volume(&group, &volume));
 		buf_done(&volume.table);
 	}
 	lvm_copy_done(&group);

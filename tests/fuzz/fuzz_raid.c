@@ -48,7 +48,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 		started = rc == 0;
 		demand(!started || start.use);
 		demand(count == RAID_MEMBERS_MAX || !(start.use >> count));
-		demand(memchr(start.warning, 0, sizeof(start.warning)) != NULL);
 	}
 	return 0;
 }

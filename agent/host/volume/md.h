@@ -10,7 +10,8 @@
 #include "model/facts.h"
 
 /* volume_assemble() for arrays. Each starts so that no data and no superblock of a member changes
- * before somebody writes to the array. True when one was started. */
+ * before somebody writes to the array. True when one was started, or volumes
+ * were taken back. */
 bool md_assemble(struct env *env, struct facts *facts) MUST_USE;
 
 /* Stops the arrays that nobody uses: the next OS starts them under the names that its
