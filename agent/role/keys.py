@@ -261,7 +261,7 @@ ROLE = [
     Key("os.root.label", TEXT, "label", "Label of the file system."),
     Key("os.root.uuid", FS_ID, "uuid", "UUID of the file system, not of what it is in: `findmnt -no UUID /`."),
     Key("os.root.partuuid", FS_ID, "partuuid", "UUID of the partition."),
-    Key("os.root.lv", DISK_ID, "lv", "The logical volume, by the two names that `lvs` prints, like `ubuntu-vg/ubuntu-lv`."),
+    Key("os.root.lv", LV, "lv", "The logical volume, by the two names that `lvs` prints, like `ubuntu-vg/ubuntu-lv`."),
     Key("os.root.disk", map_with(), None, """
         The disk, which holds the root on its `partition`. For machines where no label or UUID of a file
         system is to be trusted.

@@ -53,7 +53,7 @@ static const struct field_section map_os_root = {.fields = (const struct field[]
 	{.key = "label", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct role_root, label)},
 	{.key = "uuid", .type = FIELD_TEXT, .check = value_fs_id, .offset = offsetof(struct role_root, uuid)},
 	{.key = "partuuid", .type = FIELD_TEXT, .check = value_fs_id, .offset = offsetof(struct role_root, partuuid)},
-	{.key = "lv", .type = FIELD_TEXT, .check = value_disk_id, .offset = offsetof(struct role_root, lv)},
+	{.key = "lv", .type = FIELD_TEXT, .check = value_lv, .offset = offsetof(struct role_root, lv)},
 	{.key = "disk", .type = FIELD_SECTION, .section = &map_os_root_disk},
 	{.key = "partition", .type = FIELD_NUMBER, .min = 1, .max = 128, .offset = offsetof(struct role_root, partition)},
 	{.key = NULL}}};

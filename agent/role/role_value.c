@@ -193,7 +193,7 @@ const char *value_fs_id(const char *text)
 {
 	return is_made_of(text, HEX "-", 1, 36)
 		       ? NULL
-		       : "hex digits and hyphens, as blkid prints";
+		       : "hex digits and hyphens, as findmnt -no UUID,PARTUUID / prints";
 }
 
 /* Printable ASCII without space. */
@@ -205,6 +205,17 @@ static bool is_graphic(const char *text, size_t max)
 		if (*p <= 0x20 || *p > 0x7e)
 			return false;
 	return len && len <= max;
+}
+
+/* A path, or device-mapper's name with its doubled hyphens, is the name of no volume. */
+const char *value_lv(const char *text)
+{
+	const char *slash = strchr(text, '/');
+
+	return is_graphic(text, 79) && slash && slash != text && slash[1] &&
+			       !strchr(slash + 1, '/')
+		       ? NULL
+		       : "VG/LV as lvs prints them, like ubuntu-vg/ubuntu-lv";
 }
 
 const char *value_disk_id(const char *text)

@@ -57,6 +57,7 @@ value_check value_ca_hash;   /* "sha256:" and 64 hex digits */
 value_check value_disk_hash; /* 16 hex digits */
 value_check value_ssh_key;   /* a public one, with its type before it */
 value_check value_fs_id;     /* of a file system or a partition: hex digits and hyphens */
+value_check value_lv;        /* a logical volume: VG/LV */
 value_check value_disk_id;   /* WWN or serial: printable ASCII without space */
 value_check value_by_path;   /* a name in /dev/disk/by-path */
 

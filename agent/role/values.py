@@ -104,6 +104,7 @@ UUID = _text("uuid", "a UUID", "^[0-9A-Fa-f]{8}(?:-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f
 CA_HASH = _text("ca_hash", "`sha256:` and 64 hex digits", "^sha256:[0-9A-Fa-f]{64}$", field=_LOWER)
 FS_ID = _text("fs_id", "hex digits and hyphens, as `blkid` prints them", "^[0-9A-Fa-f-]{1,36}$")
 DISK_ID = _text("disk_id", "1 to 79 printable ASCII characters without a space", "^[!-~]{1,79}$")
+LV = _text("lv", "*VG*`/`*LV*, at most 79 bytes", "^[!-.0-~]+/[!-.0-~]+$", maxLength=79)
 DISK_HASH = _text("disk_hash", "16 hex digits in quotes", "^[0-9A-Fa-f]{16}$", field=_LOWER)
 SSH_KEY = _text("ssh_key", "a line of `authorized_keys`", "^(?=.* AAAA)" + _NO_CONTROL[1:], maxLength=4095, field=_HIDDEN + _OTHER_SYNTAX)
 BY_PATH = _text("by_path", "a name in /dev/disk/by-path", "^[A-Za-z0-9._:+@,-]{1,127}$")
