@@ -373,11 +373,23 @@ static int check_snapshots(
 {
 	for (size_t i = 0; i < group->node_count; i++) {
 		const struct lvm_node *node = &group->nodes[i];
+		char name[LVM_NAME_SIZE];
 
-		if (is_named(node, "origin") && node->value_len == lv->name_len + 2 &&
-			memcmp(node->value + 1, lv->name, lv->name_len) == 0)
+		if (node->value)
+			continue;
+		get_string(group, node, "origin", name, sizeof(name));
+		if (!name[0] || !is_named(lv, name))
+			continue;
+		if (find(group, node, "merging_store"))
 			return err_set(err, E_ROOT,
-				"it has a snapshot, which would be lost: remove or merge that");
+				"a snapshot is being merged into it: start the OS without promenade until `lvs` shows that no more");
+		/* lvs calls a snapshot by the volume that has its data. */
+		get_string(group, node, "cow_store", name, sizeof(name));
+		node = find(
+			group, find(group, find_group(group), "logical_volumes"), name);
+		return err_set(err, E_ROOT,
+			"it has a snapshot, which would be lost: `lvremove %s/%s`",
+			group->name, node && get_name(node, name) ? name : "SNAPSHOT");
 	}
 	return 0;
 }

@@ -80,7 +80,11 @@ static void texts(void **state UNUSED)
 			"VG 'a-b' belongs to the system ID 'other'; `vgchange --systemid '' a-b` on that machine gives it up\n",
 			2},
 		{"snapshot", "", "",
-			"vg0/root vg0-root: it has a snapshot, which would be lost: remove or merge that\n"
+			"vg0/root vg0-root: it has a snapshot, which would be lost: `lvremove vg0/snap`\n"
+			"vg0/snapshot0 vg0-snapshot0: type 'snapshot' is not supported yet\n",
+			2},
+		{"snapshot", "cow_store", "merging_store",
+			"vg0/root vg0-root: a snapshot is being merged into it: start the OS without promenade until `lvs` shows that no more\n"
 			"vg0/snapshot0 vg0-snapshot0: type 'snapshot' is not supported yet\n",
 			2},
 		{"raid1", "", "",
