@@ -218,7 +218,7 @@ int boot_enter_behind(
 	TRY(behind_pack(&context, boot, &asked->policy->ca_pem, &archive, err));
 	plan.steps[0].kind = STEP_KIND_PIVOT;
 	(void)snprintf(plan.steps[0].reason, sizeof(plan.steps[0].reason),
-		"the root may be in %s: starting the machine's own kernel and initramfs, which can open it",
+		"starting the machine's own kernel and initramfs, which can open a root in %s",
 		where);
 	report_close(asked->report, DRAIN_MS, &lost);
 	TRY(run_plan(&run, 0, err));

@@ -83,9 +83,9 @@ static void describe_volumes(const struct facts *facts, char *text, size_t size)
 
 /* The advice where the root is on a kind of storage that is not supported, so that the member has
  * none of its own. */
-#define ADVICE_PLAIN                                                                     \
-	"put the root on a plain partition or boot this machine without promenade "      \
-	"(ipxe/local.ipxe)"
+#define ADVICE_BEHIND                                                                    \
+	"a netboot leaves that to the OS's own initramfs where /boot is a partition of " \
+	"its own; else boot this machine without promenade (ipxe/local.ipxe)"
 
 struct candidate {
 	const struct fact_disk *disk;
@@ -235,7 +235,7 @@ static int refuse_absent_root(
 	describe_volumes(facts, seen, sizeof(seen));
 	if (storage_list_members(facts, members, sizeof(members)))
 		return err_set(err, E_ROOT,
-			"root %s is on nothing that can be mounted here, but may be in %s; %s%scorrect os.root of the role or boot this machine without promenade (ipxe/local.ipxe); found: %s",
+			"root %s is on nothing that can be mounted here, but may be in %s; %s%sunless the OS's own initramfs is started for it, correct os.root of the role or boot this machine without promenade (ipxe/local.ipxe); found: %s",
 			asked, members, buf_text(&unclaimed), unclaimed.len ? "; " : "",
 			seen);
 	return err_set(err, E_ROOT,
@@ -266,7 +266,7 @@ int plan_find_root(const struct facts *facts, const struct role_root *root,
 
 		IGNORE_RESULT(storage_check_alone(facts, matches.member, &why));
 		return err_set(err, E_ROOT, "root %s is %s%s", asked, why.text,
-			has_advice ? "" : "; " ADVICE_PLAIN);
+			has_advice ? "" : "; " ADVICE_BEHIND);
 	}
 	if (matches.count > 1)
 		return refuse_several_roots(facts, &matches, asked, err);

@@ -242,8 +242,9 @@ static void describe_member(const struct fact_partition *member, char *text, siz
 	if (member->why[0])
 		(void)snprintf(text, size, ": %s", member->why);
 	else if (member->holder[0])
-		(void)snprintf(
-			text, size, " of %s: name what is on that", member->holder);
+		(void)snprintf(text, size,
+			" of %s: name the file system on that (findmnt -no UUID /)",
+			member->holder);
 	else
 		(void)str_copy(text, size, ": not supported yet");
 }
