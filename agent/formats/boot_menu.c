@@ -37,7 +37,8 @@ static const char *add_value(struct menu *menu, const char *p, struct buf *ret)
 {
 	bool braces = p[1] == '{';
 	const char *name = p + 1 + braces, *value;
-	size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyz_0123456789");
+	size_t len = strspn(
+		name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789");
 	char line[64];
 
 	(void)snprintf(line, sizeof(line), "\n%.*s=", (int)len, name);
@@ -50,25 +51,45 @@ static const char *add_value(struct menu *menu, const char *p, struct buf *ret)
 	return name + len + (braces && name[len] == '}');
 }
 
+/* Whether p is a backslash that takes its meaning from what follows (grub-core/script/yylex.l). */
+static bool is_escape(const struct menu *menu, const char *p, char quote)
+{
+	if (*p != '\\' || !p[1] || quote == '\'')
+		return false;
+	return menu->is_bls ? p[1] == '$' : !quote || strchr("$\"\\\n", p[1]);
+}
+
 /* Appends the next word of a command. Returns what follows it. */
 static const char *read_word(struct menu *menu, const char *p, struct strlist *ret)
 {
 	struct buf word CLEANUP(buf_done) = BUF_INIT;
 	const char *ends = menu->is_bls ? " \t\r\n" : " \t\r\n;";
+	bool has_blank = false;
 	char quote = 0;
 
 	while (*p && (quote || !strchr(ends, *p))) {
-		if (!menu->is_bls && strchr("\"'", *p) && (!quote || quote == *p)) {
+		/* systemd-boot has no variables: "memmap=4G$8G". */
+		bool is_address = menu->is_bls && p[1] >= '0' && p[1] <= '9';
+
+		if (is_escape(menu, p, quote)) {
+			has_blank |= p[1] == ' ';
+			buf_add(&word, p + 1, p[1] != '\n');
+			p += 2;
+		} else if (!menu->is_bls && strchr("\"'", *p) &&
+			   (!quote || quote == *p)) {
 			quote = quote ? 0 : *p;
 			p++;
-		} else if (*p == '$' && quote != '\'') {
+		} else if (*p == '$' && quote != '\'' && !is_address) {
 			p = add_value(menu, p, &word);
 		} else {
+			has_blank |= *p == ' ';
 			buf_add(&word, p++, 1);
 		}
 	}
+	/* For the kernel it stays one word (grub-core/lib/cmdline.c). */
+	has_blank &= ret->count && str_has_prefix(ret->items[0], "linux");
 	if (word.len && ret->count < WORDS_MAX)
-		strlist_add(ret, word.bytes);
+		strlist_printf(ret, has_blank ? "\"%s\"" : "%s", word.bytes);
 	ret->failed |= word.failed;
 	return p;
 }
@@ -94,9 +115,18 @@ static const char *read_command(struct menu *menu, const char *p, struct strlist
 	}
 }
 
+static bool has_title(const char *bls, const char *title)
+{
+	char line[300];
+
+	(void)snprintf(line, sizeof(line), "title %s\n", title);
+	return memmem(bls, strnlen(bls, VALUE_MAX), line, strlen(line));
+}
+
 /* Names are compared as in get_entry_number() of grub-core/normal/menu.c; systemd-boot has patterns
  * of file names. The first item is taken where none has the name. */
-static void add_item(struct menu *menu, const struct strlist *names, const char *body)
+static void add_item(
+	struct menu *menu, const struct strlist *names, const char *body, bool is_bls)
 {
 	uint64_t number;
 	char file[256];
@@ -106,11 +136,12 @@ static void add_item(struct menu *menu, const struct strlist *names, const char 
 	(void)snprintf(file, sizeof(file), "%s.conf", names->items[0]);
 	menu->found =
 		strlist_has(names, menu->wanted) || fnmatch(menu->wanted, file, 0) == 0 ||
+		(is_bls && has_title(body, menu->wanted)) ||
 		(str_to_u64(menu->wanted, UINT64_MAX, &number) && number == menu->count);
 	if (!menu->count++ || menu->found) {
 		menu->body = body;
 		menu->is_menu = is(names, 0, "submenu");
-		menu->body_is_bls = names->count == 1;
+		menu->body_is_bls = is_bls;
 	}
 }
 
@@ -119,7 +150,7 @@ static void add_bls_items(struct menu *menu)
 	for (size_t i = 0; i + 1 < menu->bls->count && menu->count < ITEMS_MAX; i += 2)
 		add_item(menu,
 			&(struct strlist){.items = menu->bls->items + i, .count = 1},
-			menu->bls->items[i + 1]);
+			menu->bls->items[i + 1], true);
 }
 
 /* Takes "name=value". */
@@ -170,11 +201,13 @@ static bool run(struct menu *menu, const char *p)
 		skipped -= is(&words, 0, "}");
 		if (is(&words, words.count - 1, "{")) {
 			if (!skipped++ && !ifs && !is(&words, 0, "function"))
-				add_item(menu, &words, p);
+				add_item(menu, &words, p, false);
 		} else if (words.count && !skipped) {
 			ifs += is(&words, 0, "if");
 			ifs -= ifs && is(&words, 0, "fi");
-			obey(menu, &words);
+			/* Red Hat's "set default=1" is for a boot that has failed. */
+			if (ifs < 2 || !is(&words, 0, "set"))
+				obey(menu, &words);
 		}
 	}
 	return !words.failed;
@@ -223,8 +256,11 @@ int boot_menu_choose(const char *script, const char *grubenv, const struct strli
 	once = menu.variables.len ? strstr(menu.variables.bytes, "\nnext_entry=") : NULL;
 	if (once)
 		once[1] = '#';
-	done = choose(&menu, script) && !menu.variables.failed && !ret->words.failed &&
-	       !ret->initrds.failed;
+	done = choose(&menu, script);
+	/* RHEL 8 has them for a grubenv that has lost its kernelopts. */
+	if (menu.is_bls && !ret->words.len)
+		(void)add_value(&menu, "$default_kernelopts", &ret->words);
+	done &= !menu.variables.failed && !ret->words.failed && !ret->initrds.failed;
 	buf_done(&menu.variables);
 	if (done)
 		return 0;

@@ -174,7 +174,9 @@ int kexec_find(
 	const struct facts *facts = context->facts;
 	const char *words = kexec_words(context->role);
 	const struct fact_partition *root = NULL;
-	struct buf cmdline CLEANUP(buf_done) = BUF_INIT;
+	struct buf cmdline CLEANUP(buf_done) = BUF_INIT,
+			   for_init CLEANUP(buf_done) = BUF_INIT;
+	char *dashes;
 
 	*ret = (struct kexec_plan){.kernel = ""};
 	TRY(check_allowed(context, err));
@@ -191,12 +193,20 @@ int kexec_find(
 		TRY(find_kernel(context, ret, err));
 	if (!cmdline.len)
 		TRY(add_default_cmdline(context->env, root, &cmdline, err));
+	/* The kernel reads no word behind "--". */
+	dashes = cmdline.len ? strstr(cmdline.bytes, " -- ") : NULL;
+	if (dashes) {
+		buf_add_str(&for_init, dashes);
+		*dashes = '\0';
+		cmdline.len = strlen(cmdline.bytes);
+	}
 	if (!words && ret->initrd[0])
 		name_by_place(facts, root, &cmdline);
 	if (!words)
 		TRY(add_own_words(context->env, &cmdline, err));
 	if (context->behind)
 		buf_add_str(&cmdline, KEXEC_BEHIND_WORD);
+	buf_add_str(&cmdline, buf_text(&for_init));
 	if (!str_copy(ret->cmdline, sizeof(ret->cmdline), buf_text(&cmdline)))
 		return err_set(
 			err, E_KERNEL, "kexec: the kernel command line is too long");

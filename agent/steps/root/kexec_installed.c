@@ -30,10 +30,22 @@ static int compare_versions(const void *a, const void *b)
 	return strverscmp(*(char *const *)b, *(char *const *)a);
 }
 
-/* Names and texts of the entries. */
+/* Where "+3" or "+0-3", the tries that are left and done, begins in the name of an entry; else
+ * where ".conf" does (Boot Loader Specification, "Boot counting"). */
+static const char *end_of_name(const char *name)
+{
+	const char *plus = strrchr(name, '+'), *end = strrchr(name, '.');
+
+	return plus && plus + 1 < end && plus + 1 + strspn(plus + 1, "0123456789-") == end
+		       ? plus
+		       : end;
+}
+
+/* Names and texts of the entries. Those without tries left or without a kernel come last. */
 static void read_entries(int fd, struct strlist *ret)
 {
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+	struct strlist last CLEANUP(strlist_done) = STRLIST_INIT;
 	size_t total = 0; /* bytes: the disk may be anybody's */
 
 	if (fs_list_layers(fd, entry_folders, ".conf", &paths) < 0 || !paths.count)
@@ -41,14 +53,20 @@ static void read_entries(int fd, struct strlist *ret)
 	qsort(paths.items, paths.count, sizeof(*paths.items), compare_versions);
 	for (size_t i = 0; i < paths.count && total < BOOT_MENU_MAX; i++) {
 		struct buf text CLEANUP(buf_done) = BUF_INIT;
-		const char *name = strrchr(paths.items[i], '/') + 1;
+		const char *name = strrchr(paths.items[i], '/') + 1,
+			   *end = end_of_name(name);
+		struct strlist *list = ret;
 
 		if (fs_read(fd, paths.items[i], BOOT_MENU_MAX, &text, NULL) < 0)
 			continue;
-		strlist_printf(ret, "%.*s", (int)(strlen(name) - strlen(".conf")), name);
-		strlist_add(ret, buf_text(&text));
+		if (str_has_prefix(end, "+0-") || !strstr(buf_text(&text), "linux"))
+			list = &last;
+		strlist_printf(list, "%.*s", (int)(end - name), name);
+		strlist_add(list, buf_text(&text));
 		total += text.len;
 	}
+	for (size_t i = 0; i < last.count; i++)
+		strlist_add(ret, last.items[i]);
 }
 
 /* Finds a file that an entry names from the top of the boot loader's own file system, or with the
@@ -84,6 +102,18 @@ static bool take_entry(int fd, const struct boot_entry *entry, struct kexec_plan
 	       find_file(fd, entry->kernel, ret->kernel, sizeof(ret->kernel));
 }
 
+/* Appends the file of that name in the folder of config, if it is there. */
+static void add_beside(int fd, const char *config, const char *name, struct buf *ret)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	char path[512];
+
+	(void)snprintf(path, sizeof(path), "%.*s/%s",
+		(int)(strrchr(config, '/') - config), config, name);
+	if (fs_read(fd, path, BOOT_MENU_MAX, &text, NULL) == 0)
+		buf_printf(ret, "\n%s", buf_text(&text));
+}
+
 /* The default entry of the first configuration that has one; without any, the newest. */
 static bool find_entry(int fd, struct kexec_plan *ret, struct buf *ret_words)
 {
@@ -99,15 +129,13 @@ static bool find_entry(int fd, struct kexec_plan *ret, struct buf *ret_words)
 		struct buf text CLEANUP(buf_done) = BUF_INIT,
 				env CLEANUP(buf_done) = BUF_INIT;
 		struct boot_entry entry CLEANUP(boot_entry_done) = {.kernel = ""};
-		char path[512];
 
 		IGNORE_RESULT(fs_read(fd, paths.items[i], BOOT_MENU_MAX, &text, NULL));
+		if (strstr(buf_text(&text), "/custom.cfg"))
+			add_beside(fd, paths.items[i], "custom.cfg", &text);
 		/* What grub.cfg has not named already comes behind its own entries. */
 		buf_add_str(&text, "\nblscfg\n");
-		(void)snprintf(path, sizeof(path), "%.*s/grubenv",
-			(int)(strrchr(paths.items[i], '/') - paths.items[i]),
-			paths.items[i]);
-		IGNORE_RESULT(fs_read(fd, path, BOOT_MENU_MAX, &env, NULL));
+		add_beside(fd, paths.items[i], "grubenv", &env);
 		found = boot_menu_choose(buf_text(&text), buf_text(&env), &bls, &entry) ==
 				0 &&
 			take_entry(fd, &entry, ret) &&
@@ -127,8 +155,8 @@ static bool is_for_root(
 				   ? NULL
 				   : cmdline_last(&cmdline, "root");
 
-	if (!spec)
-		return false;
+	if (!spec) /* Arch Linux names a dataset by zfs= */
+		return !root && cmdline_last(&cmdline, "zfs");
 	if (root_resolve_spec(facts, spec, &named, NULL) == 0)
 		return named == root ||
 		       (named && root && storage_is_same(facts, named, root));
@@ -137,13 +165,13 @@ static bool is_for_root(
 	       strcasecmp(spec + strlen("UUID="), root->uuid) == 0;
 }
 
-/* Leaves out what the boot loader has added for its own boot. */
+/* Leaves out what the boot loader has added for its own boot, and comments. */
 static void add_words(const char *words, struct buf *ret)
 {
 	while (*(words += strspn(words, " \t\r\n"))) {
-		size_t len = strcspn(words, " \t\r\n");
+		size_t len = strcspn(words, *words == '#' ? "\n" : " \t\r\n");
 
-		if (!str_has_prefix(words, "BOOT_IMAGE=") &&
+		if (*words != '#' && !str_has_prefix(words, "BOOT_IMAGE=") &&
 			!str_has_prefix(words, "initrd="))
 			buf_printf(ret, "%s%.*s", ret->len ? " " : "", (int)len, words);
 		words += len;
