@@ -136,7 +136,8 @@ static void check_note(struct world *w, const char *word)
 {
 	char line[256], wanted[256];
 
-	(void)snprintf(wanted, sizeof(wanted), "%s 6.12.0 /boot/vmlinuz-" RELEASE, word);
+	(void)snprintf(
+		wanted, sizeof(wanted), "%s 6.12.0 /boot/vmlinuz-" RELEASE " 6", word);
 	assert_int_equal(
 		fs_read_line(w->env.target_fd, KEXEC_NOTE, line, sizeof(line)), 0);
 	assert_string_equal(line, wanted);
@@ -172,6 +173,62 @@ static void test_did_not_come_up(void **state)
 	(void)str_copy(w->facts.kernel, sizeof(w->facts.kernel), "6.13.0");
 	assert_int_equal(kexec_prepare(&w->context, false, &pivot, &err), 0);
 	w->env.sys = sys_real();
+}
+
+/* One boot; what the OS would do to the note is left out. */
+static int boot(struct world *w)
+{
+	struct sys_ops sys = *w->env.sys;
+	enum role_pivot pivot = ROLE_PIVOT_KEXEC;
+	struct kexec_plan found;
+	struct err err = ERR_INIT;
+	int rc;
+
+	must_apply(w);
+	assert_int_equal(find(w, &found, &err), 0);
+	sys.kexec_file_load = load;
+	sys.open_write = open_write;
+	w->env.sys = &sys;
+	rc = kexec_prepare(&w->context, false, &pivot, &err);
+	w->env.sys = sys_real();
+	assert_int_equal(root_unmount(&w->env, &err), 0);
+	return rc;
+}
+
+static void change(struct world *w, const char *path, const char *text)
+{
+	open_volume(w, 0, NULL);
+	put(w, path, text);
+	close_volume(w);
+}
+
+static void test_life_of_note(void **state)
+{
+	struct world *w = *state;
+	unsigned long long before;
+	char path[128];
+
+	open_root(w);
+	put(w, "etc/systemd/system/promenade-network.service", KEXEC_NOTE_UP);
+	put(w, "boot/vmlinuz-" RELEASE, "kernel");
+	put(w, "boot/initrd.img-" RELEASE, "initramfs");
+	put(w, KEXEC_NOTE, "firmware 6.12.0 /boot/vmlinuz-" RELEASE " 6\n");
+	(void)snprintf(path, sizeof(path), "%s" KEXEC_NOTE, w->outside);
+	TOOL("/bin/touch", "-d", "yesterday", path);
+	close_volume(w);
+	(void)str_copy(w->facts.kernel, sizeof(w->facts.kernel), "6.12.0");
+	/* The firmware is asked again; here there is none. */
+	assert_int_equal(boot(w), -E_UNSUPPORTED);
+	before = sectors_written(w, 0);
+	assert_int_equal(boot(w), -E_UNSUPPORTED);
+	assert_int_equal(sectors_written(w, 0), before);
+	change(w, KEXEC_NOTE, "firmware 6.12.0 /boot/vmlinuz-" RELEASE " 6\n");
+	assert_int_equal(boot(w), -E_KERNEL);
+	/* Another kernel by the same name, in an OS that could not take the note away. */
+	change(w, "boot/vmlinuz-" RELEASE, "newer kernel");
+	change(w, "etc/fstab", "LABEL=root / ext4 ro 0 1\n");
+	assert_int_equal(boot(w), 0);
+	assert_int_equal(boot(w), 0);
 }
 
 /* A boot that changes nothing else leaves the root as it is. */
@@ -254,6 +311,7 @@ int main(void)
 		TEST(test_old_words),
 		TEST(test_subvolume),
 		TEST(test_did_not_come_up),
+		TEST(test_life_of_note),
 		TEST(test_note_opens_boot_alone),
 		TEST(test_refused),
 	};
