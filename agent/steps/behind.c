@@ -56,12 +56,15 @@
 	"RestartSec=5min\n"                                                                                      \
 	"ExecStartPre=-" KEXEC_NOTE_UP "\n"                                                                      \
 	"ExecStart=/bin/sh -c :\n"
-/* That OS may have the file system of its boot loader elsewhere, or not mount it at all. */
+/* That OS may have the file system of its boot loader elsewhere, not mount it at all, or mount it
+ * read-only: then no other mount of it can be made for writing. */
+#define OWN_BOOT KEXEC_BEHIND_DIR "/boot"
+#define OWN_EDIT KEXEC_NOTE_EDIT KEXEC_BEHIND_DIR KEXEC_NOTE
 #define UNIT_OF_NOTE                                                                     \
-	"ExecStartPre=-/bin/sh -c 'mkdir -p " KEXEC_BEHIND_DIR                           \
-	"/boot; mount UUID=%s " KEXEC_BEHIND_DIR                                         \
-	"/boot && " KEXEC_NOTE_EDIT KEXEC_BEHIND_DIR KEXEC_NOTE                          \
-	"; umount " KEXEC_BEHIND_DIR "/boot'\n"
+	"ExecStartPre=-/bin/sh -c 'mkdir -p " OWN_BOOT "; if mount -w UUID=%s " OWN_BOOT \
+	"; then " OWN_EDIT "; elif mount -r UUID=%s " OWN_BOOT                           \
+	" && mount -o remount,rw " OWN_BOOT "; then " OWN_EDIT                           \
+	"; mount -o remount,ro " OWN_BOOT "; fi; umount " OWN_BOOT "'\n"
 /* Only the OS can write to a firmware's mirror that this machine has started it. */
 #define UNIT_OF_HALF "ExecStartPre=-/bin/sh -c 'echo for %s >" KEXEC_NOTE "'\n"
 #define UNIT_OF_ROLE                                                                     \
@@ -122,7 +125,7 @@ int behind_pack(const struct step_context *context, const struct fact_partition 
 	if (context->boot_is_half)
 		buf_printf(&unit, UNIT_OF_HALF, context->facts->uuid);
 	else
-		buf_printf(&unit, UNIT_OF_NOTE, boot->uuid);
+		buf_printf(&unit, UNIT_OF_NOTE, boot->uuid, boot->uuid);
 	if (context->role_text) {
 		TRY(add_injected(context->env, ret, err));
 		TRY(env_read_program(context->env, &agent, err));
@@ -144,21 +147,6 @@ int behind_pack(const struct step_context *context, const struct fact_partition 
 	return ret->failed || unit.failed
 		       ? err_errno(err, ENOMEM, "pack the role for the initramfs")
 		       : 0;
-}
-
-/* data as for a look at anybody's file system, or NULL. */
-static int mount_boot(struct env *env, const struct fact_partition *boot,
-	const char *data, struct err *err)
-{
-	const struct mount_wish wish = {.source = boot->path,
-		.type = boot->type,
-		.flags = MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC,
-		.data = data};
-
-	TRY(root_unmount(env, err));
-	TRY(fs_make_dirs(env->sys, env->run_fd, BOOT_DIR, err));
-	TRY(mount_device(env, env->run_fd, BOOT_DIR, &wish, err));
-	return env_set_target(env, ROOT_TARGET_DEFAULT, err);
 }
 
 /* True for the disk of boot, and for those of the array that boot is on. */
@@ -209,6 +197,56 @@ static const char *look_data(const struct fact_partition *boot)
 		       : root_look_data(boot->type);
 }
 
+/* data as for a look at anybody's file system, or NULL. */
+static int mount_part(struct env *env, const struct fact_partition *part,
+	const char *path, const char *data, struct err *err)
+{
+	const struct mount_wish wish = {.source = part->path,
+		.type = part->type,
+		.flags = MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC,
+		.data = data};
+
+	return mount_device(env, env->run_fd, path, &wish, err);
+}
+
+/* With UEFI, RHEL 8 has the words of its entries on the EFI system partition, where this link
+ * leads. It is looked for on the disks of boot. */
+static void mount_grubenv(
+	struct env *env, const struct facts *facts, const struct fact_partition *boot)
+{
+	static const char link[] = "/boot/grub2/grubenv";
+	struct stat st;
+
+	if (fs_stat(env->target_fd, link, false, &st) < 0)
+		return;
+	for (size_t d = 0; d < facts->disk_count; d++)
+		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
+			const struct fact_partition *part =
+				&facts->disks[d].partitions[p];
+
+			if (!fs_exists(env->target_fd, link) && part != boot &&
+				look_data(part) &&
+				carries(facts, &facts->disks[d], boot) &&
+				mount_part(env, part, BOOT_DIR "/efi", look_data(part),
+					NULL) == 0 &&
+				!fs_exists(env->target_fd, link))
+				IGNORE_RESULT(mount_remove(env, BOOT_DIR "/efi", NULL));
+		}
+}
+
+static int mount_boot(struct step_context *context, const struct fact_partition *boot,
+	const char *data, struct err *err)
+{
+	struct env *env = context->env;
+
+	TRY(root_unmount(env, err));
+	TRY(fs_make_dirs(env->sys, env->run_fd, BOOT_DIR, err));
+	TRY(mount_part(env, boot, BOOT_DIR, data, err));
+	TRY(env_set_target(env, ROOT_TARGET_DEFAULT, err));
+	mount_grubenv(env, context->facts, boot);
+	return 0;
+}
+
 /* Whether the boot loader's entry there starts an OS that cannot be mounted here. */
 static bool starts_hidden_root(struct step_context *context,
 	const struct fact_partition *boot, bool known, struct kexec_plan *ret)
@@ -218,7 +256,7 @@ static bool starts_hidden_root(struct step_context *context,
 
 	return data && (!storage_member_of(facts, boot) || is_half(facts, boot)) &&
 	       !storage_is_repeated(facts, boot) &&
-	       mount_boot(context->env, boot, data, NULL) == 0 &&
+	       mount_boot(context, boot, data, NULL) == 0 &&
 	       kexec_find(context, ret, NULL) == 0 && ret->initrd[0] &&
 	       (has_hidden(facts, boot) || strcasestr(ret->cmdline, "iscsi")) &&
 	       (!known || kexec_is_noted(context));
@@ -281,7 +319,7 @@ int behind_open(struct step_context *context, bool known,
 	TRY(find_boot(context, known, ret, err));
 	context->boot_is_half = is_half(context->facts, *ret);
 	return mount_boot(
-		context->env, *ret, context->boot_is_half ? look_data(*ret) : NULL, err);
+		context, *ret, context->boot_is_half ? look_data(*ret) : NULL, err);
 }
 
 bool behind_is_known(struct env *env, const struct facts *facts)

@@ -138,6 +138,48 @@ static void test_half_is_not_written(void **state)
 	assert_int_equal(sectors_written(w, 1), before);
 }
 
+/* ext2 stands for the EFI system partition: not every kernel that runs the tests has vfat. */
+static void test_words_beside_boot(void **state)
+{
+	struct world *w = *state;
+	const struct fact_partition *boot;
+	struct err err = ERR_INIT;
+	struct kexec_plan found;
+	char path[128];
+
+	(void)str_copy(w->env.target_path, sizeof(w->env.target_path), "/sysroot");
+	make_volume(w, 0, "ext4", "data");
+	make_volume(w, 1, "ext4", "boot");
+	open_volume(w, 1, NULL);
+	put(w, "loader/entries/a.conf",
+		"linux /vmlinuz\ninitrd /initrd\noptions $kernelopts\n");
+	put(w, "vmlinuz", "kernel");
+	put(w, "initrd", "initramfs");
+	put(w, "efi/beneath", "");
+	put(w, "grub2/other", "");
+	(void)snprintf(path, sizeof(path), "%s/grub2/grubenv", w->outside);
+	assert_int_equal(symlink("../efi/EFI/redhat/grubenv", path), 0);
+	close_volume(w);
+	make_volume(w, 2, "ext2", "esp");
+	open_volume(w, 2, NULL);
+	put(w, "EFI/redhat/grub.cfg", "blscfg\n");
+	put(w, "EFI/redhat/grubenv", "kernelopts=root=/dev/mapper/rhel-root\n");
+	close_volume(w);
+	w->disk.partition_count = 4;
+	(void)str_copy(w->parts[3].type, sizeof(w->parts[3].type), "crypto_LUKS");
+	assert_int_equal(behind_open(&w->context, false, &boot, &err), 0);
+	assert_ptr_equal(boot, &w->parts[1]);
+	assert_int_equal(kexec_find(&w->context, &found, &err), 0);
+	assert_true(str_has_prefix(found.cmdline, "root=/dev/mapper/rhel-root "));
+	assert_int_equal(root_unmount(&w->env, &err), 0);
+	assert_int_equal(mounts(w, "/sysroot"), 0);
+	/* Arch Linux on ZFS has no root= at all. */
+	open_volume(w, 2, NULL);
+	put(w, "EFI/redhat/grubenv", "kernelopts=zfs=zroot/ROOT/default\n");
+	close_volume(w);
+	assert_int_equal(look(w, false), 0);
+}
+
 /* systemd 239 of RHEL 8 has no Restart= for Type=oneshot, and refuses the whole unit. */
 static void test_unit(void **state)
 {
@@ -159,6 +201,7 @@ int main(void)
 		TEST(test_volume_is_no_boot),
 		TEST(test_look_writes_nothing),
 		TEST(test_half_is_not_written),
+		TEST(test_words_beside_boot),
 		TEST(test_unit),
 	};
 	int rc;
