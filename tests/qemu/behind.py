@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""A root on LUKS that only the OS's own initramfs opens, in small VMs: the netboot image starts Debian's kernel with an
-initramfs of initramfs-tools, and of dracut, and the OS of one program applies the role that it finds in /run. Then
-no role is served, and the machine gets there all the same. Needs root; words choose cases by name."""
+"""A root on LUKS or on a thin volume, which only the OS's own initramfs opens, in small VMs: the netboot image starts
+Debian's kernel with an initramfs of initramfs-tools, and of dracut, and the OS of one program applies the role that it
+finds in /run. Then no role is served, and the machine gets there all the same. Needs root; words choose cases by name."""
 import os
 import subprocess
 import sys
 import tempfile
+import zlib
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(TOP, "qemu"))
@@ -19,8 +20,14 @@ CACHE = os.path.expanduser("~/.cache/promenade/guest")
 LIMIT = 600  # seconds that a machine may take
 LUKS = "0d9f0a44-0000-4000-8000-00000000015c"
 QUIET = "quiet no_timer_check mitigations=off panic=-1 systemd.default_device_timeout_sec=600"
-CASES = {"initramfs-tools": ("initrd", QUIET),
-         "dracut": ("dracut", f"rd.luks.name={LUKS}=cryptroot rd.luks.key={LUKS}=/etc/root.key {QUIET}")}
+# What FORMAT makes on /dev/vda2: the commands, and the name below /dev/mapper.
+CRYPT = (f"""cryptsetup luksFormat -q --uuid {LUKS} --key-file /cryptroot/key --pbkdf pbkdf2 \\
+    --pbkdf-force-iterations 1000 /dev/vda2 && cryptsetup open --key-file /cryptroot/key /dev/vda2 cryptroot""", "cryptroot")
+THIN = ("""lvm vgcreate -s 1M vg /dev/vda2 &&
+    lvm lvcreate -L 32M -T vg/pool --poolmetadataspare n -V 24M -n root""", "vg-root")
+CASES = {"luks-initramfs-tools": (CRYPT, "initrd", ""),
+         "luks-dracut": (CRYPT, "dracut", f"rd.luks.name={LUKS}=cryptroot rd.luks.key={LUKS}=/etc/root.key"),
+         "thin-dracut": (THIN, "dracut", "rd.lvm.lv=vg/root BOOT_OPTIONS=ro")}
 ROLE = b"""apiVersion: promenade/v1
 kind: Role
 name: behind-node
@@ -35,11 +42,13 @@ src=$(mktemp) tree=$1/tree
 agent/deps/apt.sh sources trixie | sed '/^deb-src/d' >"$src"
 mmdebstrap --quiet --variant=essential --keyring="$(agent/deps/apt.sh keyring trixie)" --dpkgopt=force-unsafe-io \
     --aptopt='Acquire::Check-Valid-Until "false"' --include="systemd-sysv,systemd-cryptsetup,udev,kmod,e2fsprogs,$2,\
-cryptsetup-initramfs,dracut-core,cpio,zstd" --essential-hook='mkdir -p "$1/etc/initramfs-tools/conf.d"' \
+cryptsetup-initramfs,lvm2,thin-provisioning-tools,dracut-core,cpio,zstd" \
+    --essential-hook='mkdir -p "$1/etc/initramfs-tools/conf.d"' \
     --essential-hook='printf "MODULES=list\nCOMPRESS=zstd\n" >"$1/etc/initramfs-tools/conf.d/rig"' trixie "$tree" "$src"
 rm "$src"
 printf %s "$3" >"$tree/etc/root.key"
-printf '%s\n' virtio_pci virtio_blk ext4 dm_crypt xts aes_generic aesni_intel sha256_generic >"$tree/etc/initramfs-tools/modules"
+drivers='virtio_pci virtio_blk ext4 dm_crypt dm_thin_pool xts aes_generic aesni_intel sha256_generic'
+printf '%s\n' $drivers >"$tree/etc/initramfs-tools/modules"
 echo CRYPTSETUP=y >>"$tree/etc/cryptsetup-initramfs/conf-hook"
 cat >"$tree/etc/initramfs-tools/hooks/zz-key" <<END
 #!/bin/sh
@@ -53,33 +62,30 @@ release=$(ls "$tree/lib/modules")
 for place in proc sys dev; do mount --rbind /$place "$tree/$place"; done
 chroot "$tree" mkinitramfs -o /initrd "$release"
 chroot "$tree" dracut --quiet --no-hostonly --no-early-microcode --compress 'zstd -3' --include /etc/root.key /etc/root.key \
-    --modules 'bash systemd systemd-initrd systemd-udevd systemd-cryptsetup systemd-journald crypt dm kernel-modules
+    --modules 'bash systemd systemd-initrd systemd-udevd systemd-cryptsetup systemd-journald crypt dm lvm kernel-modules
 rootfs-block udev-rules dracut-systemd base fs-lib shutdown' \
-    --drivers 'virtio_blk virtio_pci ext4 dm_crypt xts aes_generic aesni_intel sha256_generic' /dracut "$release" \
-    >"$1/log" 2>&1 || cat "$1/log"
+    --drivers "$drivers" /dracut "$release" >"$1/log" 2>&1 || cat "$1/log"
 for place in proc sys dev; do umount -l "$tree/$place"; done
 cp "$tree"/boot/vmlinuz-* "$1/vmlinuz"
 mv "$tree/initrd" "$tree/dracut" "$1"
 rm -rf "$tree"
 """
-# Takes the place of /init in the one of initramfs-tools: puts the second disk into a LUKS volume on the first.
-FORMAT = f"""#!/bin/sh
-export PATH=/usr/sbin:/usr/bin:/sbin:/bin
+# Takes the place of /init in the one of initramfs-tools: puts the second disk into a volume on the first.
+FORMAT = """#!/bin/sh
+export PATH=/usr/sbin:/usr/bin:/sbin:/bin DM_DISABLE_UDEV=1
 mkdir -p /proc /sys /dev /run
 mount -t proc proc /proc; mount -t sysfs sysfs /sys; mount -t devtmpfs dev /dev; mount -t tmpfs run /run
 exec </dev/console >/dev/console 2>&1
 mkdir -p /run/cryptsetup
-for module in virtio_pci virtio_blk dm_crypt xts aes_generic aesni_intel sha256_generic; do modprobe $module; done
+for module in $(cat /conf/modules); do modprobe $module; done
 until [ -e /dev/vda2 ] && [ -e /dev/vdb ]; do sleep 1; done
-cryptsetup luksFormat -q --uuid {LUKS} --key-file /cryptroot/key --pbkdf pbkdf2 --pbkdf-force-iterations 1000 /dev/vda2
-cryptsetup open --key-file /cryptroot/key /dev/vda2 root && cat /dev/vdb >/dev/mapper/root && sync &&
-    cryptsetup close root && echo "formatted: yes end"
+{0} && cat /dev/vdb >/dev/mapper/{1} && sync && dmsetup remove_all && echo "formatted: yes end"
 poweroff -f
 """
 # The OS: does what systemd would with the unit.
 INIT = """#!/bin/busybox sh
 busybox mount -t proc proc /proc; busybox mount -t sysfs sysfs /sys; busybox mount -o remount,rw /
-busybox mount LABEL=boot /boot || busybox mount /dev/vda1 /boot
+busybox mount -o ${BOOT_OPTIONS:-rw} /dev/vda1 /boot # of the kernel command line
 exec </dev/console >/dev/console 2>&1
 units=${SYSTEMD_UNIT_PATH%:} # of the kernel command line
 for word in ExecStartPre ExecStart; do
@@ -103,10 +109,10 @@ def run(*words, **more):
 
 
 def initrds():
-    """Folder with vmlinuz, initrd and dracut, made once for each kernel."""
+    """Folder with vmlinuz, initrd and dracut, made once for each kernel and recipe."""
     with open(os.path.join(TOP, "build/kernel/packages"), encoding="ascii") as packages:
         kernel = next(line.split()[0] for line in packages if line.startswith("linux-image"))
-    folder = os.path.join(CACHE, f"{kernel}-initrds")
+    folder = os.path.join(CACHE, f"{kernel}-initrds-{zlib.crc32(INITRDS.encode()):08x}")
     if not os.path.exists(folder):
         os.makedirs(CACHE, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=CACHE) as work:
@@ -144,9 +150,9 @@ def tree(path, files):
 
 
 def make_disk(folder, made, case):
-    """/boot, and room for the LUKS volume; the OS in a file of its own."""
-    initrd, words = CASES[case]
-    entry = f"menuentry 'Debian' {{\n linux /vmlinuz root=/dev/mapper/cryptroot ro {words}\n initrd /initrd\n}}\n"
+    """/boot, and room for the volume; the OS in a file of its own."""
+    (_, name), initrd, words = CASES[case]
+    entry = f"menuentry 'Debian' {{\n linux /vmlinuz root=/dev/mapper/{name} ro {words} {QUIET}\n initrd /initrd\n}}\n"
     tree(f"{folder}/boot", {"grub/grub.cfg": entry.encode(), "vmlinuz": read(f"{made}/vmlinuz"),
                             "initrd": read(f"{made}/{initrd}")})
     tree(f"{folder}/os", {"sbin/init": INIT.encode(), "bin/busybox": read(f"{TOP}/build/kernel/busybox"),
@@ -172,8 +178,8 @@ def test(case, made):
         make_disk(folder, made, case)
         disk, netboot = f"{folder}/disk", (images.kernel, images.initramfs)
         return (boot(folder, f"{case}-format", (f"{made}/vmlinuz", f"{made}/initrd"),
-                     [newc.regular("init", 0o755, FORMAT.encode())], disk, "", r"formatted: .* end",
-                     ["-drive", f"if=virtio,file={folder}/root,format=raw"]) and
+                     [newc.regular("init", 0o755, FORMAT.format(*CASES[case][0]).encode())], disk, "",
+                     r"formatted: .* end", ["-drive", f"if=virtio,file={folder}/root,format=raw"]) and
                 boot(folder, f"{case}-role", netboot, agent + role, disk, "", r"behind: .* end") ==
                 "behind: host behind-node, note '' end" and
                 boot(folder, f"{case}-no-role", netboot, agent, disk,
