@@ -191,12 +191,12 @@ int raid_judge(const struct raid_member *members, size_t count, enum raid_lack l
 	for (size_t i = 0; i < count; i++) {
 		uint64_t place = place_of(all.newest, members[i].number);
 
-		here |= place;
 		/* What has failed is no spare, though its own superblock calls it active. */
 		if (!is_fresh(all.newest, &members[i]) ||
 			(!place && place_of(&members[i], members[i].number)))
 			continue;
 		ret->use |= 1ULL << i;
+		here |= place; /* not by an old disk, whose number another has now */
 		if (!(members[i].features & MD_FEATURE_RECOVERY_OFFSET))
 			complete |= place;
 	}

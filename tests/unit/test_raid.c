@@ -174,6 +174,22 @@ static void test_stray_spare(void **state)
 	assert_int_equal(start.use, 15);
 }
 
+/* A disk that has failed long ago is still in the machine. Its successor has its number, and is not. */
+static void test_predecessor(void **state)
+{
+	struct raid_member members[2];
+	struct raid_start start;
+	struct err err = ERR_INIT;
+
+	(void)state;
+	assert_int_equal(read_members("old", "ab", members), 2);
+	members[0].events += 20;
+	assert_int_equal(raid_judge(members, 2, RAID_LACK_OLD, &start, &err), -E_ROOT);
+	assert_non_null(strstr(err.text, "device 1 (of 0 to 1) is missing and may have"));
+	assert_int_equal(raid_judge(members, 2, RAID_LACK_ANY, &start, NULL), 0);
+	assert_int_equal(start.use, 1);
+}
+
 static void test_names(void **state)
 {
 	struct raid_member members[2];
@@ -196,6 +212,7 @@ int main(void)
 		cmocka_unit_test(test_usurper),
 		cmocka_unit_test(test_stray_spare),
 		cmocka_unit_test(test_names),
+		cmocka_unit_test(test_predecessor),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
