@@ -76,12 +76,14 @@ static void spec_by_path(void **state UNUSED)
 /* The links of lvm2, mdadm and multipath-tools. */
 static void spec_of_volume(void **state UNUSED)
 {
-	struct fact_partition parts[] = {{.path = "/dev/mapper/vg-root", .type = "xfs"},
+	struct fact_partition parts[] = {
+		{.path = "/dev/mapper/vg-root", .type = "xfs", .label = "my /"},
 		{.path = "/dev/md127p2", .type = "ext4", .number = 2},
-		{.path = "/dev/mapper/3500-part3", .type = "ext4", .number = 3}};
+		{.path = "/dev/mapper/3500-part3", .type = "ext4", .number = 3},
+		{.type = "linux_raid_member", .label = "box:os", .holder = "/dev/md127"}};
 	struct fact_disk disks[] = {{.name = "vg/root", .id = "dm-uuid-LVM-AbC"},
-		{.name = "md/os", .id = "md-uuid-1:2"},
-		{.id = "dm-uuid-mpath-3500", .wwn = "0x500"}};
+		{.path = "/dev/md127", .name = "md/os", .id = "md-uuid-1:2"},
+		{.id = "dm-uuid-mpath-3500", .wwn = "0x500"}, {.path = "/dev/sda"}};
 	const struct facts facts = {.disks = disks, .disk_count = ARRAY_LEN(disks)};
 	static const struct {
 		const char *spec;
@@ -94,6 +96,11 @@ static void spec_of_volume(void **state UNUSED)
 		{"/dev/disk/by-id/dm-uuid-LVM-AbCd", -1},
 		{"/dev/md127p2", 1},
 		{"/dev/md/osp2", 1},
+		{"/dev/md/box:osp2", 1},
+		{"/dev/md/other:osp2", -1},
+		{"/dev/disk/by-id/md-name-box:os-part2", 1},
+		{"/dev/disk/by-id/md-name-box:os", -1},
+		{"/dev/disk/by-label/my\\x20\\x2f", 0},
 		{"/dev/disk/by-id/md-uuid-1:2-part2", 1},
 		{"/dev/disk/by-id/dm-uuid-part3-mpath-3500", 2},
 		{"/dev/disk/by-id/dm-name-3500-part3", 2},
@@ -122,9 +129,12 @@ static void spec_of_mdadm_conf(void **state UNUSED)
 
 	temp_root_open(&root);
 	temp_root_text(&root, "etc/fstab",
-		"/dev/md3 /srv ext4 defaults 0 2\n/dev/md4 /opt ext4 defaults 0 2\n");
+		"/dev/md3 /srv ext4 defaults 0 2\n/dev/md4 /opt ext4 defaults 0 2\n"
+		"/dev/md5p2 /var ext4 defaults 0 2\n/dev/md51 /home ext4 defaults 0 2\n");
 	temp_root_text(&root, "etc/mdadm/mdadm.conf",
+		"ARRAY /dev/md/5 metadata=1.2\n"
 		"# ARRAY /dev/md4 UUID=1\n"
+		"\tUUID=55555555:34916c2c:60255de8:e461ef42\n"
 		"ARRAY /dev/md3 metadata=1.2 name=other:7 UUID=45b6e452:34916c2c:60255de8:e461ef42\n");
 	root.env.target_fd = root.env.run_fd;
 	assert_int_equal(root_read_fstab(&root.env, &fstab, NULL), 0);
@@ -132,6 +142,9 @@ static void spec_of_mdadm_conf(void **state UNUSED)
 	assert_string_equal(fstab.items[0].spec,
 		"/dev/disk/by-id/md-uuid-45b6e452:34916c2c:60255de8:e461ef42");
 	assert_string_equal(fstab.items[1].spec, "/dev/md4");
+	assert_string_equal(fstab.items[2].spec,
+		"/dev/disk/by-id/md-uuid-55555555:34916c2c:60255de8:e461ef42-part2");
+	assert_string_equal(fstab.items[3].spec, "/dev/md51");
 	temp_root_close(&root);
 }
 

@@ -74,6 +74,50 @@ static int check_found(const struct facts *facts, const struct fact_partition *f
 		err, E_ROOT, "both %s and %s have this name", found->path, other->path);
 }
 
+/* udev writes a space or a slash in the name of a link as \x20, \x2f. */
+static void unescape_link(char *text)
+{
+	unsigned char byte;
+	int len = 0;
+
+	for (; (text = strstr(text, "\\x")); text++)
+		if (sscanf(text + 2, "%2hhx%n", &byte, &len) == 1 && len == 2 && byte) {
+			*text = (char)byte;
+			memmove(text + 1, text + 4, strlen(text + 4) + 1);
+		}
+}
+
+/* True for a link that has the whole name of an array, which only its members know:
+ * /dev/md/host:data, /dev/disk/by-id/md-name-host:data-part1. */
+static bool has_array_link(
+	const struct facts *facts, const char *spec, const struct fact_partition *part)
+{
+	const struct fact_disk *array;
+	char link[200];
+
+	if (!strchr(spec, ':') || !str_has_prefix(part->path, "/dev/md"))
+		return false;
+	array = storage_disk_of(facts, part);
+	for (size_t d = 0; d < facts->disk_count; d++)
+		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
+			const struct fact_partition *member =
+				&facts->disks[d].partitions[p];
+
+			if (strcmp(member->holder, array->path) != 0)
+				continue;
+			(void)snprintf(link, sizeof(link), "/dev/md/%s%s", member->label,
+				part->path + strlen(array->path));
+			if (strcmp(link, spec) == 0)
+				return true;
+			/* A precision of 0 prints nothing for the number 0. */
+			(void)snprintf(link, sizeof(link),
+				"/dev/disk/by-id/md-name-%s%s%.0u", member->label,
+				part->number ? "-part" : "", part->number);
+			return strcmp(link, spec) == 0;
+		}
+	return false;
+}
+
 int root_resolve_spec(const struct facts *facts, const char *spec,
 	const struct fact_partition **ret, struct err *err)
 {
@@ -91,6 +135,10 @@ int root_resolve_spec(const struct facts *facts, const char *spec,
 	if (value[0] == '"' && str_copy(bare, sizeof(bare), value + 1)) {
 		bare[strcspn(bare, "\"")] = '\0';
 		value = bare;
+	} else if (tag != TAG_PATH && spec[0] == '/' &&
+		   str_copy(bare, sizeof(bare), value)) {
+		unescape_link(bare);
+		value = bare;
 	}
 	for (size_t d = 0; d < facts->disk_count; d++)
 		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
@@ -99,7 +147,8 @@ int root_resolve_spec(const struct facts *facts, const char *spec,
 
 			if (!storage_member_name(part->type) &&
 				(has_tag(part, tag, value) ||
-					storage_has_link(disk, part, spec)) &&
+					storage_has_link(disk, part, spec) ||
+					has_array_link(facts, spec, part)) &&
 				!(found[0] && storage_is_same(facts, found[0], part)))
 				found[found[0] != NULL] = part;
 		}

@@ -13,28 +13,54 @@
 #include "base/log.h"
 #include "steps/root/root.h"
 
+/* What is behind the name of an array in spec: "" or, for a partition, "p2". NULL: spec is not on
+ * it. /dev/md3 and /dev/md/3 are one. array is what is behind "/dev/md". */
+static const char *behind_array(const char *spec, const char *array)
+{
+	uint64_t number;
+
+	if (!array[0] || !str_has_prefix(spec, "/dev/md"))
+		return NULL;
+	spec += strlen("/dev/md");
+	spec += *spec == '/';
+	array += *array == '/';
+	if (!str_has_prefix(spec, array))
+		return NULL;
+	spec += strlen(array);
+	return !*spec || (*spec == 'p' && str_to_u64(spec + 1, 256, &number)) ? spec
+									      : NULL;
+}
+
 /* Names arrays by their UUIDs where fstab has the names that mdadm.conf gives: "ARRAY
  * /dev/md3 UUID=45b6e452:34916c2c:60255de8:e461ef42". */
 static int name_arrays(const struct env *env, const char *conf, struct fstab *fstab)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	char device[80], link[80], *rest, *line;
+	char array[80] = "", link[80], *rest, *line;
 
 	IGNORE_RESULT(fs_read(env->target_fd, conf, FS_TEXT_MAX, &text, NULL));
 	for (rest = text.bytes; rest && (line = strsep(&rest, "\n"));) {
+		line[strcspn(line, "#")] = '\0';
 		const char *uuid = strcasestr(line, "uuid=");
 
-		if (!uuid || sscanf(line, "ARRAY %79s", device) != 1)
-			continue;
-		(void)snprintf(link, sizeof(link), "/dev/disk/by-id/md-uuid-%.35s",
-			uuid + strlen("uuid="));
-		for (size_t i = 0; i < fstab->count; i++)
-			if (strcmp(fstab->items[i].spec, device) == 0) {
-				free(fstab->items[i].spec);
-				fstab->items[i].spec = strdup(link);
-				if (!fstab->items[i].spec)
-					return -ENOMEM;
-			}
+		/* A line that begins with white space continues the one before it. */
+		if (line[0] && !str_is_space(line[0]) &&
+			sscanf(line, "ARRAY /dev/md%79s", array) != 1)
+			array[0] = '\0';
+		for (size_t i = 0; uuid && i < fstab->count; i++) {
+			const char *part = behind_array(fstab->items[i].spec, array);
+
+			if (!part)
+				continue;
+			(void)snprintf(link, sizeof(link),
+				"/dev/disk/by-id/md-uuid-%.35s%s%s",
+				uuid + strlen("uuid="), *part ? "-part" : "",
+				part + !!*part);
+			free(fstab->items[i].spec);
+			fstab->items[i].spec = strdup(link);
+			if (!fstab->items[i].spec)
+				return -ENOMEM;
+		}
 	}
 	return 0;
 }
