@@ -75,9 +75,14 @@ static int run_array(struct env *env, int fd, const struct raid_member *members,
 		if (env->sys->ioctl(fd, ADD_NEW_DISK, &disk) < 0)
 			return err_errno(err, errno, "add '%s'", members[i].part->path);
 	}
-	if (env->sys->ioctl(fd, RUN_ARRAY, NULL) < 0)
-		return err_errno(err, errno, "the kernel does not start it");
-	return 0;
+	if (env->sys->ioctl(fd, RUN_ARRAY, NULL) == 0)
+		return 0;
+	/* raid5.c, raid5_run(): "cannot start dirty degraded array" */
+	if (errno == EIO && start->warning[0] && members->level >= 4 &&
+		members->level <= 6)
+		return err_set(err, E_ROOT,
+			"it lacks a disk and was not stopped cleanly, so that data may be wrong: `mdadm --assemble --force` in a rescue system accepts that");
+	return err_errno(err, errno, "the kernel does not start it");
 }
 
 static int start_array(struct env *env, const struct raid_member *members,
