@@ -202,6 +202,7 @@ stop() { sync; mdadm -q --stop /dev/md[0-9]*; writes >/writes; }
 again() { mdadm -q --assemble --run /dev/md0 "$@"; }
 write() { echo $1 | dd of=/dev/md0 bs=1k seek=20000 conv=fsync 2>/dev/null; }
 same() { mount -t ext4 -o ro /dev/$1 /mnt && umount /mnt && unchanged; }
+damage() { echo x | dd of=$1 bs=1 seek=$((64 * 1048576 - 8192 + 240)) conv=fsync 2>/dev/null; writes >/writes; }
 unchanged() { writes | cmp - /writes; }
 table() { echo "label: gpt
 start=2048" | sfdisk -q /dev/md0; }
@@ -221,6 +222,12 @@ for disk in a b c; do mdadm -q --zero-superblock /dev/vd$disk; dd if=/dev/zero o
          "write new; stop; dd if=/dev/zero of=/dev/vda bs=1M count=2; writes >/writes", "device 0 .* may have newer data", "unchanged"),
     Case("written_apart", "md 1.2 1 /dev/vda /dev/vdb; fs md0; again /dev/vda; write a; stop; again /dev/vdb; write b; stop",
          "/dev/vda and /dev/vdb were each written without the other", "unchanged"),
+    Case("damaged_superblock", "md 1.0 1 /dev/vda /dev/vdb; fs md0; damage /dev/vda", "vda: its superblock is damaged", "unchanged"),
+    Case("damaged_superblock_of_disk", "md 1.0 1 /dev/vda /dev/vdb; table; fs md0p1; damage /dev/vda; blockdev --rereadpt /dev/vda",
+         "^root .*its superblock is damaged", "unchanged"),
+    Case("dirty_and_degraded", "md 1.2 5 /dev/vda /dev/vdb missing; echo 0 >/sys/block/md0/md/safe_mode_delay; write a; "
+         "for disk in a b; do hide /dev/vd$disk; mv /hidden /$disk; done; stop; "
+         "for disk in a b; do mv /$disk /hidden; show /dev/vd$disk; done; writes >/writes", "--assemble --force", "unchanged"),
     Case("named", "mdadm -q --create /dev/md/root --run --homehost=box --assume-clean -l 1 -n 2 /dev/vda /dev/vdb; "
          "fs md127", "found /dev/md127", "same md127"),
     Case("raid5", "md 1.2 5 /dev/vda /dev/vdb /dev/vdc; fs md0", "found /dev/md0", "same md0"),
@@ -317,7 +324,7 @@ def make_initramfs(path, kind, script):
             own[name] = file.read()
     for folder, _, names in os.walk(f"{kernel}/lib/modules"):
         for name in names:
-            if re.search("/(md|block|virtio|dax|crypto|lib|ext4|xfs|fat|nls|jbd2|fs|async_tx|raid6|persistent-data|scsi|net|core|packet)$|/modules/[^/]*$"
+            if re.search("/(md|btrfs|device_handler|block|virtio|dax|crypto|lib|ext4|xfs|fat|nls|jbd2|fs|async_tx|raid6|persistent-data|scsi|net|core|packet)$|/modules/[^/]*$"
                          + "|/(usb|nvme)/(common|host|storage|target)$|/configfs$" * bool(kind.devices), folder):
                 with open(f"{folder}/{name}", "rb") as file:
                     own[os.path.relpath(f"{folder}/{name}", kernel)] = file.read()

@@ -69,6 +69,27 @@ static void copy_content(blkid_probe probe, struct fact_partition *ret)
 		copy_value(probe, "EXT_JOURNAL", ret->uuid_sub, sizeof(ret->uuid_sub));
 	if (!ret->uuid_sub[0])
 		copy_value(probe, "LOGUUID", ret->uuid_sub, sizeof(ret->uuid_sub));
+	ret->refused = blkid_probe_has_value(probe, "SBBADCSUM");
+	if (!ret->refused)
+		return;
+	ret->uuid[0] = '\0'; /* no array takes it */
+	(void)str_copy(ret->why, sizeof(ret->why),
+		"its superblock is damaged: take this disk out, or add it to its array anew with mdadm");
+}
+
+/* libblkid passes over a superblock of md whose checksum is wrong. Where that is at the end, what is
+ * on the mirror shows on this half, and nobody may write to it there. */
+static void find_damaged_member(blkid_probe probe, struct fact_partition *ret)
+{
+	char type[] = "linux_raid_member", *types[] = {type, NULL};
+
+	if (!ret->type[0] || strcmp(ret->type, type) == 0)
+		return;
+	(void)blkid_probe_set_superblocks_flags(
+		probe, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_BADCSUM);
+	(void)blkid_probe_filter_superblocks_type(probe, BLKID_FLTR_ONLYIN, types);
+	if (blkid_do_safeprobe(probe) == 0)
+		copy_content(probe, ret);
 }
 
 /* On how many devices a btrfs is: btrfs_super_block.num_devices, le64 (kernel
@@ -108,6 +129,7 @@ int block_probe_range(
 	 * would mount the wrong thing. */
 	if (blkid_do_safeprobe(probe) == 0)
 		copy_content(probe, ret);
+	find_damaged_member(probe, ret);
 	ret->devices =
 		strcmp(ret->type, "btrfs") == 0 ? count_devices(fd, start_bytes) : 0;
 	ret->size_bytes = (uint64_t)blkid_probe_get_size(probe);
@@ -339,7 +361,7 @@ static int probe_member(int fd, uint64_t table_ends, const struct fact_partition
 	(void)blkid_probe_enable_superblocks(probe, 1);
 	(void)blkid_probe_set_superblocks_flags(
 		probe, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_LABEL | BLKID_SUBLKS_UUID |
-			       BLKID_SUBLKS_MAGIC);
+			       BLKID_SUBLKS_MAGIC | BLKID_SUBLKS_BADCSUM);
 	(void)blkid_probe_filter_superblocks_usage(
 		probe, BLKID_FLTR_ONLYIN, BLKID_USAGE_RAID);
 	while (blkid_do_probe(probe) == 0) {
