@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fs.h"
 #include "host/env.h"
 #include "host/module/module.h"
 #include "host/probe/block.h"
@@ -51,6 +52,27 @@ static int mount_root(struct env *env, struct facts *facts,
 	return step_root_ops.apply(&context, plan.steps, err);
 }
 
+/* As a netboot does: again when it has waited for disks, and when the OS wants multipath. */
+static int find_root(struct env *env, struct facts *facts, const struct role_root *wanted,
+	const struct fact_partition **ret, struct err *err)
+{
+	const struct policy policy = {0};
+	struct root_prepared os CLEANUP(root_prepared_done) = {.found = false};
+
+	if (plan_find_root(facts, wanted, ret, NULL) < 0) {
+		env->raid_lack = RAID_LACK_OLD;
+		TRY(block_probe(env, facts, err));
+		TRY(plan_find_root(facts, wanted, ret, err));
+	}
+	if (!fs_exists(env->run_fd, "dev/sdb"))
+		return 0;
+	TRY(root_find_prepared(env,
+		&(struct root_search){.facts = facts, .policy = &policy, .named = *ret},
+		&os, err));
+	TRY(block_probe(env, facts, err));
+	return plan_find_root(facts, wanted, ret, err);
+}
+
 static int find(struct env *env, const char *label, bool mounts, struct err *err)
 {
 	struct facts facts = {.disk_count = 0};
@@ -62,7 +84,7 @@ static int find(struct env *env, const char *label, bool mounts, struct err *err
 	TRY(block_probe(env, &facts, err));
 	if (label) {
 		(void)str_copy(name, sizeof(name), label);
-		TRY(plan_find_root(&facts, &wanted, &root, err));
+		TRY(find_root(env, &facts, &wanted, &root, err));
 		(void)printf("found %s\n", root->path);
 		if (mounts)
 			TRY(mount_root(env, &facts, root, err));
