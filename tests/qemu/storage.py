@@ -280,14 +280,17 @@ KINDS["usr_on_md"] = Kind("md-mod raid1", "", [
 PATHS = """
 until [ -b /dev/sdb ]; do sleep 0.1; done
 echo start=2048 | sfdisk -q /dev/sda; blockdev --rereadpt /dev/sdb
-enter() {
+os() {
     /sbin/mke2fs -qF -t ext4 -L root $1; mount -t ext4 $1 /mnt; cp -a /os/. /mnt; cd /mnt; mkdir -p dev proc run sys
     cd etc; rm fstab; mkdir -p multipath systemd/system/sysinit.target.wants; echo >systemd/system/multipathd.service
     ln -s ../multipathd.service systemd/system/sysinit.target.wants/; echo '/35000c50015ea71ad/' >multipath/wwids
-    echo 'mpatha 35000c50015ea71ad' >multipath/bindings; cd /; umount /mnt; dmsetup remove_all; exec /agent init
+    echo 'mpatha 35000c50015ea71ad' >multipath/bindings; cd /; umount /mnt; dmsetup remove_all
 }
+enter() { os $1; exec /agent init; }
 """
 KINDS["paths"] = Kind("virtio_scsi sd_mod", "", [
+    Case("first_path_offline", "os /dev/sda1; echo offline >/sys/block/sda/device/state", "found /dev/mapper/mpatha-part1",
+         "echo running >/sys/block/sda/device/state"),
     Case("enter_paths", "enter /dev/sda1",
          "^left: /dev/mapper/mpatha-part1 / mapped mpatha .*mpatha-part1 E:DM_UDEV_PRIMARY_SOURCE_FLAG=1$"),
 ], helpers=PATHS, root="root: {label: root}", paths=2)

@@ -119,6 +119,16 @@ static bool spell_wwid(const struct fact_disk *disk, char ret[80])
 	       snprintf(ret, 80, "2%s", disk->wwn + 4) > 0;
 }
 
+/* The kernel makes no map with a path that it has taken offline. */
+static bool is_up(const struct env *env, const struct fact_disk *disk)
+{
+	char state[32];
+
+	return !sysfs_read(env, state, sizeof(state), "sys/block/%s/device/state",
+		       strrchr(disk->path, '/') + 1) ||
+	       !str_has_suffix(state, "offline");
+}
+
 bool multipath_assemble(struct env *env, struct facts *facts)
 {
 	struct err err = ERR_INIT;
@@ -133,7 +143,8 @@ bool multipath_assemble(struct env *env, struct facts *facts)
 		if (!spell_wwid(disk, wwid) || disk->id[0] || !disk->partition_count ||
 			strcmp(disk->partitions->type, "mpath_member") == 0)
 			continue;
-		if (is_mapped(facts, wwid) || !find_name(env, wwid, map))
+		if (is_mapped(facts, wwid) || !find_name(env, wwid, map) ||
+			!is_up(env, disk))
 			continue;
 		/* Once, as it would take the maps of other disks away, too. */
 		if (!any)
