@@ -224,6 +224,13 @@ class Step(Site):
         self.assertIn("E_DIGEST", self.install())
         self.assertIn("which is blank", self.install("look"))
 
+    def test_an_iso_leaves_the_disk_blank(self):
+        """An installer's ISO has a GPT too, and its own signature in the first MiB."""
+        iso = patched(self.image[:2 * MIB] + bytes(6 * MIB), 32768, b"\1CD001\1" + bytes(121) + b"\0\x08\x08\0")
+        self.role(iso)
+        self.assertIn("no partition of the image holds", self.install())
+        self.assertIn("which is blank", self.install("look"))
+
     def test_an_old_signature_where_the_partition_grows_to(self):
         self.use(self.new_disk(2048, name="large"))
         with open(self.disk.loop, "r+b") as file:

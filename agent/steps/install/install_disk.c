@@ -349,7 +349,11 @@ int install_disk_finish(struct install_disk *disk, struct err *err)
 
 	TRY(write_at(
 		disk, head + 2 * sector, GPT_HEAD_BYTES - 2 * sector, 2 * sector, err));
-	TRY(read_layout(disk, fd, &layout, err));
+	if (read_layout(disk, fd, &layout, err) < 0) {
+		/* The head of an ISO has a signature, with which the disk is not blank. */
+		IGNORE_RESULT(make_blank(disk, NULL));
+		return err->code;
+	}
 	TRY(install_make_guid(disk->facts, &layout.disk, disk->role->generation,
 		layout.root, guid, err));
 	if (layout.may_grow)
