@@ -172,6 +172,7 @@ int gpt_parse(unsigned char *head, struct gpt *ret, struct err *err)
 		return err_set(err, E_ARCHIVE, "has a damaged partition table");
 	if (gpt.end_bytes <= GPT_HEAD_BYTES)
 		return err_set(err, E_ARCHIVE, "has no partition that could hold an OS");
+	guid_to_text(header_of(&gpt) + GUID, gpt.guid);
 	*ret = gpt;
 	return 0;
 }

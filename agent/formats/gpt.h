@@ -17,10 +17,11 @@
 #define GPT_NUMBER_MAX 255U /* the kernel's DISK_MAX_PARTS, less the disk itself */
 
 struct gpt {
-	unsigned char *head; /* GPT_HEAD_BYTES; borrowed */
-	size_t sector_bytes; /* 512 or 4096 */
-	unsigned int last;   /* number of the partition that ends last */
-	uint64_t end_bytes;  /* where it ends in the image */
+	unsigned char *head;      /* GPT_HEAD_BYTES; borrowed */
+	size_t sector_bytes;      /* 512 or 4096 */
+	unsigned int last;        /* number of the partition that ends last */
+	uint64_t end_bytes;       /* where it ends in the image */
+	char guid[GPT_GUID_SIZE]; /* that the image has */
 };
 
 struct gpt_partition {

@@ -72,7 +72,7 @@ int install_make_guid(const struct facts *facts, const struct fact_disk *written
 			part->type, part->uuid, part->devices);
 	}
 	TRY(hash_lines(facts, &lines, layout, err));
-	(void)snprintf(ret, GPT_GUID_SIZE, "%.8s-%04x-80%02x-b007-%.12s", machine,
+	(void)snprintf(ret, GPT_GUID_SIZE, "%.8s-%04x-8%03x-b007-%.12s", machine,
 		generation, root, layout);
 	return 0;
 }
@@ -82,7 +82,7 @@ static struct mark read_mark(const struct facts *facts, const struct fact_disk *
 	struct mark mark = {.generation = 0};
 	char guid[GPT_GUID_SIZE], more;
 
-	if (sscanf(disk->table, "%*8x-%4x-80%2x-b007-%c", &mark.generation, &mark.root,
+	if (sscanf(disk->table, "%*8x-%4x-8%3x-b007-%c", &mark.generation, &mark.root,
 		    &more) != 3)
 		return (struct mark){.generation = 0};
 	if (install_make_guid(facts, disk, mark.generation, mark.root, guid, NULL) < 0)
@@ -411,7 +411,7 @@ const struct fact_disk *install_find_own(const struct facts *facts,
 
 	if (best.disk && !best.rival)
 		mark = read_mark(facts, best.disk);
-	*ret_root = mark.root;
+	*ret_root = mark.root % INSTALL_TWIN;
 	return mark.is_own ? best.disk : NULL;
 }
 

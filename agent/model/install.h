@@ -3,11 +3,11 @@
  * Which disk gets the image of os.install, and whether it may be written (install.md#the-disk).
  * The disk itself remembers that it was installed, in the GUID of its partition table:
  *
- *	MMMMMMMM-GGGG-80RR-b007-LLLLLLLLLLLL
+ *	MMMMMMMM-GGGG-8TRR-b007-LLLLLLLLLLLL
  *
  * M is a hash of the machine, G the generation, R the number of the root's partition, L a hash of
  * the disk's names and of the partitions and file systems as they were written. That is a UUID of
- * version 8 (RFC 9562).
+ * version 8 (RFC 9562). T is 1 where the GUID would else be the image's own.
  */
 #ifndef PROMENADE_MODEL_INSTALL_H
 #define PROMENADE_MODEL_INSTALL_H
@@ -63,6 +63,9 @@ bool install_is_path(
 /* True when other is an array or a logical volume that has the partition as a member. */
 bool install_is_made_of(
 	const struct fact_disk *other, const struct fact_partition *part) MUST_USE;
+
+/* Added to the number of the root, it gives the other GUID that says the same. */
+#define INSTALL_TWIN 0x100U
 
 /* Writes the GUID for a disk of this WWN and serial that gets these partitions, in the order of
  * their numbers. Errors: ENOMEM. */

@@ -442,6 +442,21 @@ class Boots(Site):
         self.assertIn("/dev/vda1 is a copy of the root /dev/vdb1", self.boot())
         self.assertEqual(sha(other.path.read_bytes()), sha(image))
 
+    def test_an_image_of_an_installed_disk(self):
+        """It has the records of a machine that nothing tells from this one."""
+        image, seen = disks.make_image(WORK / "made", 24, files=SHARED), set()
+        self.use(self.new_disk(24))
+        for mib in (24, 25, 26):
+            os.truncate(self.disk.path, 0)
+            os.truncate(self.disk.path, mib * MIB)
+            run("losetup", "--set-capacity", self.disk.loop)
+            self.disk.reread()
+            self.role(image, self.NAMED)
+            self.boot()
+            seen.add(self.read("etc/machine-id"))
+            image = self.disk.path.read_bytes()
+        self.assertEqual(len(seen), 3)
+
     def test_a_rule_leaves_a_node_on_its_os(self):
         self.use(self.new_disk(24), self.new_disk(24, name="vdb"))
         self.disk.fill(disks.make_image(WORK / "made", 24))

@@ -356,6 +356,10 @@ int install_disk_finish(struct install_disk *disk, struct err *err)
 	}
 	TRY(install_make_guid(disk->facts, &layout.disk, disk->role->generation,
 		layout.root, guid, err));
+	/* Else the records in an image of an installed disk would count, and its identity stay. */
+	if (strcmp(guid, disk->gpt.guid) == 0)
+		TRY(install_make_guid(disk->facts, &layout.disk, disk->role->generation,
+			layout.root + INSTALL_TWIN, guid, err));
 	if (layout.may_grow)
 		fit.grow_bytes = disk->role->grow_to_gib
 					 ? (uint64_t)disk->role->grow_to_gib << 30
