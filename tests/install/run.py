@@ -457,6 +457,21 @@ class Boots(Site):
             image = self.disk.path.read_bytes()
         self.assertEqual(len(seen), 3)
 
+    def test_user_data_for_a_cloud_init_that_is_off(self):
+        """As Ubuntu's installer leaves it."""
+        off = "etc/cloud/cloud-init.disabled"
+        image = disks.make_image(WORK / "made", 24, files={
+            **SHARED, off: b"", "etc/cloud/cloud.cfg.d/99-installer.cfg": b"datasource_list:\n- None\n"})
+        self.use(self.new_disk(24))
+        self.role(image, self.NAMED + "userData: '#cloud-config'")
+        self.boot()
+        self.assertIsNone(self.read(off))
+        self.assertIn("[NoCloud, None]", self.read("etc/cloud/cloud.cfg.d/zz-promenade-seed.cfg"))
+        with self.disk.mounted() as root:
+            (root / off).touch()
+        self.boot()
+        self.assertIsNotNone(self.read(off))
+
     def test_a_rule_leaves_a_node_on_its_os(self):
         self.use(self.new_disk(24), self.new_disk(24, name="vdb"))
         self.disk.fill(disks.make_image(WORK / "made", 24))

@@ -79,6 +79,8 @@ static void add_seed(const struct step_context *context, struct edits *ret)
 	buf_add_str(&user, role->os.install.user_data);
 	edits_add_file(ret, SEED_DIR "/meta-data", &meta, 0600, "for cloud-init");
 	edits_add_file(ret, SEED_DIR "/user-data", &user, 0600, "for cloud-init");
+	edits_add_text(ret, "/etc/cloud/cloud.cfg.d/zz-promenade-seed.cfg",
+		"datasource_list: [NoCloud, None]\n", "the image may name other sources");
 	if (role->node.pin_address || role->network.present)
 		edits_add_text(ret, SEED_DIR "/network-config", "config: disabled\n",
 			"cloud-init leaves the network to step network");
@@ -129,6 +131,10 @@ static int identity_apply(
 			return err_errno(err, ENOMEM, "list '%s'", shared_files[i]);
 	for (size_t i = 0; i < paths.count; i++)
 		TRY(fs_remove(env->sys, env->target_fd, paths.items[i], err));
+	/* Ubuntu's installer leaves it. One that is made later is the operator's. */
+	if (context->role->os.install.user_data)
+		TRY(fs_remove(
+			env->sys, env->target_fd, "/etc/cloud/cloud-init.disabled", err));
 	TRY(write_machine_id(env, err));
 	return install_record(context, step, NULL, err);
 }
