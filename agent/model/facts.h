@@ -94,7 +94,7 @@ struct fact_disk {
 	/* Of a disk without partitions and signatures: FACT_CONTENT_*, or a digest of both its
 	 * ends. "": it cannot be read. */
 	char content[17];
-	uint64_t size_bytes;
+	uint64_t size_bytes, sequence; /* diskseq: no later disk has it; 0: not known */
 	bool read_only;
 	bool removable; /* a stick, a card, a BMC's virtual medium */
 	struct fact_partition *partitions;

@@ -6,6 +6,7 @@
  *
  *	FAULT_FAIL_AT=N    the N-th effect returns -1, errno FAULT_ERRNO (EIO)
  *	FAULT_KILL_AT=N    SIGKILL before the N-th effect
+ *	FAULT_STOP_AT=N    SIGSTOP before the N-th effect
  *	FAULT_KILL_OPEN=N:TEXT  SIGKILL before the N-th opening to write of a file that
  *			   has TEXT in its path
  *	FAULT_KILL_LINE=N  SIGKILL after the N-th line written to a file named "journal"
@@ -41,6 +42,7 @@ static struct {
 	long lines;
 	long fail_at;
 	long kill_at;
+	long stop_at;
 	long kill_line;
 	long kill_open;
 	const char *kill_text;
@@ -63,6 +65,7 @@ static void get_ready(void)
 	fault.process = getpid();
 	fault.fail_at = number("FAULT_FAIL_AT", -1);
 	fault.kill_at = number("FAULT_KILL_AT", -1);
+	fault.stop_at = number("FAULT_STOP_AT", -1);
 	fault.kill_line = number("FAULT_KILL_LINE", -1);
 	fault.kill_open = number("FAULT_KILL_OPEN", -1);
 	fault.kill_text = open_text ? strchr(open_text, ':') : NULL;
@@ -104,6 +107,8 @@ static bool strike(const char *name)
 		abort();
 	if (fault.effects == fault.kill_at)
 		(void)raise(SIGKILL);
+	if (fault.effects == fault.stop_at)
+		(void)raise(SIGSTOP);
 	if (fault.effects != fault.fail_at)
 		return false;
 	errno = fault.code;

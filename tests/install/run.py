@@ -11,6 +11,7 @@ import os
 import pathlib
 import random
 import re
+import signal
 import subprocess
 import sys
 import threading
@@ -312,6 +313,19 @@ class Step(Site):
         self.role(self.image, "generation: 2")
         with self.disk.mounted():
             self.assertIn("EBUSY", self.install())
+
+    def test_another_disk_takes_the_name(self):
+        """Between the last look at the disks and the opening of the chosen one, which is the first effect."""
+        other = self.new_disk(24, name="other")
+        other.fill(NOISE)
+        with subprocess.Popen([TOOL, WORK / "system", f"{self.servers.files}/role.yaml"], env={"FAULT_STOP_AT": "1"},
+                              stdout=subprocess.PIPE, text=True) as tool:
+            os.waitid(os.P_PID, tool.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+            run("ln", "-sf", "real/" + os.path.basename(other.loop), str(WORK / "system/dev/vda"))
+            tool.send_signal(signal.SIGCONT)
+            said = tool.stdout.read()
+        self.assertEqual(sha(other.path.read_bytes()), sha(NOISE))
+        self.assertIn("E_NOT_YET", said)
 
     def test_beside_a_disk_of_the_same_image(self):
         other = self.new_disk(8, name="vdb")

@@ -426,6 +426,7 @@ static int add_disk(struct env *env, const char *name, struct facts *facts)
 
 	TRY(array_append(&facts->disks, &facts->disk_count, &empty, sizeof(empty)));
 	disk = &facts->disks[facts->disk_count - 1];
+	disk->sequence = sysfs_number(env, "sys/block/%s/diskseq", name);
 	block_path(env, name, disk->path, sizeof(disk->path));
 	disk->size_bytes = SYSFS_SECTOR * sysfs_number(env, "sys/block/%s/size", name);
 	disk->read_only = sysfs_number(env, "sys/block/%s/ro", name) != 0;

@@ -49,10 +49,12 @@ static bool is_path(const struct install_disk *disk, const struct fact_disk *oth
 }
 
 /* O_DIRECT keeps the memory free of an image that nobody will read. O_EXCL is refused while the
- * kernel has the disk mounted or in a volume. */
+ * kernel has the disk mounted or in a volume. Until a disk is open, another one can take its name. */
 int install_disk_open(struct install_disk *disk, struct err *err)
 {
 	struct env *env = disk->env;
+	const struct fact_disk *seen = disk->choice->disk;
+	uint64_t sequence = 0;
 	struct open_how how = {.flags = O_RDONLY | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT};
 	void *memory = mmap(NULL, MEMORY_BYTES, PROT_READ | PROT_WRITE,
 		MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -60,11 +62,11 @@ int install_disk_open(struct install_disk *disk, struct err *err)
 	if (memory == MAP_FAILED)
 		return err_errno(err, errno, "open %s", disk->choice->name);
 	disk->memory = memory;
-	disk->path = disk->choice->disk->path;
-	disk->size_bytes = disk->choice->disk->size_bytes;
+	disk->size_bytes = seen->size_bytes;
 	for (size_t d = disk->facts->disk_count; d-- > 0;)
 		if (is_path(disk, &disk->facts->disks[d]))
-			disk->path = disk->facts->disks[d].path;
+			seen = &disk->facts->disks[d];
+	disk->path = seen->path;
 	if (!disk->is_rehearsal) {
 		volume_release(env);
 		buf_done(&env->multipath); /* that was the wish of the old OS */
@@ -73,6 +75,10 @@ int install_disk_open(struct install_disk *disk, struct err *err)
 	disk->fd = env->sys->open_write(env->run_fd, disk->path, &how);
 	if (disk->fd < 0 || ioctl(disk->fd, BLKSSZGET, &disk->sector_bytes) < 0)
 		return err_errno(err, errno, "open %s", disk->choice->name);
+	(void)env->sys->ioctl(disk->fd, BLKGETDISKSEQ, &sequence);
+	if (seen->sequence && sequence != seen->sequence)
+		return err_set(err, E_NOT_YET, "another disk has taken the place of %s",
+			disk->choice->name);
 	if (!disk->is_rehearsal)
 		return 0;
 	fd_close(&disk->fd);

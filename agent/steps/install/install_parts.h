@@ -29,7 +29,8 @@ struct install_disk {
 };
 
 /* Opens the disk; unless it is a rehearsal, for this process alone, and without the volumes on it.
- * Caller install_disk_done()s, also on failure. Errors: errno (EBUSY: it is in use). */
+ * Caller install_disk_done()s, also on failure. Errors: errno (EBUSY: it is in use); E_NOT_YET when
+ * its name has gone to another disk. */
 int install_disk_open(struct install_disk *disk, struct err *err) MUST_USE;
 
 /* Keeps the first GPT_HEAD_BYTES of the image, and makes the disk blank if the image fits it.
