@@ -259,6 +259,15 @@ class Step(Site):
         self.install()
         self.assertIn("-8001-B007-", self.disk.table()["id"])
 
+    def test_a_bad_image_is_written_once(self):
+        """The machine tries again every few minutes, which would wear the disk out."""
+        for image, url, pattern in ((self.image, repr(self.serve(self.image + b"x", "other")), "E_DIGEST"),
+                                    (self.image[:2 * MIB] + NOISE[:6 * MIB], None, "no partition of the image")):
+            self.disk.fill(bytes(24 * MIB))
+            self.role(image, url=url)
+            self.assertIn(pattern, self.install())
+            self.check_refused(pattern)
+
     def test_a_blank_disk_waits_for_the_artifacts(self):
         self.role(self.image, rest=f"cni: {{plugins: {{url: '{self.servers.base}/absent', sha256: '{sha(b'')}'}}}}")
         self.check_refused("404")

@@ -60,14 +60,17 @@ static int pass_image(struct step_context *context, bool is_rehearsal, struct er
 }
 
 /* A digest is known only at the end of a download. So where that would be too late for an old OS,
- * the image is fetched twice. */
+ * the image is fetched twice. So it is after an attempt that has failed, or a bad image would be
+ * written every few minutes until the disk is worn out. */
 static int install_apply(
 	struct step_context *context, const struct step *step UNUSED, struct err *err)
 {
-	bool has_data = context->plan->install.action == INSTALL_DESTROY;
+	const struct install_choice *choice = &context->plan->install;
+	bool has_data = choice->action == INSTALL_DESTROY;
+	bool is_first = strcmp(choice->disk->content, FACT_CONTENT_BLANK) == 0;
 
 	if (install_check_ready(context, has_data, err) < 0 ||
-		(has_data && pass_image(context, true, err) < 0))
+		(!is_first && pass_image(context, true, err) < 0))
 		return err_wrap(err, "nothing was written");
 	return pass_image(context, false, err);
 }
