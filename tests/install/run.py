@@ -54,6 +54,12 @@ def md_superblock(kib):
     return b"".join(word.to_bytes(4, "little") for word in (0xa92b4efc, 0, 90, 0, 0, 1, 0, 1, kib - 64))
 
 
+def lvm_label():
+    """The first two sectors of a physical volume (lvm2, lib/label/label.h)."""
+    rest = (b"\x20\0\0\0LVM2 001" + b"x" * 32).ljust(492, b"\0")
+    return bytes(512) + b"LABELONE\1" + bytes(7) + (zlib.crc32(rest, 0x0a685930) ^ 0xffffffff).to_bytes(4, "little") + rest
+
+
 class Careless(http.server.BaseHTTPRequestHandler):
     """A server that tells no size, knows no Range, and cuts its first answer."""
     protocol_version = "HTTP/1.1"
@@ -79,10 +85,10 @@ class Site(unittest.TestCase):
         self.addCleanup(disk.done)
         return disk
 
-    def role(self, image, keys="", rest="", url=None):
+    def role(self, image, keys="", rest="", url=None, root=""):
         url = url or f"'{self.serve(image)}'"
         self.serve(f"apiVersion: promenade/v1\nkind: Role\nname: node-1\n{rest}\n"
-                   f"os: {{install: {{image: {{url: {url}, sha256: '{sha(image)}'}}, {keys}}}}}\n".encode(), "role.yaml")
+                   f"os: {{{root} install: {{image: {{url: {url}, sha256: '{sha(image)}'}}, {keys}}}}}\n".encode(), "role.yaml")
 
     def advice(self, text):
         self.assertRegex(text, "set os.install.destroy")
@@ -183,10 +189,16 @@ class Step(Site):
                 (self.image[:1100] + b"x" + self.image[1101:], {}, "damaged partition table"),
                 (self.image[2 * MIB:], {}, "no disk with a GUID partition table; .*make image"),
                 (self.image[:2 * MIB] + NOISE[:6 * MIB], {}, "no partition of the image holds ext4"),
+                (self.image, {"root": "root: {label: old},"}, "os.root names no file system of the image"),
+                (self.image, {"root": "root: {lv: vg/root},"}, "os.root names no file system of the image"),
+                (self.image[:2 * MIB] + lvm_label().ljust(6 * MIB, b"\0"), {}, "on LVM; name it"),
                 (b"QFI\xfb" + NOISE[:999], {}, "qcow2"),
                 (zstd(disks.make_image(WORK / "made", 25)), {}, "needs 25 MiB")):
             self.role(image, "generation: 2", **more)
             self.check_refused("nothing was written: .*" + pattern)
+        for generation, root in enumerate(("label: root", "disk: {serial: S-vda}, partition: 1"), 2):
+            self.role(self.image, f"generation: {generation}", root=f"root: {{{root}}},")
+            self.assertRegex(self.install(), "all that is on it\n$")
 
     def test_the_credential_is_good_before_the_old_os_goes(self):
         self.install()

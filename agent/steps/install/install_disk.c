@@ -277,6 +277,7 @@ struct layout {
 	/* By its type, else by its label, else the last one that can be a root; 0: none. */
 	unsigned int root;
 	bool may_grow; /* the last one */
+	bool has_lvm;
 };
 
 static void layout_done(struct layout *layout)
@@ -291,8 +292,9 @@ static int read_layout(
 	uint64_t best = 0, weight;
 	int rc = fd;
 
-	memcpy(ret->disk.wwn, disk->choice->disk->wwn, sizeof(ret->disk.wwn));
-	memcpy(ret->disk.serial, disk->choice->disk->serial, sizeof(ret->disk.serial));
+	ret->disk = *disk->choice->disk;
+	ret->disk.partitions = NULL;
+	ret->disk.partition_count = 0;
 	for (unsigned int number = 1; rc >= 0 && number <= GPT_NUMBER_MAX; number++) {
 		struct fact_partition part = {.number = number};
 
@@ -303,8 +305,9 @@ static int read_layout(
 		if (rc == 0)
 			rc = array_append(&ret->disk.partitions,
 				&ret->disk.partition_count, &part, sizeof(part));
-		if (!storage_is_root_type(part.type) &&
-			strcmp(part.type, "LVM2_member") != 0)
+		if (strcmp(part.type, "LVM2_member") == 0)
+			ret->has_lvm = true;
+		else if (!storage_is_root_type(part.type))
 			continue;
 		ret->may_grow |= number == disk->gpt.last;
 		weight = strcmp(entry.type, TYPE_OF_ROOT) == 0 ? UINT64_MAX
@@ -322,11 +325,22 @@ static int read_layout(
 			      "no partition of the image holds ext4, xfs, btrfs or LVM; take an image whose root is on one of these");
 }
 
-int install_disk_judge(const struct install_disk *disk, struct err *err)
+/* What is within LVM shows only once it is on the disk. */
+int install_disk_judge(
+	const struct install_disk *disk, const struct role_root *root, struct err *err)
 {
 	struct layout layout CLEANUP(layout_done) = {.root = 0};
+	const struct facts written = {.disks = &layout.disk, .disk_count = 1};
 
-	return read_layout(disk, disk->fd, &layout, err);
+	TRY(read_layout(disk, disk->fd, &layout, err));
+	if (!role_root_is_named(root) && !layout.root)
+		return err_set(err, E_INSTALL,
+			"the image's root is on LVM; name it, as in os.root: {lv: VG/LV}");
+	if (role_root_is_named(root) && !layout.has_lvm &&
+		!plan_sees_root(&written, root))
+		return err_set(err, E_INSTALL,
+			"os.root names no file system of the image; remove it from the role");
+	return 0;
 }
 
 /* An old superblock at its new end would make the last partition a RAID member. */

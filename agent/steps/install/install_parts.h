@@ -43,11 +43,12 @@ int install_disk_begin(
 int install_disk_write(struct install_disk *disk, const unsigned char *bytes, size_t len,
 	uint64_t offset, struct err *err) MUST_USE;
 
-/* Ends a rehearsal. Errors: E_INSTALL when nothing in the image can be a root; errno. */
-int install_disk_judge(const struct install_disk *disk, struct err *err) MUST_USE;
+/* Ends a rehearsal. Errors: E_INSTALL when nothing in the image can be the role's root; errno. */
+int install_disk_judge(const struct install_disk *disk, const struct role_root *root,
+	struct err *err) MUST_USE;
 
 /* Writes the partition table and the rest of the head, and tells the kernel: the disk is whole.
- * Blocks. Errors: as install_disk_judge(). */
+ * Blocks. Errors: E_INSTALL when nothing in the image can be a root; errno. */
 int install_disk_finish(struct install_disk *disk, struct err *err) MUST_USE;
 
 /* Closes and frees; takes one that was not opened. */

@@ -55,7 +55,7 @@ static int pass_image(struct step_context *context, bool is_rehearsal, struct er
 			context->plan->install.name);
 	TRY(install_disk_open(&disk, err));
 	TRY(install_stream(context, &disk, err));
-	return is_rehearsal ? install_disk_judge(&disk, err)
+	return is_rehearsal ? install_disk_judge(&disk, &context->role->os.root, err)
 			    : install_disk_finish(&disk, err);
 }
 
