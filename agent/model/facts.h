@@ -90,7 +90,7 @@ struct fact_disk {
 	char model[80];
 	char by_path[128];
 	char kind[8];   /* "hdd", "ssd", "nvme", "usb" or "san"; "": a volume */
-	char table[40]; /* the ID of its partition table */
+	char table[40]; /* the ID of its partition table, else the table's type */
 	/* Of a disk without partitions and signatures: FACT_CONTENT_*, or a digest of both its
 	 * ends. "": it cannot be read. */
 	char content[17];

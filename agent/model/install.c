@@ -223,16 +223,6 @@ static bool is_medium(const struct fact_disk *disk)
 	return disk->removable || strcmp(disk->kind, "usb") == 0;
 }
 
-/* Why no role may have the disk written; NULL when one may. */
-static const char *find_obstacle(const struct fact_disk *disk)
-{
-	if (is_medium(disk))
-		return "is removable, on USB or a medium of the BMC";
-	if (disk->read_only)
-		return "is read-only";
-	return disk->partition_count || disk->content[0] ? NULL : unreadable;
-}
-
 /* The kernel keeps the partitions of a disk that has stopped answering. */
 static bool is_silent(const struct fact_disk *disk)
 {
@@ -240,6 +230,16 @@ static bool is_silent(const struct fact_disk *disk)
 		if (disk->partitions[i].type[0])
 			return false;
 	return !disk->content[0] && !disk->table[0];
+}
+
+/* Why no role may have the disk written; NULL when one may. */
+static const char *find_obstacle(const struct fact_disk *disk)
+{
+	if (is_medium(disk))
+		return "is removable, on USB or a medium of the BMC";
+	if (disk->read_only)
+		return "is read-only";
+	return is_silent(disk) ? unreadable : NULL;
 }
 
 /* A path that is down or on standby, to a disk that answers on another one. */

@@ -301,6 +301,7 @@ class Step(Site):
                 (True, "echo label:dos | sfdisk -q $0"),
                 (True, r"tr '\0' '\377' </dev/zero | head -c 24M >$0"),
                 (False, "echo , | sfdisk -q -X gpt $0"),
+                (False, "echo , | sfdisk -q -X dos $0; dd if=/dev/zero of=$0 bs=4 seek=110 count=1"),
                 (False, "echo , | sfdisk -q -X gpt $0; dd if=/dev/zero of=$0 bs=1M count=4"),
                 (False, "mkfs.ext4 -q -E offset=1048576 $0 8M; echo label:gpt | sfdisk -q $0"),
                 (False, "mkswap $0"),

@@ -177,9 +177,10 @@ static uint64_t probe_table(int fd, struct fact_disk *disk)
 	(void)blkid_probe_enable_partitions(probe, 1);
 	list = blkid_probe_get_partitions(probe);
 	table = list ? blkid_partlist_get_table(list) : NULL;
-	if (table && blkid_parttable_get_id(table))
-		(void)str_copy(
-			disk->table, sizeof(disk->table), blkid_parttable_get_id(table));
+	if (table)
+		(void)str_copy(disk->table, sizeof(disk->table),
+			blkid_parttable_get_id(table) ? blkid_parttable_get_id(table)
+						      : blkid_parttable_get_type(table));
 	for (size_t i = 0; list && i < disk->partition_count; i++) {
 		struct fact_partition *part = &disk->partitions[i];
 		blkid_partition entry =
