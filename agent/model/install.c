@@ -491,8 +491,9 @@ static const char *why_by_hash(
 		return "was installed by another machine or mainboard (to keep its OS, replace os.install by os.root)";
 	if (!mark->is_intact)
 		return "may have more than was installed on it, or be a copy";
-	if (strcmp(facts->uuid, COMMON_UUID) == 0)
-		return "may be another machine's, because many have this system UUID";
+	/* A mainboard without a UUID mostly has a serial like "Default string". */
+	if (!facts->uuid[0] || strcmp(facts->uuid, COMMON_UUID) == 0)
+		return "may be another machine's, because this one has no system UUID of its own";
 	return role->cluster.role == ROLE_NODE_CONTROL_PLANE
 		       ? "may have the etcd data of a control plane"
 		       : NULL;

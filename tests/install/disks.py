@@ -103,6 +103,8 @@ class Machine(rig.Machine):
     def __init__(self, servers, *all_disks):
         self.disks = all_disks
         super().__init__(servers, "loop")
+        os.mkdir(self.path("dmi"))
+        pathlib.Path(self.path("dmi"), "product_uuid").write_text("4c4c4544-0042-3510-8052-b4c04f4a3132\n", "ascii")
         pathlib.Path(self.path("setup")).write_text(SHOW + "".join(
             disk.shown_as("vd" + letter) for disk, letter in zip(all_disks, "ab")), "ascii")
 
