@@ -29,7 +29,8 @@ enum node {
 	NODE_END = 0x7f | 0xff << 8
 };
 
-#define ENTRY_NAME "OS installed by promenade"
+/* In UTF-16, as x86 and the firmware have it. */
+static const uint16_t entry_name[] = u"OS installed by promenade";
 /* Firmware counts its entries from 0, and keeps far fewer. */
 #define NUMBERS 512U
 
@@ -78,6 +79,12 @@ static bool has_node(const struct env *env, unsigned int number, enum node node)
 			break;
 	}
 	return false;
+}
+
+static bool is_own(const struct buf *option)
+{
+	return option->len >= NAME_AT + sizeof(entry_name) &&
+	       memcmp(option->bytes + NAME_AT, entry_name, sizeof(entry_name)) == 0;
 }
 
 static void add_number(struct buf *value, size_t len, uint64_t number)
@@ -130,21 +137,29 @@ static int read_order(
 }
 
 /* Firmware's own entries for networks, shells and whole disks have no node of a partition. */
-int firmware_boot_disk_next(struct env *env, struct err *err)
+int firmware_boot_disk_next(struct env *env, bool is_installed, struct err *err)
 {
 	struct buf order CLEANUP(buf_done) = BUF_INIT, next CLEANUP(buf_done) = BUF_INIT;
 	unsigned int current = 0;
+	size_t best = 0;
 
 	TRY(read_order(env, &order, &current, err));
-	for (size_t i = ATTRIBUTES; i + 2 <= order.len; i += 2)
-		if (u16(&order, i) != current &&
-			has_node(env, u16(&order, i), NODE_PARTITION)) {
-			add_number(&next, ATTRIBUTES, NON_VOLATILE);
-			add_number(&next, 2, u16(&order, i));
-			return write_variable(env, "BootNext", &next, err);
-		}
-	return err_set(err, E_UNSUPPORTED,
-		"the boot order of the firmware has no entry of an OS on a disk");
+	for (size_t i = ATTRIBUTES; i + 2 <= order.len; i += 2) {
+		struct buf option CLEANUP(buf_done) = BUF_INIT;
+		unsigned int number = u16(&order, i);
+
+		if (number != current && has_node(env, number, NODE_PARTITION) &&
+			(!best ||
+				(is_installed && read_option(env, number, &option) == 0 &&
+					is_own(&option))))
+			best = i;
+	}
+	if (!best)
+		return err_set(err, E_UNSUPPORTED,
+			"the boot order of the firmware has no entry of an OS on a disk");
+	add_number(&next, ATTRIBUTES, NON_VOLATILE);
+	add_number(&next, 2, u16(&order, best));
+	return write_variable(env, "BootNext", &next, err);
 }
 
 /* The short form of a path, which begins at the partition, wherever its disk is (3.1.2). */
@@ -160,7 +175,7 @@ static bool make_option(
 	add_number(ret, ATTRIBUTES, NON_VOLATILE);
 	add_number(ret, 4, ACTIVE);
 	add_number(ret, 2, partition_len + file_len + end_len);
-	add_text(ret, ENTRY_NAME);
+	buf_add(ret, entry_name, sizeof(entry_name));
 	add_number(ret, 4, NODE_PARTITION | partition_len << 16);
 	add_number(ret, 4, number);
 	add_number(ret, 8, part.start_bytes / gpt->sector_bytes);
@@ -173,11 +188,10 @@ static bool make_option(
 	return !ret->failed;
 }
 
-/* That of the entry with the same name, else the first that is free, else NUMBERS. An empty file is
+/* That of the agent's earlier entry, else the first that is free, else NUMBERS. An empty file is
  * what a write that failed has left. */
-static unsigned int choose_number(const struct env *env, const struct buf *option)
+static unsigned int choose_number(const struct env *env)
 {
-	const size_t len = 2 * sizeof(ENTRY_NAME);
 	unsigned int unused = NUMBERS;
 
 	for (unsigned int number = NUMBERS; number-- > 0;) {
@@ -186,8 +200,7 @@ static unsigned int choose_number(const struct env *env, const struct buf *optio
 
 		if (rc == -ENOENT || (rc == 0 && !old.len))
 			unused = number;
-		if (old.len >= NAME_AT + len &&
-			memcmp(old.bytes + NAME_AT, option->bytes + NAME_AT, len) == 0)
+		if (is_own(&old))
 			return number;
 	}
 	return unused;
@@ -204,7 +217,7 @@ int firmware_add_entry(struct env *env, const struct gpt *gpt, unsigned int part
 
 	TRY(read_order(env, &old, &current, err));
 	if (!make_option(gpt, partition, loader, &option) ||
-		(number = choose_number(env, &option)) == NUMBERS)
+		(number = choose_number(env)) == NUMBERS)
 		return err_errno(
 			err, ENOSPC, "make an entry for the firmware's boot order");
 	(void)snprintf(name, sizeof(name), "Boot%04X", number);

@@ -3,15 +3,18 @@
 #ifndef PROMENADE_HOST_FIRMWARE_H
 #define PROMENADE_HOST_FIRMWARE_H
 
+#include <stdbool.h>
+
 #include "base/compiler.h"
 #include "base/err.h"
 #include "formats/gpt.h"
 #include "host/env.h"
 
 /* Makes the firmware start, at its next boot alone, the first entry of its order that is on a
- * partition and not the one that this boot began with. Errors: E_UNSUPPORTED without such an
- * entry, or without UEFI; errno. */
-int firmware_boot_disk_next(struct env *env, struct err *err) MUST_USE;
+ * partition and not the one that this boot began with. With is_installed, the entry of
+ * firmware_add_entry() goes before those, which may be of the OS that it has replaced. Errors:
+ * E_UNSUPPORTED without such an entry, or without UEFI; errno. */
+int firmware_boot_disk_next(struct env *env, bool is_installed, struct err *err) MUST_USE;
 
 /* Gives the firmware an entry for the file loader ("/EFI/debian/shimx64.efi") on a partition of the
  * table, in the place of one that was made so before. In the boot order it follows the entry that this boot

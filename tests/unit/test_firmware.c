@@ -21,6 +21,10 @@
 	"A\0\0\0" path END
 #define LENGTH "\x12"
 
+/* A table of one entry, which has a type. */
+static unsigned char head[2048] = {[512 + 72] = 2, [512 + 80] = 1, [1024] = 1};
+static const struct gpt gpt = {.head = head, .sector_bytes = 512};
+
 static void read_next(struct temp_root *root, char ret[6])
 {
 	struct buf next CLEANUP(buf_done) = BUF_INIT;
@@ -48,7 +52,7 @@ static void test_disk_is_next(void **state)
 	PUT(&root, "Boot0005", ENTRY("\x01", PCI PARTITION));
 	PUT(&root, "Boot011A", ENTRY("\x01", PCI PARTITION));
 	PUT(&root, "Boot0004", ENTRY("\x01", PCI PARTITION));
-	assert_int_equal(firmware_boot_disk_next(&root.env, &err), 0);
+	assert_int_equal(firmware_boot_disk_next(&root.env, false, &err), 0);
 	read_next(&root, next);
 	assert_memory_equal(next, "\x07\0\0\0\x1a\x01", 6);
 	temp_root_close(&root);
@@ -61,14 +65,14 @@ static void test_no_disk(void **state)
 
 	(void)state;
 	temp_root_open(&root);
-	assert_int_equal(firmware_boot_disk_next(&root.env, &err), -E_UNSUPPORTED);
+	assert_int_equal(firmware_boot_disk_next(&root.env, false, &err), -E_UNSUPPORTED);
 	PUT(&root, "BootOrder", "\x07\0\0\0\x03\0\x02\0\x07");
 	PUT(&root, "Boot0003", ENTRY("\x01", PCI MAC));
 	PUT(&root, "Boot0002",
 		"\x07\0\0\0\x01\0\0\0\xff\xff"
 		"A\0\0\0"
 		"\x01\x01\x01\x00");
-	assert_int_equal(firmware_boot_disk_next(&root.env, &err), -E_UNSUPPORTED);
+	assert_int_equal(firmware_boot_disk_next(&root.env, false, &err), -E_UNSUPPORTED);
 	assert_false(fs_exists(root.env.run_fd, DIR "BootNext" GLOBAL));
 	temp_root_close(&root);
 }
@@ -77,10 +81,7 @@ static void test_no_disk(void **state)
  * only once. */
 static void test_entry_is_added(void **state)
 {
-	/* A table of one entry, which has a type. */
-	static unsigned char head[2048] = {[512 + 72] = 2, [512 + 80] = 1, [1024] = 1};
 	static const char wanted[] = "\x07\0\0\0\x00\0\x01\0\x03\0\x02\0\x04\0";
-	const struct gpt gpt = {.head = head, .sector_bytes = 512};
 	struct buf order CLEANUP(buf_done) = BUF_INIT;
 	struct temp_root root;
 	char next[6];
@@ -100,9 +101,30 @@ static void test_entry_is_added(void **state)
 		fs_read(root.env.run_fd, DIR "BootOrder" GLOBAL, 64, &order, NULL), 0);
 	assert_int_equal(order.len, sizeof(wanted) - 1);
 	assert_memory_equal(order.bytes, wanted, order.len);
-	assert_int_equal(firmware_boot_disk_next(&root.env, NULL), 0);
+	assert_int_equal(firmware_boot_disk_next(&root.env, false, NULL), 0);
 	read_next(&root, next);
 	assert_int_equal(next[4], 3);
+	temp_root_close(&root);
+}
+
+/* The entry of the OS that was destroyed for it is still the first. */
+static void test_installed_os_is_next(void **state)
+{
+	struct temp_root root;
+	char next[6];
+
+	(void)state;
+	temp_root_open(&root);
+	PUT(&root, "BootOrder", "\x07\0\0\0\x00\0\x01\0");
+	PUT(&root, "Boot0000", ENTRY("\x01", PCI PARTITION));
+	PUT(&root, "Boot0001", ENTRY("\x01", PCI MAC));
+	assert_int_equal(firmware_add_entry(&root.env, &gpt, 1, "/a.efi", NULL), 0);
+	assert_int_equal(firmware_boot_disk_next(&root.env, true, NULL), 0);
+	read_next(&root, next);
+	assert_int_equal(next[4], 2);
+	assert_int_equal(firmware_boot_disk_next(&root.env, false, NULL), 0);
+	read_next(&root, next);
+	assert_int_equal(next[4], 0);
 	temp_root_close(&root);
 }
 
@@ -112,6 +134,7 @@ int main(void)
 		cmocka_unit_test(test_disk_is_next),
 		cmocka_unit_test(test_no_disk),
 		cmocka_unit_test(test_entry_is_added),
+		cmocka_unit_test(test_installed_os_is_next),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -113,7 +113,8 @@ int kexec_prepare(const struct step_context *context, bool must, enum role_pivot
 		/* A firmware that did not start the OS either is not asked twice. */
 		rc = str_has_prefix(line, "firmware") && is_back_at_once(fd)
 			     ? err_set(err, E_KERNEL, "the firmware did not start the OS")
-			     : firmware_boot_disk_next(context->env, err);
+			     : firmware_boot_disk_next(context->env,
+				       context->role->os.install.present, err);
 		if (rc == 0 || !str_has_prefix(line, "avoid"))
 			write_note(context, rc < 0 ? "avoid" : "firmware", same);
 		if (rc == 0)
