@@ -336,18 +336,28 @@ class Step(Site):
         with self.disk.mounted():
             self.assertIn("EBUSY", self.install())
 
-    def test_another_disk_takes_the_name(self):
-        """Between the last look at the disks and the opening of the chosen one, which is the first effect."""
-        other = self.new_disk(24, name="other")
-        other.fill(NOISE)
+    def install_after(self, *command):
+        """The command runs before the first effect: the disk was chosen and is about to be opened."""
         with subprocess.Popen([TOOL, WORK / "system", f"{self.servers.files}/role.yaml"], env={"FAULT_STOP_AT": "1"},
                               stdout=subprocess.PIPE, text=True) as tool:
             os.waitid(os.P_PID, tool.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
-            run("ln", "-sf", "real/" + os.path.basename(other.loop), str(WORK / "system/dev/vda"))
-            tool.send_signal(signal.SIGCONT)
-            said = tool.stdout.read()
+            try:
+                run(*command)
+            finally:
+                tool.send_signal(signal.SIGCONT)
+            return tool.stdout.read()
+
+    def test_another_disk_takes_the_name(self):
+        other = self.new_disk(24, name="other")
+        other.fill(NOISE)
+        said = self.install_after("ln", "-sf", "real/" + os.path.basename(other.loop), str(WORK / "system/dev/vda"))
         self.assertEqual(sha(other.path.read_bytes()), sha(NOISE))
         self.assertIn("E_NOT_YET", said)
+
+    def test_a_disk_changes_while_the_image_is_verified(self):
+        self.install()
+        self.role(self.image, "generation: 2")
+        self.assertIn("more than was installed", self.install_after("mkfs.ext4", "-qF", self.disk.loop + "p1"))
 
     def test_beside_a_disk_of_the_same_image(self):
         other = self.new_disk(8, name="vdb")
