@@ -15,6 +15,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 import unittest
 import zlib
 
@@ -71,6 +72,18 @@ class Careless(http.server.BaseHTTPRequestHandler):
         body = b"%x\r\n%s\r\n0\r\n\r\n" % (len(self.data), self.data)
         self.wfile.write(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" +
                          (body if Careless.answers > 1 else body[:len(body) // 2]))
+
+
+class Slow(http.server.BaseHTTPRequestHandler):
+    """A server that tells no size, and sends 5 MiB a second."""
+    data = b""
+
+    def do_GET(self):
+        self.wfile.write(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
+        for at in range(0, len(self.data) + 1, MIB):
+            piece = self.data[at:at + MIB]
+            self.wfile.write(b"%x\r\n%s\r\n" % (len(piece), piece))
+            time.sleep(0.2)
 
 
 class Site(unittest.TestCase):
@@ -517,6 +530,16 @@ class Boots(Site):
             (root / off).touch()
         self.boot()
         self.assertIsNotNone(self.read(off))
+
+    def test_the_time_that_is_left(self):
+        self.use(self.new_disk(24))
+        with http.server.HTTPServer((rig.SERVER, 0), Slow) as server:
+            Slow.data = disks.make_image(WORK / "made", 20)
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+            self.role(Slow.data, self.NAMED, url=f"'http://{rig.SERVER}:{server.server_port}/'")
+            console = self.boot()
+            server.shutdown()
+        self.assertRegex(console, r"% writing the image, \d+ of 19456 KiB, 0:\d\d left")
 
     def test_a_rule_leaves_a_node_on_its_os(self):
         self.use(self.new_disk(24), self.new_disk(24, name="vdb"))
