@@ -141,6 +141,10 @@ def to_raw(path, raw):
     if names_other_files(path, form, head):
         raise ImageError("a part of its disk is in other files (a backing file, a data file or extents). If you "
                          "trust it, make one file of them, and take that: qemu-img convert -O raw FILE whole.raw")
+    # `convert` reads what lies behind the end of these as zeros. Status 3 is for leaked clusters, which do no harm.
+    if form in ("qcow2", "vmdk") and subprocess.run(["qemu-img", "check", "-f", form, path], capture_output=True,
+                                                    check=False).returncode not in (0, 3):
+        raise ImageError("`qemu-img check` finds it cut short or damaged: download it again")
     run("qemu-img", "convert", "-f", form, "-O", "raw", path, raw)
 
 
