@@ -190,6 +190,7 @@ static void refuse_key(struct role_decoder *decoder, const struct field_section 
 {
 	const char *nearest = nearest_key(section, entry->key);
 	const char *home = find_home(decoder->top, entry->key);
+	const char *dot = strrchr(entry->key, '.');
 	struct role_shown shown = role_show(entry->key);
 	char keys[160];
 
@@ -211,6 +212,10 @@ static void refuse_key(struct role_decoder *decoder, const struct field_section 
 	} else if (nearest) {
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"unknown key '%s'; did you mean '%s'?", shown.text, nearest);
+	} else if (dot && find_home(decoder->top, dot + 1)) { /* as messages name it */
+		role_mistake_add(decoder->mistakes, entry->key_place,
+			"unknown key '%s'; write each part of it as a key of its own, indented below the one before",
+			shown.text);
 	} else if (find_field(decoder->top, entry->key)) {
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"unknown key '%s' here; it belongs to the top level", shown.text);

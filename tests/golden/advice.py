@@ -120,6 +120,7 @@ MISTAKES = {
     "a key too deep behind a text": ("    path: /usr", "     ^path: /usr"),
     "a map not indented": ("  root:\n    label", "^root:\n  label"),
     "the only map not indented": ("os:\n  fsck: true\n  root:\n    label", "os:\n^root:\n  label"),
+    "a key as the manual names it": ("os:\n  fsck", "^node.swap: disabled\nos:\n  fsck"),
     # brackets
     "bracket not closed": ("[10.0.0.1, 10.0.0.2]", "^[10.0.0.1, 10.0.0.2"),
     "brace not closed": ("\n    label: root", " ^{label: root"),
@@ -204,6 +205,7 @@ FOLLOW = {
     "put a text that holds .* in single quotes": None,
     "indent both alike": None,
     "it belongs into '.*'": None,
+    "write each part of it as a key of its own, indented below the one before": None,
     "indent this line like the text above": put(lambda old, _: 8 * " " + old),
     "did you mean '(.*)'": put(lambda old, match: match[1] + old[old.index(":"):]),
     "delete this line": without_line,
