@@ -491,6 +491,14 @@ class Boots(Site):
         with self.disk.mounted() as root:
             self.assertGreater(os.statvfs(root).f_blocks * os.statvfs(root).f_frsize, 600 * MIB)
 
+    def test_a_wrong_image_is_not_read_in_silence(self):
+        self.use(self.new_disk(24))
+        self.role(b"QFI\xfb", self.NAMED)
+        os.truncate(f"{self.servers.files}/image", 4096 * MIB)  # longer than any pause between two lines of progress
+        boot = self.machine.boot()
+        self.assertTrue(boot.await_text("% reading the image for its digest"), boot.console)
+        boot.cut()
+
     def test_a_disk_of_the_same_image_comes_later(self):
         image = disks.make_image(WORK / "made", 24)
         other = self.new_disk(24)

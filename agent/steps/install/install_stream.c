@@ -114,16 +114,22 @@ static int begin_pass(struct flow *flow, struct err *err)
 	return rc ? err_errno(err, rc, "start to write the image") : 0;
 }
 
-/* By the image's own table, which has its size also where the server does not tell one. */
-static void show(void *context, uint64_t fetched UNUSED, uint64_t size UNUSED)
+/* By the image's own table, which has its size also where the server does not tell one. An image
+ * that the writer has refused is still fetched to its end, which may take minutes. */
+static void show(void *context, uint64_t fetched, uint64_t size)
 {
 	struct flow *flow = context;
 	uint64_t done = flow->done_bytes, total = flow->total_bytes;
+	const char *what =
+		flow->disk->is_rehearsal ? "verifying the image" : "writing the image";
 
+	if (!flow->has_writer && flow->failure.code) {
+		what = "reading the image for its digest";
+		done = fetched;
+		total = size;
+	}
 	if (flow->context->progress)
-		flow->context->progress(flow->context->progress_context,
-			flow->disk->is_rehearsal ? "verifying the image"
-						 : "writing the image",
+		flow->context->progress(flow->context->progress_context, what,
 			done < total ? done : total, total);
 }
 
