@@ -205,7 +205,7 @@ class Step(Site):
                 (self.image, {"root": "root: {label: old},"}, "os.root names no file system of the image"),
                 (self.image, {"root": "root: {lv: vg/root},"}, "os.root names no file system of the image"),
                 (self.image[:2 * MIB] + lvm_label().ljust(6 * MIB, b"\0"), {}, "on LVM; name it"),
-                (b"QFI\xfb" + NOISE[:999], {}, "qcow2"),
+                (b"QFI\xfb" + NOISE[:999], {}, "qcow2.*digest into the role .E_INSTALL"),
                 (zstd(disks.make_image(WORK / "made", 25)), {}, "needs 25 MiB")):
             self.role(image, "generation: 2", **more)
             self.check_refused("nothing was written: .*" + pattern)

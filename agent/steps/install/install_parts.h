@@ -56,7 +56,7 @@ void install_disk_done(struct install_disk *disk);
 
 /* Fetches the role's image onto the open disk, all but its head, and succeeds when it had the role's
  * digest. Blocks, and shows its progress. Errors: those of fetch_streams() and of the disk;
- * E_DIGEST; E_ARCHIVE. */
+ * E_DIGEST; E_INSTALL. */
 int install_stream(struct step_context *context, struct install_disk *disk,
 	struct err *err) MUST_USE;
 

@@ -161,8 +161,8 @@ static int check_writer(struct flow *flow, bool is_verified, struct err *err)
 {
 	join_writer(flow);
 	if (flow->failure.code == -E_ARCHIVE && is_verified)
-		return err_set(err, E_ARCHIVE,
-			"the image %s; serve what `make image FROM=FILE` makes of the original",
+		return err_set(err, E_INSTALL,
+			"the image %s; serve what `make image FROM=FILE` makes of the original, and put its URL and digest into the role",
 			flow->failure.text);
 	if (!flow->failure.code || flow->failure.code == -E_ARCHIVE ||
 		(flow->failure.code == -E_INSTALL && !is_verified))
