@@ -53,8 +53,9 @@ static int install(char **argv, struct err *err)
 	env.waits.run_fd = env.run_fd = open(argv[1], O_PATH | O_CLOEXEC);
 	env.initramfs = strcmp(argv[1], "/") == 0;
 	TRY((env.initramfs ? probe_machine : block_probe)(&env, &facts, err));
-	(void)str_copy(
-		facts.uuid, sizeof(facts.uuid), "4c4c4544-0042-3510-8052-b4c04f4a3132");
+	if (!facts.uuid[0])
+		(void)str_copy(facts.uuid, sizeof(facts.uuid),
+			"4c4c4544-0042-3510-8052-b4c04f4a3132");
 	TRY(plan_make(&facts, &role, PLAN_END_PIVOT, &plan, err));
 	(void)printf("%s\n", plan.steps[STEP_KIND_INSTALL].reason);
 	return argv[3] ? 0 : run(&context, err);
