@@ -17,7 +17,8 @@ PYTHON ?= python3
 # A clone has as many digits of the commit as another; root may build a tree that is somebody's.
 GIT := git -c safe.directory='$(CURDIR)'
 export SOURCE_DATE_EPOCH ?= $(or $(shell $(GIT) log -1 --format=%ct 2>/dev/null),1700000000)
-VERSION := $(or $(shell $(GIT) describe --always --abbrev=12 --dirty --match 'v*' 2>/dev/null),unknown)
+RELEASE := $(shell awk -F'[()]' '{ print $$2; exit }' agent/package/changelog)
+VERSION := $(RELEASE)$(addprefix +,$(shell $(GIT) describe --always --abbrev=12 --dirty --exclude '*' 2>/dev/null))
 Q := $(if $(V),,@)
 WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wstrict-prototypes \
 	-Wmissing-prototypes -Wformat=2 -Wvla -Wundef -Wswitch-enum -Wwrite-strings \
@@ -52,7 +53,7 @@ SOURCES := $(foreach folder,$(FOLDERS),$(SRC_$(folder):%=$(folder)/%.c))
 define variant
 OBJECTS_$(1) := $$(SOURCES:%.c=$(BUILD)/$(1)/%.o)
 $$(OBJECTS_$(1)): $(BUILD)/$(1)/%.o: agent/%.c $$(DEPS_STAMP_$(1)) $(BUILD)/$(1)/flags | \
-		$(addprefix $(BUILD)/generated/,build_info.h help.h blueprints.h)
+		$(addprefix $(BUILD)/generated/,build_info.h help.h blueprints.h templates.h)
 	@mkdir -p $$(@D)
 	$$(Q)$$(DEPS_CC_$(1)) $$(CPPFLAGS_all) $$(DEPS_CPPFLAGS_$(1)) $$(CFLAGS_all) $$(CFLAGS_$(1)) \
 		-MMD -MP -c -o $$@ $$<
@@ -76,18 +77,26 @@ $(BUILD)/generated/help.h: agent/man/help.py agent/man/promenade.8 agent/man/pro
 # What kube/assets/blueprint.c expands, as arrays.
 $(BUILD)/generated/blueprints.h: agent/kube/assets/blueprints/embed.py $(wildcard agent/kube/assets/blueprints/*.yaml)
 	$(Q)$(PYTHON) $^ >$@.tmp && mv $@.tmp $@
+$(BUILD)/generated/templates.h: agent/kube/assets/blueprints/embed.py $(wildcard agent/serve/templates/*) \
+		ipxe/autoexec.ipxe ipxe/boot.ipxe ipxe/host-default.ipxe ipxe/local.ipxe
+	$(Q)$(PYTHON) $^ >$@.tmp && mv $@.tmp $@
 
 # 6 Link and gates: static, no interpreter, size budget, no symbol that starts a shell.
 agent: $(BUILD)/promenade ## build the agent, build/promenade (the default)
 $(BUILD)/promenade: $(OBJECTS_musl) agent/gates.sh
 	$(Q)$(DEPS_CC_musl) $(LDFLAGS_musl) -o $@.tmp $(OBJECTS_musl) $(DEPS_LIBS_musl)
+	$(Q)agent/gates.sh $@.tmp 2816 && mv $@.tmp $@
+# The same objects without the operator's commands, for the netboot image, within the gates' own limit.
+$(BUILD)/init: agent/command/operator_absent.c $(OBJECTS_musl) agent/gates.sh
+	$(Q)$(DEPS_CC_musl) $(CPPFLAGS_all) $(CFLAGS_all) $(CFLAGS_musl) $(LDFLAGS_musl) -o $@.tmp $< \
+		$(filter-out $(addprefix $(BUILD)/musl/,$(OPERATOR)),$(OBJECTS_musl)) $(DEPS_LIBS_musl)
 	$(Q)agent/gates.sh $@.tmp && mv $@.tmp $@
 host: $(BUILD)/host/promenade ## build the agent with ASan and UBSan for the tests, build/host/promenade
 $(BUILD)/host/promenade: $(OBJECTS_host)
 	$(Q)$(DEPS_CC_host) $(LDFLAGS_host) -o $@ $(OBJECTS_host) $(DEPS_LIBS_host)
 
-# 7 to 10: cloud-init, initramfs and iPXE, the rig, tests and lint live in their folders.
--include cloud-init/cloud-init.mk initramfs/initramfs.mk qemu/qemu.mk tests/tests.mk
+# 7 to 11: cloud-init, initramfs and iPXE, packages, the rig, tests and lint live in their folders.
+-include cloud-init/cloud-init.mk initramfs/initramfs.mk agent/package/package.mk qemu/qemu.mk tests/tests.mk
 
 clean: ## remove build/; the caches in ~/.cache/promenade stay
 	rm -rf $(BUILD)

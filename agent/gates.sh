@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: MIT
 # What must hold of the linked agent before it is called that. An interpreter or a needed library
 # kills it as /init; the size is the promise of the README; a shell is a hole.
+# usage: gates.sh FILE [LIMIT-IN-KIB]
 set -eu
 file=$1
-limit=$((2560 * 1024))
+limit=$((${2:-2560} * 1024))
 
 fail() {
 	echo "gate: $file: $*" >&2

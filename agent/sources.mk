@@ -4,14 +4,14 @@
 SRC_base := \
 	confine err fs log proc str str_show sys sys_default wait
 SRC_formats := \
-	boot_menu compression daemon_json fstab gpt json json_text line_undo toml toml_scan version
+	boot_menu compression cpio daemon_json fstab gpt json json_text line_undo timeline toml toml_scan version
 SRC_role := \
 	cluster_document role role_address role_check role_decode role_keys role_mistake \
 	role_network role_scalar role_slip role_tree role_value role_value_k8s
 SRC_pid1 := \
 	console init rescue switch_root
 SRC_crypto := \
-	base64 certificate certificate_read der hmac hpke jws key key_sign pem pem_bundle secret sha256_x86 \
+	base64 certificate certificate_read der hmac hpke jws key key_sign password pem pem_bundle secret sha256_x86 \
 	verify
 SRC_model := \
 	cmdline cmdline_network cmdline_os facts facts_text install lvm nic_ids plan plan_root raid storage template
@@ -20,7 +20,7 @@ SRC_host := \
 SRC_host/module := \
 	module module_alias module_insert module_uevent module_unpack
 SRC_host/volume := \
-	dm lvm md multipath volume
+	btrfs dm lvm md multipath volume
 SRC_host/probe := \
 	block block_id block_volume probe probe_instance probe_layout probe_network probe_nic probe_target \
 	probe_unclaimed probe_unit
@@ -63,7 +63,7 @@ SRC_kube/control := \
 	control_plane_join_etcd control_plane_join_keys control_plane_renew join_record \
 	promote temporary temporary_child
 SRC_kube/render := \
-	render render_credential render_files render_review render_role seal
+	render render_credential render_files render_review render_role render_write seal
 SRC_report := \
 	events journal phone_home syslog wait_news
 SRC_steps := \
@@ -72,7 +72,7 @@ SRC_steps := \
 SRC_steps/edit := \
 	edit exec_flags original store trial unit_file
 SRC_steps/root := \
-	kexec kexec_installed kexec_note pivot proof root root_devices root_fsck root_gpt root_mounts root_prepared \
+	kexec kexec_installed kexec_note pivot proof root root_devices root_fsck root_gpt root_mounts root_prepared root_rival \
 	root_spec root_target root_units root_visible root_visit selinux
 SRC_steps/install := \
 	boot_entry grow install_disk install_ready install_step install_stream own_identity
@@ -91,13 +91,17 @@ SRC_steps/kube := \
 SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network \
 	boot_options boot_role
+SRC_serve := \
+	ask ask_explain nodes page pxe rack rack_view screen seal_follow servers site site_artifacts site_boot site_link site_roles site_trust watch
 SRC_command := \
 	command_check command_first_boot command_network command_node command_parts command_promote \
-	command_render command_role command_seal command_status first_boot_notice main node \
-	seal_follow uplink
+	command_render command_role command_seal command_serve command_status first_boot_notice main node \
+	uplink
 FOLDERS := \
 	base formats role pid1 crypto model host host/module host/volume host/probe net net/ipv6 net/wire fetch \
 	fetch/unpack fetch/artifact check check/log check/nic kube/api kube/assets \
 	kube/images kube/pki kube/etcd kube/node kube/control kube/render report steps \
 	steps/edit steps/root steps/install steps/kernel steps/swap steps/containers steps/network \
-	steps/kube boot command
+	steps/kube boot serve command
+# What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.
+OPERATOR := kube/render/% serve/% command/command_render.o command/command_seal.o command/command_serve.o

@@ -5,6 +5,7 @@
 # Without --update what the cache has is used and the network is not asked, so that a build stays the
 # same until somebody wants a newer kernel. Prints the folder, which holds
 #   vmlinuz config lib/modules/RELEASE lib/firmware busybox packages (name, version, SHA-256 of each)
+#   about/NAME.copyright about/NAME.control, for who gives the files to others
 set -eu
 
 suite=trixie
@@ -27,15 +28,17 @@ real_package() {
 
 # Everything lands below $1, which the caller renames when it is whole.
 unpack() {
-	mkdir -p "$1/deb" "$1/root"
+	mkdir -p "$1/deb" "$1/root" "$1/about"
 	package=$(real_package)
 	# shellcheck disable=SC2086 # a list of names
 	"$apt" download "$suite" "${package:-$kernel}" $firmware $shell "$1/deb" ||
 		die "cannot fetch Debian's kernel; give KERNEL=vmlinuz MODULES=lib/modules/RELEASE instead"
 	for deb in "$1"/deb/*.deb; do
 		dpkg-deb -x "$deb" "$1/root"
-		echo "$(dpkg-deb -f "$deb" Package) $(dpkg-deb -f "$deb" Version)" \
-			"$(sha256sum "$deb" | cut -d ' ' -f 1)" >>"$1/packages"
+		name=$(dpkg-deb -f "$deb" Package)
+		echo "$name $(dpkg-deb -f "$deb" Version) $(sha256sum "$deb" | cut -d ' ' -f 1)" >>"$1/packages"
+		dpkg-deb -f "$deb" >"$1/about/$name.control"
+		cp "$1/root/usr/share/doc/$name/copyright" "$1/about/$name.copyright"
 	done
 	arrange "$1" "$1/root"
 	rm -rf "$1/deb" "$1/root"
@@ -60,11 +63,12 @@ arrange() { # TO FROM
 	PATH=$PATH:/usr/sbin:/sbin depmod -b "$1" "$release" || die "depmod of '$release' failed"
 }
 
-# What an older version of this program has left may lack a package.
+# What an older version of this program has left may lack a package, or the licences.
 is_complete() {
 	for name in $firmware $shell; do
 		grep -qs "^$name " "$current/packages" || return 1
 	done
+	[ -d "$current/about" ]
 }
 
 mkdir -p "$cache"
@@ -80,6 +84,7 @@ current=$cache/$kernel
 		# The name says what is in it; the same packages again replace nothing.
 		final=$cache/$(sha256sum "$new/packages" | cut -c 1-16)
 		[ -e "$final/packages" ] || mv "$new" "$final"
+		[ -d "$final/about" ] || mv "$new/about" "$final"
 		ln -sfn "$(basename "$final")" "$current"
 	fi
 ) 9>"$cache/lock"

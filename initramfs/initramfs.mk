@@ -3,10 +3,10 @@
 #   SET=full|broadcom  KERNEL=vmlinuz MODULES=lib/modules/RELEASE (default: Debian 13's, from the
 #   cache)  FIRMWARE_DIR=dir (searched before Debian's packages)  POLICY=dir (CAs and role-signing keys)
 #   ADD=9005:028f,NAME (further modules, by the PCI card or by name; the set's limit is not for them)
-#   AGENT=file (default: what `make` builds)  KERNEL_PACKAGE=linux-image-...  (another of Debian's)
+#   AGENT=file (default: build/init)  KERNEL_PACKAGE=linux-image-...  (another of Debian's)
 SET ?= full
 ADD ?=
-AGENT ?= $(BUILD)/promenade
+AGENT ?= $(BUILD)/init
 POLICY ?=
 FIRMWARE_DIR ?=
 KERNEL ?=
@@ -38,7 +38,7 @@ $(BUILD)/vmlinuz: always $(INITRAMFS_DEBIAN)
 	@cmp -s $(INITRAMFS_KERNEL) $@ || { cp $(INITRAMFS_KERNEL) $@.new && mv $@.new $@; }
 
 # The builder is always asked; it compresses again only when an entry has changed.
-initramfs: $(BUILD)/initramfs.cpio.zst ## build the netboot image, build/initramfs.cpio.zst and build/vmlinuz: POLICY=dir
+initramfs: agent $(BUILD)/initramfs.cpio.zst ## build the netboot image, build/initramfs.cpio.zst and build/vmlinuz: POLICY=dir
 $(BUILD)/initramfs.cpio.zst: always $(AGENT) $(BUILD)/vmlinuz
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --out $@
 initramfs-report: $(AGENT) $(INITRAMFS_DEBIAN) ## list what the netboot image holds, with sizes
@@ -56,6 +56,14 @@ image: ## convert a cloud image for os.install of a role, build/NAME.raw.zst: FR
 	@agent/deps/need.sh image
 	$(Q)$(INITRAMFS_PYTHON) initramfs/os_image.py --out $(BUILD) $(if $(MBR),--mbr $(MBR)) \
 		$(if $(filter command,$(origin NAME)),--name "$(NAME)") -- "$(patsubst ~/%,$(HOME)/%,$(FROM))"
+# $(call option,--key,KEY): the option, if the command line has the variable. An environment has a KEY of its own.
+option = $(if $(filter command,$(origin $(2))),'$(1)=$(subst ','\'',$(patsubst ~/%,$(HOME)/%,$($(2))))')
+# A site's folder has its own kernel and initramfs. Else the policy goes behind the stock one, which is compressed once.
+uki: ## make one .efi for HTTP Boot, USB and virtual media: SITE=lab, or POLICY=dir CMDLINE=words; KEY= CERT=
+	@agent/deps/need.sh uki
+	+@$(if $(call option,--site,SITE),,$(MAKE) --no-print-directory $(BUILD)/initramfs.cpio.zst POLICY=)
+	$(Q)$(INITRAMFS_PYTHON) initramfs/uki.py $(or $(call option,--site,SITE),--stock $(BUILD) --out $(BUILD)/promenade.efi) \
+		$(call option,--policy,POLICY) $(call option,--cmdline,CMDLINE) $(call option,--key,KEY) $(call option,--cert,CERT)
 test-initramfs: $(BUILD)/kernel ## test the builder of the netboot image
 	$(INITRAMFS_PYTHON) tests/initramfs/run.py --kernel $(BUILD)/kernel --build $(BUILD)
-.PHONY: image initramfs initramfs-report rescue modules-artifact vmlinuz kernel-update test-initramfs
+.PHONY: image uki initramfs initramfs-report rescue modules-artifact vmlinuz kernel-update test-initramfs

@@ -114,6 +114,8 @@ def unwrap(path, scratch):
             decompress(program, path, inner)
         elif head.startswith(b"ustar", 257):
             take_from_tar(path, inner)
+        elif head.startswith((b"PK\3\4", b"7z\xbc\xaf", b"\x04\x22\x4d\x18")):
+            raise ImageError("it is in zip, 7z or lz4: unpack it first, and take the disk that comes out")
         else:
             break
         if layer:
@@ -135,16 +137,24 @@ def names_other_files(path, form, head):
     return False
 
 
+def is_cut(path, form):
+    """`convert` reads what lies behind the end of these forms as zeros."""
+    if form in ("qcow2", "vmdk"):  # status 3 is for leaked clusters, which do no harm
+        return subprocess.run(["qemu-img", "check", "-f", form, path], capture_output=True,
+                              check=False).returncode not in (0, 3)
+    return form == "vdi" and any(
+        extent["offset"] + extent["length"] > path.stat().st_size
+        for extent in json.loads(run("qemu-img", "map", "-f", form, "--output=json", path)) if "offset" in extent)
+
+
 def to_raw(path, raw):
     head = read(path, 0, 512)
     form = next((name for name, offset, magic in FORMATS if head.startswith(magic, offset)), "raw")
     if names_other_files(path, form, head):
         raise ImageError("a part of its disk is in other files (a backing file, a data file or extents). If you "
                          "trust it, make one file of them, and take that: qemu-img convert -O raw FILE whole.raw")
-    # `convert` reads what lies behind the end of these as zeros. Status 3 is for leaked clusters, which do no harm.
-    if form in ("qcow2", "vmdk") and subprocess.run(["qemu-img", "check", "-f", form, path], capture_output=True,
-                                                    check=False).returncode not in (0, 3):
-        raise ImageError("`qemu-img check` finds it cut short or damaged: download it again")
+    if is_cut(path, form):
+        raise ImageError("it is cut short or damaged: download it again")
     run("qemu-img", "convert", "-f", form, "-O", "raw", path, raw)
 
 

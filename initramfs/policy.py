@@ -142,8 +142,8 @@ def doubt(entries_of_image):
     folders = {os.path.dirname(path) for path in files if path.endswith(".pem")}
     if not folders & set(PEM_OF):
         return (
-            "this image trusts no server and no signature. The demo brings its own policy; for your "
-            "machines put ca/NAME.pem or keys/NAME.pem into a folder and give POLICY=DIR"
+            "this image trusts no server and no signature by itself. 'promenade serve' and 'make uki' add a policy; "
+            "for servers of your own put ca/NAME.pem or keys/NAME.pem into a folder and give POLICY=DIR"
         )
     conf = [words for _, words in lines_of(files.get(CONF, b""))]
     if "ca" in folders and ["require-signature", "yes"] not in conf and "role-server" not in [w[0] for w in conf]:

@@ -37,8 +37,13 @@ import lab  # noqa: E402
 # QEMU's user network hands out addresses from here, in the order of first asking.
 ADDRESS, RESOLVER = "10.0.2.15", "10.0.2.3"
 JOURNAL = " systemd.journald.forward_to_console=1 systemd.journald.max_level_console=info"
+# Go wakes its threads by short timers and lets them spin on idle CPUs, which an emulator does slowly. With one CPU and
+# coarse timers, etcd and an idle kube-apiserver take 0.35 of a host's core in the place of 0.69.
+COARSE_TIMERS = " highres=off"
 BEGINS, DONE = "step=cluster state=begin", "step=cluster state=done"
 ON_A_WORKER = ("pause", "kube-proxy", "coredns", "flannel", "flannel-cni-plugin", "busybox")
+SYSTEM = ("coredns-", "etcd-", "kube-apiserver-", "kube-controller-manager-", "kube-scheduler-", "kube-proxy-",
+          "kube-flannel-ds-")
 SERVICE = "web.default.svc.cluster.local"
 WORDS = "served through a Service"
 CLIENT = f"""until nslookup {SERVICE}; do sleep 5; done
@@ -123,9 +128,9 @@ class Cluster:
 class Node(threading.Thread):
     """One machine: boots in a thread of its own, and runs until stop()."""
 
-    def __init__(self, name, number, memory_mib):
+    def __init__(self, name, number, **hardware):
         super().__init__(daemon=True)
-        self.name, self.memory_mib = name, memory_mib
+        self.name, self.hardware = name, hardware
         self.mac = machine.DEFAULT_MAC[:-2] + f"{number:02x}"
         self.uuid = machine.DEFAULT_UUID[:-2] + f"{number:02x}"
         self.over = threading.Event()
@@ -141,7 +146,7 @@ class Node(threading.Thread):
         self.tpm = tpm.Tpm(os.path.join(run_dir, "tpm"))
         self.spec = machine.Spec(
             run_dir=run_dir, disk=site.blank_disk(f"cluster-{self.name}", 16), accel=site.accel,
-            network=network.socket, mac=self.mac, uuid=self.uuid, memory_mib=self.memory_mib)
+            cpus=1 if site.accel == "tcg" else 2, network=network.socket, mac=self.mac, uuid=self.uuid, **self.hardware)
 
     def line(self, vm, text, transient):
         """A line of the console."""
@@ -185,7 +190,7 @@ class Node(threading.Thread):
         return path.read_text(encoding="utf-8", errors="replace") if path.exists() else ""
 
 
-CONTROL_PLANE, WORKER = NODES = Node("cp1", 1, 4096), Node("worker1", 2, 2048)
+CONTROL_PLANE, WORKER = NODES = Node("cp1", 1, memory_mib=4096), Node("worker1", 2, memory_mib=2048)
 
 
 class Look:
@@ -202,15 +207,26 @@ class Look:
         asker.note("cluster", "the API answers from outside")
         for name, node in self.nodes.items():
             asker.note(name, ready_words(node))
-        if not WORKER.ident and self.is_ready(CONTROL_PLANE.name):
-            WORKER.start()  # not earlier: both would be starved
         self.look_at_pods(asker)
-        if all(self.is_ready(node.name) for node in NODES):
+        if not WORKER.ident and not self.not_ready():
+            WORKER.start()  # not earlier: both would be starved
+        # A node is Ready before flannel runs, and kubelet would try without pause to start pods that need it.
+        if all(self.is_ready(node.name) and self.has_flannel(node.name) for node in NODES):
             self.look_at_service(asker)
 
     def is_ready(self, name):
         """Whether a node is Ready."""
         return condition(self.nodes.get(name, {})).get("status") == "True"
+
+    def has_flannel(self, name):
+        """Whether a node's flannel is ready."""
+        return any(pod_name.startswith("kube-flannel-ds-") and item["spec"].get("nodeName") == name
+                   and condition(item).get("status") == "True" for pod_name, item in self.pods.items())
+
+    def not_ready(self):
+        """The parts of the system of which no pod is ready."""
+        ready = [name for name, item in self.pods.items() if condition(item).get("status") == "True"]
+        return [word for word in SYSTEM if not any(name.startswith(word) for name in ready)]
 
     def look_at_pods(self, asker):
         """Every pod's phase and readiness."""
@@ -243,7 +259,7 @@ class Look:
         if condition(self.pods.get("client", {})).get("status") == "True":
             self.client = self.cluster.kubectl("logs", "client")
             asker.note("pod client says", " ".join(self.client.split()[-12:]))
-        if self.answer == WORDS and WORDS in self.client:
+        if self.answer == WORDS and WORDS in self.client and not self.not_ready():
             asker.done.set()
 
 
@@ -302,10 +318,7 @@ def judge_machines(cluster):
 
 def judge(cluster, look, asker):
     """All points."""
-    ready = [name for name, item in look.pods.items() if condition(item).get("status") == "True"]
-    system = ["coredns-", "etcd-", "kube-apiserver-", "kube-controller-manager-", "kube-scheduler-",
-              "kube-proxy-", "kube-flannel-ds-"]
-    missing = [word for word in system if not any(name.startswith(word) for name in ready)]
+    missing = look.not_ready()
     web = look.pods.get("web", {})
     served = sorted(path.name for path in pathlib.Path(cluster.site.provision_root, "credentials").iterdir())
     return judge_machines(cluster) + judge_nodes(look, asker, cluster.version) + [
@@ -339,7 +352,7 @@ def watch(cluster, options, terminal):
     """From the first boot until all is seen, a machine has died, or the time is up."""
     look = Look(cluster)
     asker = Asker(look, lambda text: terminal.line(None, text),
-                  (lab.LabError, OSError, subprocess.TimeoutExpired), seconds=15)
+                  (lab.LabError, OSError, subprocess.TimeoutExpired), seconds=30)
     deadline = time.monotonic() + options.limit
     CONTROL_PLANE.start()
     asker.start()
@@ -370,7 +383,8 @@ def main(arguments=None):
                     forwards=[Forward(port, ADDRESS, 6443)]) as network:
         cluster = Cluster(site, lab.binaries(), port)
         cluster.render()
-        site.set_arguments("rig.stay promenade.ntp=10.0.2.2" + (JOURNAL if options.journal else ""))
+        site.set_arguments("rig.stay promenade.ntp=10.0.2.2" + COARSE_TIMERS * (site.accel == "tcg")
+                           + JOURNAL * options.journal)
         for node in NODES:
             node.prepare(site, network, options.limit, terminal)
         CONTROL_PLANE.cut = options.cut

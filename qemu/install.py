@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: MIT
 """Machines with a blank disk netboot into a prepared, running Debian, and then boot again.
 
-The image is laid out as Debian's cloud images are (guest/image.sh) and goes through `make image` as a
-qcow2. A later boot brings its machine's first one along. Last line: N passed, N failed, N skipped."""
+The image is laid out as Debian's cloud images are (guest/image.sh) and is `serve.image` of the
+document. A later boot brings its machine's first one along. Last line: N passed, N failed, N skipped."""
 import argparse
 import dataclasses
 import pathlib
@@ -17,6 +17,7 @@ import time
 import machine
 import rig
 import scenario
+import served
 import servers
 from verdict import Facts, Point, table
 
@@ -90,10 +91,10 @@ class Server:
         return (self.folder / f"{user}.pub").read_text().strip()
 
     def _serve_role(self):
-        words = {"IMAGE": self.site.serve_image(VARIANT), "ROOT_KEY": self._new_key("root"),
+        words = {"ROOT_KEY": self._new_key("root"),
                  "MORE": USER_DATA.format(user=USER, key=self._new_key(USER)) if self.is_stock else
                  self.site.os_lines(modules=True, pivot="switch-root")}
-        self.site.serve_role(template="install.yaml.in", **words)
+        self.site.write(self.site.fill("install.yaml.in", **words), image=served.os_image(VARIANT))
 
     def ssh(self, user, script):
         """The output of a script, or why there is none."""
@@ -106,9 +107,7 @@ class Server:
 
     def boot(self, boot, limit, terminal):
         """Boots, asks, and switches off. Returns the outcome, and the name under which USER is logged in."""
-        self.site.restore_boot()
-        if boot.kind == "disk":
-            self.site.use_script("local.ipxe")
+        self.site.set_netboot(boot.kind != "disk")
         # Only the first boot sets the order: OVMF removes the entries that QEMU's order does not have.
         spec = machine.Spec(run_dir=str(self.folder), disk=self.disk, firmware=self.firmware, accel=self.site.accel,
                             tftp=self.site.tftp_root, ssh_port=self.port, cpus=1,
@@ -164,6 +163,12 @@ def judge_system(boot, server, facts):
         yield same("sectors written by the agent", facts.early_sectors_written("vda"), 0)
 
 
+def seconds_to_os(console, facts):
+    """From the agent's first line to the first unit of the OS, by the guest's clock, which a kexec sets back."""
+    begun = re.search(r"agent: .*?\bt=([0-9.]+)", "\n".join(console))
+    return float(facts.text("early").split()[-2]) - float(begun[1])
+
+
 def judge_identity(boot, server, facts):
     """It is made once, and is not the image's."""
     identity = machine_id, keys = facts.text("machineid"), re.findall(r"AAAA\S+", facts.text("hostkeys"))
@@ -205,6 +210,8 @@ def run(boot, server, options):
         return
     yield from judge_system(boot, server, facts)
     yield from judge_identity(boot, server, facts)
+    if boot.kind == "first" and not server.is_stock:
+        yield Point("from /init to the installed OS", f"{seconds_to_os(terminal.lines, facts):.1f} s", "any", True)
     if server.is_stock:
         yield same("login by userData", user, USER)
     if boot.firmware == "uefi":
@@ -226,7 +233,7 @@ def main():
     chosen = [boot for boot in BOOTS if boot.name in options.names or
               (boot.kind == "first" and any(name.startswith(boot.firmware) for name in options.names))]
     passed = 0
-    with rig.Rig(options.top, options.initramfs) as site:
+    with served.Served(options.top, options.initramfs) as site:
         site.set_arguments("rig.stay")
         for boot in chosen:
             print(f"\n== {boot.name}: {boot.what}", flush=True)

@@ -37,6 +37,7 @@ class Spec:
     disk_bus: str = "virtio"  # virtio, nvme, ahci, scsi; paths: two to one SCSI disk; mirror: DISK.mirror too
     disk_serial: str = "PROMENADE-DISK-1"
     firmware: str = "bios"  # bios, uefi, none (kernel and initrd given directly)
+    secure_boot: str = ""  # with uefi, whose keys it has: ms (Microsoft), snakeoil (/usr/share/ovmf has that key)
     tftp: str | None = None  # folder of boot.ipxe, ipxe.efi, autoexec.ipxe
     hostname: str = ""  # that DHCP gives, with tftp
     kernel: str | None = None  # firmware none
@@ -49,7 +50,7 @@ class Spec:
     uuid: str = DEFAULT_UUID
     serial: str = "RIG 1"
     network: str | None = None  # socket of a network.Network; else a user network of its own
-    taps: tuple = ()  # tap links of this network namespace, a NIC for each, in place of the above
+    taps: tuple = ()  # tap links of this network namespace, a NIC for each (one with firmware), in place of the above
     ssh_port: int | None = None  # of this loopback, leads to the guest's; on a user network
     extra_nics: int = 0  # more NICs, on networks with nobody else
     rtc: str | None = None  # -rtc base=
@@ -58,6 +59,7 @@ class Spec:
     may_reboot: bool = False  # else a reboot ends the machine
     smbios_credentials: dict = dataclasses.field(default_factory=dict)  # type 11 strings
     fw_cfg: dict = dataclasses.field(default_factory=dict)  # name -> file
+    typed: tuple = ()  # a prompt on the console, and the line that is typed there once
     extra: list = dataclasses.field(default_factory=list)  # QEMU arguments, last
 
 
@@ -102,13 +104,15 @@ def _disk_arguments(spec):
 
 
 def _network_arguments(spec):
-    if spec.taps:
+    if spec.taps and spec.firmware == "none":
         return [word for number, tap in enumerate(spec.taps) for word in (
             "-netdev", f"tap,id=n{number},ifname={tap},script=no,downscript=no,vnet_hdr=off", "-device",
             f"virtio-net-pci,netdev=n{number},mac={spec.mac[:-2]}{int(spec.mac[-2:], 16) + number:02x},romfile=,"
             "speed=1000,duplex=full")]  # without which the kernel speaks no LACP
     netdev = "user,id=n0"
-    if spec.network:
+    if spec.taps:
+        netdev = f"tap,id=n0,ifname={spec.taps[0]},script=no,downscript=no,vnet_hdr=off"
+    elif spec.network:
         netdev = f"stream,id=n0,server=off,addr.type=unix,addr.path={spec.network}"
     elif spec.tftp:
         boot_file = "ipxe.efi" if spec.firmware == "uefi" else "boot.ipxe"
@@ -138,6 +142,8 @@ def _firmware_arguments(spec):
     if not code:
         raise SystemExit("no UEFI firmware found: install the package 'ovmf'")
     variables = os.path.join(spec.run_dir, "efivars.fd")
+    if spec.secure_boot:
+        code = code.replace(".fd", f".{spec.secure_boot}.fd")
     if not os.path.exists(variables):
         shutil.copyfile(code.replace("CODE", "VARS"), variables)
     # Without an entropy source OVMF leaves its PXE client out.
@@ -214,8 +220,8 @@ class Machine:
             errors.write((" ".join(self.command) + "\n").encode())
             errors.flush()
             self.process = subprocess.Popen(
-                self.command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors,
-                pass_fds=list(fds.values()))
+                self.command,
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, pass_fds=list(fds.values()))
         self._sockets = {}
         for name, (ours, theirs) in pairs.items():
             theirs.close()
@@ -230,6 +236,7 @@ class Machine:
         if self.process.poll() is None:
             self.process.kill()
         self.process.wait()
+        self.process.stdin.close()
         self.process.stdout.close()
         self._qmp.close()
         for ours in self._sockets.values():
@@ -307,6 +314,8 @@ class _Watch:
         self.facts = []
         self.agent = []
         self.complete = False
+        self.typed = machine.spec.typed
+        self.tail = b""
         self.last_byte = time.monotonic()
 
     def run(self, limit):
@@ -342,11 +351,19 @@ class _Watch:
             self.last_byte = time.monotonic()
             self.machine._log.write(data)
             self.machine._log.flush()
+            self._answer(data)
             for line, transient in self.console.feed(data):
                 self._console_line(line, transient)
         else:
             for line, _ in self.ports[key.data].feed(data):
                 self._port_line(key.data, line)
+
+    def _answer(self, data):
+        self.tail = self.tail[-200:] + data  # a prompt is no whole line
+        if self.typed and re.search(self.typed[0].encode(), self.tail):
+            time.sleep(3)  # who switches the echo off throws away what was typed before
+            os.write(self.machine.process.stdin.fileno(), self.typed[1].encode() + b"\r")
+            self.typed = ()
 
     def _qemu_ended(self):
         status = self.machine.process.wait()

@@ -31,14 +31,15 @@ IPXE = os.path.join(REPOSITORY, "ipxe")
 ARGUMENTS = ("console=ttyS0 quiet no_timer_check mitigations=off systemd.show_status=0 "
              "systemd.default_device_timeout_sec=600")
 
-# Made by the rig. os-cmdline has what its boots tell the installed OS.
+# What the rig's boots tell the installed OS.
+OS_CMDLINE = """os-cmdline rig.stay systemd.show_status systemd.default_device_timeout_sec
+os-cmdline systemd.journald.forward_to_console systemd.journald.max_level_console
+"""
 POLICY = f"""role-server {machine.HOST_ADDRESS}
 require-signature no
 unsigned-http no
 unsigned-injected no
-os-cmdline rig.stay systemd.show_status systemd.default_device_timeout_sec
-os-cmdline systemd.journald.forward_to_console systemd.journald.max_level_console
-"""
+{OS_CMDLINE}"""
 
 
 @dataclasses.dataclass
@@ -85,30 +86,116 @@ LOCAL_DISK_WORDS = "LOCAL DISK BOOTED"
 LOCAL_DISK_CODE = bytes.fromhex("31c08ed8be157cac08c07406b40ecd10ebf5f4ebfd")
 
 
-class Rig:
-    """A site. Use as a context manager: the servers run inside it."""
+class Site:
+    """Machines, their disks and their artifacts. A kind of site adds the servers, plain_url and serve_role(). Use it
+    as a context manager: the servers run inside it."""
 
-    def __init__(self, top=None, initramfs=None, say=print):
+    def __init__(self, top, initramfs, say, artifact_root, tftp_root):
+        """The roots are below top."""
         self.top = os.path.abspath(top or os.path.join(REPOSITORY, "build", "qemu"))
         self.say = say
         self.images = find_images(initramfs)
+        self.artifact_root, self.tftp_root = os.path.join(self.top, artifact_root), os.path.join(self.top, tftp_root)
+        os.makedirs(self.top, exist_ok=True)
+        self.accel = accel.choose(self.images.kernel, self.top, say)
+        self.cni_plugins = {}
+
+    def _make_artifacts(self):
+        artifacts.cni_archive(self.artifact("cni-plugins.tgz"))
+        artifacts.tool(self.artifact("etcdctl"))
+        self.cni_plugins = artifacts.cni_versions()
+
+    def artifact(self, name):
+        """Path of an artifact."""
+        return os.path.join(self.artifact_root, name)
+
+    def os_lines(self, modules, pivot):
+        """The part of the role's os: that differs from boot to boot."""
+        lines = [f"pivot: {pivot}"]
+        if pivot == "installed":
+            lines = ["pivot: kexec", "cmdline: installed"]
+        if pivot == "kexec":
+            # The installed kernel's own words; without ro systemd would not check the root.
+            # Not quiet: what stops a second kernel early is seen nowhere else.
+            words = ARGUMENTS.replace("quiet ", "")
+            lines.append(f'cmdline: "root=LABEL=root ro rig.kexec {words}"')
+        if modules:
+            artifacts.module_archive(self.artifact("modules.tar.zst"))
+            lines.append(f'modules: {{url: "{self.plain_url}/artifacts/modules.tar.zst", '
+                         f'sha256: "{artifacts.sha256(self.artifact("modules.tar.zst"))}"}}')
+        return "\n".join("  " + line for line in lines)
+
+    def fill(self, template, **words):
+        """The keys of a machine in a template of this folder; words: what else it has to be filled in."""
+        with open(os.path.join(HERE, template), encoding="utf-8") as file:
+            text = file.read()
+        for word, value in {
+                "UUID": machine.DEFAULT_UUID, "PLAIN": self.plain_url, "ROOT": "label: root", **words,
+                "TOOL_SHA256": artifacts.sha256(self.artifact("etcdctl")),
+                "CNI_SHA256": artifacts.sha256(self.artifact("cni-plugins.tgz"))}.items():
+            text = text.replace(f"@{word}@", value)
+        return text
+
+    def fresh_disk(self, name, *variant):
+        """A disk of its own over the guest of that variant; replaces one of the same name."""
+        path = os.path.join(self.top, "disks", f"{name}.qcow2")
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        folder = guest_disk(*variant)
+        machine.make_overlay(os.path.join(folder, "disk.raw"), path)
+        if "root=md" in variant:
+            machine.make_overlay(os.path.join(folder, "mirror.raw"), path + ".mirror")
+        return path
+
+    def blank_disk(self, name, gib):
+        """A disk as it comes out of its box; replaces one of the same name."""
+        path = os.path.join(self.top, "disks", f"{name}.raw")
+        _write(path, "")
+        os.truncate(path, gib << 30)
+        return path
+
+    @staticmethod
+    def local_disk(path):
+        """A disk that boots by itself under BIOS and says LOCAL_DISK_WORDS, as a qcow2 at path."""
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        text = LOCAL_DISK_WORDS.encode() + b"\r\n\0"
+        with open(path + ".raw", "wb") as file:
+            file.write((LOCAL_DISK_CODE + text).ljust(510, b"\0") + b"\x55\xaa")
+            file.truncate(1 << 20)
+        machine.make_overlay(path + ".raw", path)
+
+    def boot(self, name, disk, firmware="bios", limit=600, on_line=None, until=None, **fields):
+        """Boots a machine by network and watches it to its end. Returns the Outcome."""
+        run_dir = os.path.join(self.top, name)
+        shutil.rmtree(run_dir, ignore_errors=True)
+        spec = machine.Spec(run_dir=run_dir, disk=disk, firmware=firmware, accel=self.accel,
+                            tftp=self.tftp_root, **fields)
+        with machine.Machine(spec) as vm:
+            outcome = vm.run(limit, until=until, on_line=on_line)
+        with open(os.path.join(run_dir, "facts"), "w", encoding="utf-8") as file:
+            file.write("\n".join(outcome.facts) + "\n")
+        return outcome
+
+
+class Rig(Site):
+    """A site with servers of the rig's own, for roles that are made by hand, and for faulty ones."""
+
+    def __init__(self, top=None, initramfs=None, say=print):
+        super().__init__(top, initramfs, say, "site/provision/artifacts", "site/tftp")
         self.boot_root = os.path.join(self.top, "site", "boot")
         self.provision_root = os.path.join(self.top, "site", "provision")
-        self.tftp_root = os.path.join(self.top, "site", "tftp")
         self.authority = os.path.join(self.top, "ca")
         shutil.rmtree(os.path.join(self.top, "site"), ignore_errors=True)
         shutil.rmtree(os.path.join(self.top, "servers"), ignore_errors=True)
         for folder in (self.boot_root, self.provision_root, self.tftp_root):
             os.makedirs(folder)
-        self.accel = accel.choose(self.images.kernel, self.top, say)
         self.servers = servers.Servers(os.path.join(self.top, "servers"), self.authority,
                                        self.boot_root, self.provision_root)
-        self.cni_plugins = {}
+        self.plain_url = self.servers.plain_url
 
     def __enter__(self):
         self.servers.__enter__()
         self._make_boot_root()
-        self._make_tftp_root()
+        self.set_arguments("")
         self._make_artifacts()
         return self
 
@@ -121,11 +208,6 @@ class Rig:
         artifacts.link(self.images.kernel, os.path.join(folder, "vmlinuz"))
         for name in ("boot.ipxe", "local.ipxe"):
             shutil.copy(os.path.join(IPXE, name), folder)
-        self.restore_boot()
-
-    def restore_boot(self):
-        """The boot server as it is unless a boot asked for something else."""
-        shutil.rmtree(os.path.join(self.boot_root, "boot", "roles"), ignore_errors=True)
         self.set_policy({"policy.conf": POLICY.encode()})
         self.use_script("host-default.ipxe")
 
@@ -145,8 +227,9 @@ class Rig:
             file.write(data + b"\0" * (-len(data) % 4) + supplement(below))
         os.rename(path + ".tmp", path)
 
-    def _make_tftp_root(self, arguments="", url=None):
-        """What DHCP's boot file leads to: the site's variables, then ipxe/boot.ipxe over HTTP."""
+    def set_arguments(self, arguments, url=None):
+        """Writes what DHCP's boot file leads to: the site's variables, then ipxe/boot.ipxe over HTTP. arguments: more
+        words for the kernel; url: another server for the role than the one over HTTPS."""
         _write(os.path.join(self.tftp_root, "boot.ipxe"), "\n".join([
             "#!ipxe",
             f"set base {self.servers.boot_url}/boot",
@@ -157,34 +240,14 @@ class Rig:
         shutil.copy(os.path.join(IPXE, "autoexec.ipxe"), self.tftp_root)
         artifacts.link(artifacts.ipxe_efi(), os.path.join(self.tftp_root, "ipxe.efi"))
 
-    def set_arguments(self, arguments, url=None):
-        """More words for the kernel command line of boots from now on, and another server for the
-        role than the one over HTTPS."""
-        self._make_tftp_root(arguments, url)
-
-    def _make_artifacts(self):
-        folder = os.path.join(self.provision_root, "artifacts")
-        artifacts.cni_archive(os.path.join(folder, "cni-plugins.tgz"))
-        artifacts.tool(os.path.join(folder, "etcdctl"))
-        self.cni_plugins = artifacts.cni_versions()
-
     def use_script(self, name):
-        """The script of ipxe/ that every machine gets: host-default.ipxe, inject.ipxe or local.ipxe."""
+        """The script of ipxe/ that every machine gets: host-default.ipxe or inject.ipxe."""
         shutil.copy(os.path.join(IPXE, name),
                     os.path.join(self.boot_root, "boot", "host", "default.ipxe"))
 
     def remove_script(self):
         """Now the boot server knows no machine."""
         os.remove(os.path.join(self.boot_root, "boot", "host", "default.ipxe"))
-
-    def local_disk(self, path):
-        """A disk that boots by itself under BIOS and says LOCAL_DISK_WORDS, as a qcow2 at path."""
-        os.makedirs(os.path.dirname(path), exist_ok=True)
-        text = LOCAL_DISK_WORDS.encode() + b"\r\n\0"
-        with open(path + ".raw", "wb") as file:
-            file.write((LOCAL_DISK_CODE + text).ljust(510, b"\0") + b"\x55\xaa")
-            file.truncate(1 << 20)
-        machine.make_overlay(path + ".raw", path)
 
     def inject_role(self, uuid=machine.DEFAULT_UUID):
         """Hands the machine's role to the boot server, which gives it to iPXE as a file, and makes
@@ -218,74 +281,18 @@ class Rig:
                                                        "require-signature yes").encode(),
                          "keys/rig.pem": public})
 
-    def artifact(self, name):
-        """Path of an artifact."""
-        return os.path.join(self.provision_root, "artifacts", name)
+    def serve_role(self, modules=False, pivot="switch-root", **words):
+        """Serves the machine's role, not signed. modules: the kernel's module tree comes with it."""
+        keys = self.fill("role.yaml.in", URL=self.servers.url, OS=self.os_lines(modules, pivot), **words)
+        _write(os.path.join(self.provision_root, "roles", f"{machine.DEFAULT_UUID}.yaml"),
+               f'apiVersion: promenade/v1\nkind: Role\nserial: 1\n{keys}report: {{url: "{self.servers.url}/events"}}\n')
 
-    def os_lines(self, modules, pivot):
-        """The part of the role's os: that differs from boot to boot."""
-        lines = [f"pivot: {pivot}"]
-        if pivot == "installed":
-            lines = ["pivot: kexec", "cmdline: installed"]
-        if pivot == "kexec":
-            # The installed kernel's own words; without ro systemd would not check the root.
-            # Not quiet: what stops a second kernel early is seen nowhere else.
-            words = ARGUMENTS.replace("quiet ", "")
-            lines.append(f'cmdline: "root=LABEL=root ro rig.kexec {words}"')
-        if modules:
-            artifacts.module_archive(self.artifact("modules.tar.zst"))
-            lines.append(f'modules: {{url: "{self.servers.plain_url}/artifacts/modules.tar.zst", '
-                         f'sha256: "{artifacts.sha256(self.artifact("modules.tar.zst"))}"}}')
-        return "\n".join("  " + line for line in lines)
-
-    def serve_role(self, uuid=machine.DEFAULT_UUID, modules=False, pivot="switch-root",
-                   template="role.yaml.in", **words):
-        """Renders a role for a machine, not signed. modules: the kernel's module tree comes
-        with it. words: what else the template has to be filled in."""
-        with open(os.path.join(HERE, template), encoding="utf-8") as file:
-            text = file.read()
-        for word, value in {
-                "UUID": uuid, "URL": self.servers.url, "PLAIN": self.servers.plain_url,
-                "OS": self.os_lines(modules, pivot), **words,
-                "TOOL_SHA256": artifacts.sha256(self.artifact("etcdctl")),
-                "CNI_SHA256": artifacts.sha256(self.artifact("cni-plugins.tgz"))}.items():
-            text = text.replace(f"@{word}@", value)
-        path = os.path.join(self.provision_root, "roles", f"{uuid}.yaml")
-        _write(path, text)
-        if os.path.exists(path + ".sig"):
-            os.remove(path + ".sig")
-
-    def fresh_disk(self, name, *variant):
-        """A disk of its own over the guest of that variant; replaces one of the same name."""
-        path = os.path.join(self.top, "disks", f"{name}.qcow2")
-        os.makedirs(os.path.dirname(path), exist_ok=True)
-        folder = guest_disk(*variant)
-        machine.make_overlay(os.path.join(folder, "disk.raw"), path)
-        if "root=md" in variant:
-            machine.make_overlay(os.path.join(folder, "mirror.raw"), path + ".mirror")
-        return path
-
-    def blank_disk(self, name, gib):
-        """A disk as it comes out of its box; replaces one of the same name."""
-        path = os.path.join(self.top, "disks", f"{name}.raw")
-        _write(path, "")
-        os.truncate(path, gib << 30)
-        return path
+    def events(self):
+        """What the machines have reported."""
+        return self.servers.events
 
     def serve_image(self, *variant):
         """Serves the guest of that variant as an image. Returns the value of os.install.image."""
         path = self.artifact("debian.raw.zst")
         artifacts.os_image(guest_disk(*variant, "image=yes"), path)
         return f'{{url: "{self.servers.plain_url}/artifacts/debian.raw.zst", sha256: "{artifacts.sha256(path)}"}}'
-
-    def boot(self, name, disk, firmware="bios", limit=600, on_line=None, until=None, **fields):
-        """Boots a machine by network and watches it to its end. Returns the Outcome."""
-        run_dir = os.path.join(self.top, name)
-        shutil.rmtree(run_dir, ignore_errors=True)
-        spec = machine.Spec(run_dir=run_dir, disk=disk, firmware=firmware, accel=self.accel,
-                            tftp=self.tftp_root, **fields)
-        with machine.Machine(spec) as vm:
-            outcome = vm.run(limit, until=until, on_line=on_line)
-        with open(os.path.join(run_dir, "facts"), "w", encoding="utf-8") as file:
-            file.write("\n".join(outcome.facts) + "\n")
-        return outcome

@@ -19,6 +19,7 @@ import threading
 import time
 
 import rig
+import served
 import stacks
 from machine import DEFAULT_MAC, DEFAULT_UUID
 from sealing import Sealing
@@ -46,21 +47,28 @@ class Scenario:
     until: str | None = None  # the boot ends, and is good, with a console line like this
     says: tuple = ()  # the console has a line like each of these
 
+    @property
+    def is_served(self):
+        """Whether the folder of `promenade serve --write` does; else the rig's own servers take its place."""
+        return self.disk not in ("inject", "local", "signed", "mistake") and not self.sealed
+
 
 PIVOT = "step=pivot state=switch"
 PROGRESS = re.compile(r"step=fetch state=progress .*\] +\d?\d % ")
 AGENT_STARTS = re.compile(r'msg="promenade \S+"')
 # QEMU 7.2's emulation sometimes loses the kernel's patching of its own code ("Oops: int3").
 ATTEMPTS = 3
+# That takes two CPUs. It also happens in the installed OS, where a boot cannot be repeated.
+ONE_CPU = {"cpus": 1}
 
 SCENARIOS = [
-    Scenario("bios-first", "BIOS, a machine that needs the work", "bios", "bios"),
+    Scenario("bios-first", "BIOS, a machine that needs the work", "bios", "bios", machine=ONE_CPU),
     Scenario("bios-second", "BIOS, the same machine again: nothing is written", "bios", "bios",
-             after="bios-first"),
+             after="bios-first", machine=ONE_CPU),
     Scenario("bios-second-server-off", "BIOS, again, without the provisioning server", "bios",
              "bios", after="bios-first", provisioning=False,
-             arguments="promenade.rolewait=10"),
-    Scenario("uefi-first", "UEFI, a machine that needs the work", "uefi", "uefi"),
+             arguments="promenade.rolewait=10", machine=ONE_CPU),
+    Scenario("uefi-first", "UEFI, a machine that needs the work", "uefi", "uefi", machine=ONE_CPU),
     Scenario("bios-inject", "BIOS, the role as a file by iPXE", "bios", "inject", inject=True,
              says=("step=role state=accepted .* from /promenade/role.yaml",)),
     Scenario("uefi-inject", "UEFI, the role as a file by iPXE", "uefi", "inject", inject=True,
@@ -89,9 +97,9 @@ SCENARIOS = [
              after="multipath", machine={"disk_bus": "paths"}, until=PIVOT,
              says=("sda: 0 sectors written", "sdb: 0 sectors written")),
     Scenario("luks", "BIOS, logical volumes in LUKS, behind the OS's own initramfs", "bios", "luks",
-             variant=("root=luks",), pivot="installed", machine={"cpus": 1}),
+             variant=("root=luks",), pivot="installed", machine=ONE_CPU),
     Scenario("luks-second", "BIOS, the same machine again: only the note of the kexec is written", "bios", "luks",
-             after="luks", pivot="installed", machine={"cpus": 1},
+             after="luks", pivot="installed", machine=ONE_CPU,
              says=(r"vda: \d\d sectors written", "done: 1 step.s. changed")),  # that step is the report
     Scenario("kexec", "BIOS, the installed kernel takes over", "bios", "kexec",
              pivot="kexec"),
@@ -335,30 +343,27 @@ def run(scenario, site, options):
         site.local_disk(disk)
     elif not scenario.after:
         disk = site.fresh_disk(scenario.disk, *scenario.variant)
-    site.serve_role(DEFAULT_UUID, modules=scenario.modules, pivot=scenario.pivot)
-    site.set_arguments(scenario.arguments, site.servers.plain_url if scenario.signed else None)
-    site.restore_boot()
+    site.set_arguments(scenario.arguments)
+    site.serve_role(scenario.modules, scenario.pivot, **stacks.ROOTS.get(scenario.disk, {}))
     if scenario.signed:
+        site.set_arguments(scenario.arguments, site.plain_url)
         site.sign_role(DEFAULT_UUID, tampered=scenario.signed == "bad")
     if scenario.inject:
         site.inject_role(DEFAULT_UUID)
     if scenario.until == rig.LOCAL_DISK_WORDS:
         site.remove_script()
     if not scenario.provisioning:
-        site.servers.stop("provision")
+        site.stop_roles()
     sealing = None
     if scenario.sealed:
         document = CONTROL_PLANE.format(address="10.0.2.15", url=site.servers.url, uuid=DEFAULT_UUID)
         sealing = Sealing(site, pathlib.Path(site.top, "sealed"), document, {"cp1": DEFAULT_UUID})
-    known = len(site.servers.events)
     try:
         outcome, lines = boot(scenario, site, options, disk, sealing)
     finally:
         if sealing:
             sealing.end()
-        if not scenario.provisioning:
-            site.servers.start("provision")
-    return judge(scenario, site, outcome, site.servers.events[known:], lines)
+    return judge(scenario, site, outcome, site.events(), lines)
 
 
 def with_first_boots(names):
@@ -397,18 +402,17 @@ def main(arguments=None):
     if options.rest:
         names += [scenario.name for scenario in SCENARIOS if scenario.name not in DEFAULT]
     chosen = with_first_boots(names or DEFAULT)
-    with rig.Rig(options.top, options.initramfs) as site:
-        for scenario in chosen:
-            print(f"\n== {scenario.name}: {scenario.what}", flush=True)
-            started = time.monotonic()
+    for scenario in chosen:
+        print(f"\n== {scenario.name}: {scenario.what}", flush=True)
+        started = time.monotonic()
+        with (served.Served if scenario.is_served else rig.Rig)(options.top, options.initramfs) as site:
             points = run(scenario, site, options)
-            print(table(points))
-            good = all(point.good for point in points)
-            print(f"{'PASS' if good else 'FAIL'} {scenario.name} "
-                  f"({time.monotonic() - started:.0f} s; {site.top}/{scenario.name}/console.log)",
-                  flush=True)
-            if not good:
-                failed.append(scenario.name)
+        print(table(points))
+        good = all(point.good for point in points)
+        print(f"{'PASS' if good else 'FAIL'} {scenario.name} "
+              f"({time.monotonic() - started:.0f} s; {site.top}/{scenario.name}/console.log)", flush=True)
+        if not good:
+            failed.append(scenario.name)
     print(f"{len(chosen) - len(failed)} passed, {len(failed)} failed, 0 skipped")
     return 1 if failed else 0
 

@@ -23,7 +23,6 @@ daemon off;
 worker_processes 1;
 pid {run}/nginx-{name}.pid;
 error_log {run}/nginx-{name}.error.log info;
-{user}
 events {{ worker_connections 256; }}
 http {{
 	client_body_temp_path {run}/tmp-body;
@@ -91,6 +90,26 @@ def choose_ports(folder, names):
     with open(path, "w", encoding="utf-8") as file:
         json.dump(ports, file)
     return ports
+
+
+def start_nginx(configuration, port):
+    """Returns the process when it listens on that port of loopback. Its log lies beside the configuration."""
+    log = os.path.splitext(configuration)[0] + ".log"
+    # Started by root, workers would become "nobody" and could not read a checkout below /root.
+    user = ["-g", "user root;"] if os.geteuid() == 0 else []
+    with open(log, "wb") as errors:
+        process = subprocess.Popen(["nginx", "-e", "stderr", "-c", configuration, *user],
+                                   stdin=subprocess.DEVNULL, stdout=errors, stderr=errors)
+    for _ in range(1200):
+        if process.poll() is not None:
+            break
+        with socket.socket() as probe:
+            if probe.connect_ex(("127.0.0.1", port)) == 0:
+                return process
+        time.sleep(0.05)
+    process.terminate()
+    with open(log, encoding="utf-8", errors="replace") as file:
+        raise SystemExit(f"nginx does not start with {configuration}:\n{file.read()}")
 
 
 # openssl ca is the one command of OpenSSL 3.0 that can backdate: the clock of a machine with a dead
@@ -263,31 +282,14 @@ class Servers:
                 port=self.ports["provision"], run=self.run_dir, root=self._roots["provision"],
                 events=self._receiver.server_address[1])
             servers += PLAIN.format(port=self.ports["plain"], root=self._roots["provision"])
-        # Started by root, workers would become "nobody" and could not read a checkout below /root.
-        user = "user root;" if os.geteuid() == 0 else ""
         path = os.path.join(self.run_dir, f"nginx-{name}.conf")
         with open(path, "w", encoding="utf-8") as file:
-            file.write(NGINX.format(run=self.run_dir, name=name, servers=servers, user=user))
+            file.write(NGINX.format(run=self.run_dir, name=name, servers=servers))
         return path
 
     def start(self, name):
         """Starts "boot" or "provision" and waits until it listens."""
-        log = os.path.join(self.run_dir, f"nginx-{name}.start.log")
-        with open(log, "wb") as errors:
-            process = subprocess.Popen(
-                ["nginx", "-p", self.run_dir, "-c", self._config(name),
-                 "-e", os.path.join(self.run_dir, f"nginx-{name}.error.log")],
-                stdin=subprocess.DEVNULL, stdout=errors, stderr=errors)
-        self._processes[name] = process
-        for _ in range(1200):
-            if process.poll() is not None:
-                break
-            with socket.socket() as probe:
-                if probe.connect_ex(("127.0.0.1", self.ports[name])) == 0:
-                    return
-            time.sleep(0.05)
-        with open(log, encoding="utf-8", errors="replace") as file:
-            raise SystemExit(f"nginx ({name}) does not start:\n{file.read()}")
+        self._processes[name] = start_nginx(self._config(name), self.ports[name])
 
     def stop(self, name):
         """Stops one of them; nothing answers on its ports then."""

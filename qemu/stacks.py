@@ -4,6 +4,8 @@ import re
 
 from verdict import Point
 
+# How the role names the root. The installer gives no file system a label.
+ROOTS = dict.fromkeys(("lvm", "md"), {"ROOT": "lv: debian-vg/root"})
 # What, the fact that says it, and a pattern.
 COMMON = [
     ("the root", "mounts", r"^/dev/mapper/debian--vg-root / ext4 rw"),
@@ -11,7 +13,9 @@ COMMON = [
     ("systemd knows the root's device", "devices", r"^dev-debian\\x2dvg-root.device +loaded +active"),
 ]
 STACKS = {
-    "lvm": [("/boot", "mounts", r"^/dev/vda1 /boot ext4 rw")],
+    "lvm": [("/boot", "mounts", r"^/dev/vda1 /boot ext4 rw"),
+            ("/home", "mounts", r"^/dev/mapper/debian--vg-home /home ext4 rw"),
+            ("/tmp", "mounts", r"^/dev/mapper/debian--vg-tmp /tmp ext4 rw")],
     "md": [("/boot", "mounts", r"^/dev/md0 /boot ext4 rw"),
            ("the mirror of /boot", "mdstat", r"^md0 : active.*\n.*\[UU\]"),
            ("the mirror of the group", "mdstat", r"^md1 : active.*\n.*\[UU\]"),
@@ -25,7 +29,7 @@ STACKS = {
 }
 KEXEC = [
     ("the boot loader's words", "cmdline", r"^root=/dev/mapper/debian--vg-root ro rig.installed .*console=ttyS0"),
-    ("the OS has said that it is up", "kexecnote", r"\Afor \S+\Z"),
+    ("the OS has said that it is up", "kexecnote", r"\Afor \S+( /dev/\S+)?\Z"),
 ]
 
 

@@ -53,9 +53,9 @@ test-programs: $(TEST_PROGRAMS) $(TEST_TOOLS) $(BUILD)/host/promenade $(FAULT_AG
 test: ## set up, build, and run all tests that need no Kubernetes (half an hour)
 	@agent/deps/need.sh build test lint qemu
 	+@$(MAKE) --no-print-directory -j$(shell nproc) agent host test-programs
-	+@$(MAKE) --no-print-directory initramfs modules-artifact guest cloud-tree
+	+@$(MAKE) --no-print-directory initramfs $(BUILD)/musl/sources modules-artifact guest cloud-tree
 	@$(PYTHON) tests/run.py $(SUITES)
-test-long: need-qemu need-kube initramfs modules-artifact guest ## run the boots and tests that make test leaves out (two hours)
+test-long: need-qemu need-kube initramfs deb modules-artifact guest ## run the boots and tests that make test leaves out (two hours)
 	@$(PYTHON) tests/run.py --long $(SUITES)
 # Where it cannot be made, tests/cloud says why, or why it needs none.
 cloud-tree:
@@ -72,7 +72,7 @@ need-kube:
 	@timeout 1500 tests/cluster/kube/build.sh servers >/dev/null
 .PHONY: test-cluster need-kube
 lint: $(BUILD)/generated/build_info.h $(BUILD)/generated/help.h $(BUILD)/generated/blueprints.h \
-		$(DEPS_STAMP_host) ## check format, warnings, layers, sizes and texts
+		$(BUILD)/generated/templates.h $(DEPS_STAMP_host) ## check format, warnings, layers, sizes and texts
 	@agent/deps/need.sh lint
 	@$(PYTHON) tests/lint/run.py
 format: ## format all C with clang-format
@@ -108,6 +108,13 @@ $(MUSL_UNPACK): tests/hostile/unpack_one.c $(OBJECTS_musl)
 	$(Q)$(DEPS_CC_musl) $(CPPFLAGS_all) $(DEPS_CPPFLAGS_musl) $(CFLAGS_all) $(LDFLAGS_musl) -o $@ $< \
 		$(filter-out %/command/main.o,$(OBJECTS_musl)) $(DEPS_LIBS_musl)
 test-programs: $(MUSL_UNPACK)
+
+# One of the thousand machines of tests/serve/crowd.py.
+CROWD_MACHINE := $(BUILD)/musl/serve/crowd_machine
+$(CROWD_MACHINE): tests/serve/crowd_machine.c $(OBJECTS_musl)
+	$(Q)$(DEPS_CC_musl) $(CPPFLAGS_all) $(DEPS_CPPFLAGS_musl) $(CFLAGS_all) $(CFLAGS_musl) $(LDFLAGS_musl) \
+		-Wl,--wrap=connect -o $@ $< $(filter-out %/command/main.o,$(OBJECTS_musl)) $(DEPS_LIBS_musl)
+test-long: $(CROWD_MACHINE)
 
 # What the agent's readers say in a machine, for qemu/scenario_nic.py.
 NIC_ANSWERS := $(BUILD)/musl/nic/answers

@@ -314,9 +314,11 @@ int fs_open_nearest(int dirfd, char *path)
 	return fd;
 }
 
-/* Makes the directory at path, whose parent is there, durably, unless it is there too. */
+/* Makes the directory at path, whose parent is there, durably, unless it is there too. Root's home is
+ * closed to others, as distributions have it. */
 static int make_dir(const struct sys_ops *sys, int dirfd, const char *path)
 {
+	bool is_private = strcmp(path, "/root") == 0 || strcmp(path, "/root/.ssh") == 0;
 	const char *name;
 	struct stat st;
 
@@ -326,7 +328,7 @@ static int make_dir(const struct sys_ops *sys, int dirfd, const char *path)
 
 	if (parent < 0)
 		return parent;
-	if (sys->mkdirat(parent, name, 0755) < 0)
+	if (sys->mkdirat(parent, name, is_private ? 0700 : 0755) < 0)
 		return errno == EEXIST ? 0 : -errno;
 	return sys->fsync(parent) < 0 ? -errno : 0;
 }

@@ -84,9 +84,9 @@ int fs_list_layers(int dirfd, const char *const *folders, const char *suffix,
  * nor does what comes after FS_NAMES_MAX names. Errors: -ENOMEM. */
 int fs_glob(int dirfd, const char *pattern, struct strlist *ret) MUST_USE;
 
-/* Makes path and its missing parents as directories with mode 0755 (existing ones are
- * left as they are), and makes each created level durable. Errors: errno. Blocks on
- * fsync. */
+/* Makes path and its missing parents as directories with mode 0755, /root and its .ssh with 0700
+ * (existing ones are left as they are), and makes each created level durable. Errors: errno.
+ * Blocks on fsync. */
 int fs_make_dirs(
 	const struct sys_ops *sys, int dirfd, const char *path, struct err *err) MUST_USE;
 

@@ -13,6 +13,9 @@
 #define SAY_MS 10000U
 #define SAY_HELD_MS 30000U
 
+/* With those pauses, whoever gets the events hears of a wait every 50 or 60 s. */
+#define REPORT_MS 45000U
+
 /* What goes on is news again after this time, then after twice as long, and so on: a
  * machine that waits for weeks must not fill the kernel log. */
 #define NEWS_AGAIN_MS 600000U
@@ -242,27 +245,43 @@ static void say(struct waits *waits, const struct wait *wait, const char *step,
 		waits->tell(waits->context, step, state, text);
 }
 
+static void report(const struct waits *waits, const struct wait *wait, const char *step,
+	const char *line, bool news, uint64_t now_ms)
+{
+	uint64_t left_ms =
+		wait->next && wait->next_ms > now_ms ? wait->next_ms - now_ms : 0;
+
+	if (waits->report)
+		waits->report(waits->context,
+			&(struct wait_report){wait, step, wait->held ? wait->seen : line,
+				(unsigned int)((left_ms + 999) / 1000), news});
+}
+
 void wait_show(struct waits *waits, const struct wait *wait, uint64_t now_ms)
 {
 	const char *step = wait->step ? wait->step : waits->step;
 	uint32_t text = digest(digest(2166136261U, wait->what), wait->seen);
 	struct strlist lines CLEANUP(strlist_done) = STRLIST_INIT;
 	struct wait_shown *shown;
-	bool news;
+	bool news, reports;
 
 	if (!waits->sys || !step)
 		return;
 	shown = find_shown(waits, step);
 	if (!shown || !is_due(shown, wait, text, now_ms))
 		return;
-	*shown = (struct wait_shown){step, text, now_ms};
 	news = is_news(waits, text, now_ms);
+	reports = news || !shown->step || now_ms - shown->reported_ms >= REPORT_MS;
+	*shown = (struct wait_shown){
+		step, text, now_ms, reports ? now_ms : shown->reported_ms};
 	(wait->held ? add_held : add_wait)(wait, &lines);
 	for (size_t i = 0; i < lines.count; i++) {
 		struct buf line CLEANUP(buf_done) = BUF_INIT;
 
 		fill_times(lines.items[i], now_ms, &line);
 		say(waits, wait, step, buf_text(&line), news);
+		if (reports && i == 0)
+			report(waits, wait, step, buf_text(&line), news, now_ms);
 	}
 	keep(waits, step, state_of(wait), &lines, now_ms);
 }

@@ -45,8 +45,18 @@ struct wait {
 	/* A person must correct what is in `seen`; what is awaited goes without saying.
 	 * Needs machine, advice and next: "tries again". */
 	bool held;
+	const char *code;               /* of the error that holds it: "E_ROOT" */
 	const char *machine;            /* which one this is */
 	const struct strlist *evidence; /* shown where it has more than one piece */
+};
+
+/* All is borrowed for the call. */
+struct wait_report {
+	const struct wait *wait;
+	const char *step;
+	const char *text;     /* what is awaited; of a held one, what happened */
+	unsigned int retry_s; /* until wait->next; 0: there is none */
+	bool is_news;
 };
 
 /* The steps that can wait at the same time: the running one, and the network. */
@@ -67,16 +77,19 @@ struct waits {
 	const struct sys_ops *sys;
 	int run_fd;
 	const char *step; /* that runs; NULL: waits without a step are not shown */
-	/* Gets each line that is news, for journal and events. May be NULL. */
+	/* Gets each line that is news, for the journal. May be NULL. */
 	void (*tell)(
 		void *context, const char *step, const char *state, const char *text);
+	/* Gets the wait as a whole, for the events: when it is news, and then once a minute. May
+	 * be NULL. */
+	void (*report)(void *context, const struct wait_report *report);
 	void *context;
 	struct wait_worker *worker; /* NULL: no PID 1 watches this process */
 	/* The rest is wait.c's. */
 	struct wait_shown {
 		const char *step;
 		uint32_t text;
-		uint64_t at_ms;
+		uint64_t at_ms, reported_ms;
 	} shown[WAITS_MAX];
 	struct wait_told {
 		uint32_t text;

@@ -25,6 +25,7 @@
 
 /* How often the progress of a download is shown. */
 #define PROGRESS_EVERY_MS 2000U
+#define PROGRESS_EVENT_MS 10000U
 
 /* Pauses between attempts to prepare the machine, and before a fresh worker, which does
  * not know how many there were. */
@@ -68,7 +69,8 @@ struct boot {
 
 struct progress {
 	struct boot_network *network;
-	uint64_t next_ms;
+	struct report *report;
+	uint64_t next_ms, event_ms;
 	const char *what;
 	uint64_t since_ms, first,
 		last;  /* when it began, and how far it was then and is now */
@@ -77,7 +79,7 @@ struct progress {
 
 static void boot_done(struct boot *boot)
 {
-	boot->env.waits.tell = NULL; /* it tells the report */
+	wait_news_connect(&boot->env.waits, NULL);
 	report_free(&boot->report);
 	syslog_close(&boot->syslog);
 	boot_client_done(&boot->client);
@@ -120,10 +122,16 @@ static void show_progress(void *context, const char *what, uint64_t done, uint64
 
 	if (what != progress->what || done < progress->last)
 		*progress = (struct progress){.network = progress->network,
+			.report = progress->report,
+			.event_ms = now + PROGRESS_EVENT_MS,
 			.what = what,
 			.since_ms = now,
 			.first = done};
 	progress->last = done;
+	if (now >= progress->event_ms && env->waits.step) {
+		progress->event_ms = now + PROGRESS_EVENT_MS;
+		report_percent(progress->report, env->waits.step, what, done, total);
+	}
 	if (!total || (complete ? progress->complete : now < progress->next_ms))
 		return;
 	progress->complete = complete;
@@ -193,11 +201,19 @@ static bool lacks_array(const struct boot *boot)
 	       storage_has_refused(&boot->machine.facts);
 }
 
+/* What the role names may be refused, not hidden: then no other OS may take its place. */
+static bool may_be_hidden(const struct boot *boot)
+{
+	return !boot->asked.role.os.install.present &&
+	       !plan_sees_root(&boot->machine.facts, &boot->asked.role.os.root);
+}
+
 /* Disks that are slow to appear (SAS, FC) are waited for as long as the root is missing.
  */
 static int wait_for_root(struct boot *boot, struct err *err)
 {
 	const uint64_t since = boot->env.now_ms();
+	bool allowed = boot->asked.role.os.degraded == ROLE_DEGRADED_ALLOW;
 	struct wait wait = {.step = "root",
 		.what = "the disk of the installed OS",
 		.since_ms = since,
@@ -206,9 +222,13 @@ static int wait_for_root(struct boot *boot, struct err *err)
 		.end_ms = since + DISK_WAIT_MS};
 	int rc;
 
+	if (may_be_hidden(boot) &&
+		behind_is_there(&boot->env, &boot->machine.facts, false))
+		wait.end = "starts the OS's own kernel and initramfs";
 	for (;;) {
 		rc = find_root(boot, err);
-		if (rc == 0 && lacks_array(boot))
+		/* The array's own reason asks for a word that the role may have. */
+		if ((rc == 0 || (rc == -E_ROOT && allowed)) && lacks_array(boot))
 			rc = err_set(err, E_ROOT, "an array lacks a disk");
 		if (rc != -E_ROOT || boot->env.now_ms() >= wait.end_ms)
 			break;
@@ -220,9 +240,7 @@ static int wait_for_root(struct boot *boot, struct err *err)
 	if (rc != -E_ROOT)
 		return rc;
 	/* Now an array starts without disks that have not appeared. */
-	boot->env.raid_lack = boot->asked.role.os.degraded == ROLE_DEGRADED_ALLOW
-				      ? RAID_LACK_ANY
-				      : RAID_LACK_OLD;
+	boot->env.raid_lack = allowed ? RAID_LACK_ANY : RAID_LACK_OLD;
 	boot->machine.disks_known = false;
 	return find_root(boot, err);
 }
@@ -234,6 +252,11 @@ static int look_at_target(struct boot *boot, struct err *err)
 	struct fact_target *target = &boot->machine.facts.target;
 
 	TRY(probe_target(&boot->env, &boot->machine.facts, err));
+	/* What the machine of the image had accepted binds this one to nothing. */
+	if (boot->asked.role.os.install.present && !boot->machine.prepared.found) {
+		target->prepared = false;
+		target->last_serial = target->prepared_serial = 0;
+	}
 	if (!boot->asked.is_stale)
 		TRY(role_check_fresh(&boot->asked.role, (int64_t)time(NULL),
 			target->last_serial, err));
@@ -284,6 +307,7 @@ static int install_os(struct boot *boot, struct run *run, size_t *from, struct e
 static int run_stages(struct boot *boot, struct run *run, struct err *err)
 {
 	const struct root_prepared *prepared = &boot->machine.prepared;
+	const struct fact_partition *root;
 	struct err why = ERR_INIT;
 	size_t from = 0;
 	int rc;
@@ -297,12 +321,10 @@ static int run_stages(struct boot *boot, struct run *run, struct err *err)
 		TRY(boot_load_storage(&boot->machine, err));
 	rc = find_root(boot, err);
 	if ((rc == 0 && lacks_array(boot)) ||
-		(rc == -E_ROOT && !behind_is_known(&boot->env, &boot->machine.facts)))
+		(rc == -E_ROOT &&
+			!behind_is_there(&boot->env, &boot->machine.facts, true)))
 		rc = wait_for_root(boot, err);
-	/* What the role names is refused, not hidden: no other OS may take its place. */
-	if (rc == -E_ROOT &&
-		(boot->asked.role.os.install.present ||
-			plan_sees_root(&boot->machine.facts, &boot->asked.role.os.root)))
+	if (rc == -E_ROOT && !may_be_hidden(boot))
 		return rc;
 	if (rc == -E_ROOT && boot_enter_behind(&boot->asked, &boot->pivot, &why) == 0)
 		return 0;
@@ -310,6 +332,9 @@ static int run_stages(struct boot *boot, struct run *run, struct err *err)
 		*err = why; /* there is one, and kexec is refused */
 	if (rc < 0)
 		return err->code;
+	TRY(plan_find_os(&boot->machine.facts, &boot->asked.role.os, &root, err));
+	TRY(root_check_rival(
+		&boot->env, &boot->machine.facts, &boot->asked.role.os, root->path, err));
 	/* Its disk may have come after the role. */
 	TRY(boot_find_named(&boot->machine, &boot->asked.role.os, err));
 	run->context->ran_before = prepared->found;
@@ -323,7 +348,7 @@ static int run_stages(struct boot *boot, struct run *run, struct err *err)
 /* From an accepted role to the moment before the pivot takes effect. */
 static int prepare(struct boot *boot, struct err *err)
 {
-	struct progress progress = {.network = &boot->network};
+	struct progress progress = {.network = &boot->network, .report = boot->report};
 	struct step_context context = {.env = &boot->env,
 		.fetch = boot->client.fetch,
 		.posts = &boot->client.config,
@@ -571,8 +596,7 @@ static void connect_parts(struct boot *boot)
 	boot->asked.policy = &boot->policy;
 	boot->asked.report = boot->report;
 	boot->news = (struct wait_news_sink){&boot->journal, boot->report};
-	boot->env.waits.tell = wait_news_tell;
-	boot->env.waits.context = &boot->news;
+	wait_news_connect(&boot->env.waits, &boot->news);
 	boot->env.idle = boot_turn;
 	boot->env.idle_context = &boot->network;
 }

@@ -56,6 +56,7 @@ void boot_hold(struct boot_network *network, struct wait *wait, const struct err
 	(void)snprintf(seen, sizeof(seen), "%s (%s)", err->text, err_name(err->code));
 	describe_machine(&network->machine->facts, machine, sizeof(machine));
 	wait->held = true;
+	wait->code = err_name(err->code);
 	wait->seen = seen;
 	wait->machine = machine;
 	wait->evidence = evidence;

@@ -74,17 +74,18 @@ static void tell_list(
 	}
 }
 
-/* A rule in the defaults of a cluster document also reaches the nodes that have an OS and a spare disk. */
+/* A rule in the defaults of a cluster document also reaches the nodes that have an OS and a spare disk.
+ * A signed role may be older than the one on that OS. */
 static int check_new(
 	struct boot_role *asked, const struct install_choice *choice, struct err *err)
 {
 	struct boot_machine *machine = asked->network->machine;
+	bool is_guess = !install_names_disk(&asked->role.os.install) &&
+			strcmp(choice->disk->content, FACT_CONTENT_BLANK) == 0;
 
-	if (install_names_disk(&asked->role.os.install) ||
-		strcmp(choice->disk->content, FACT_CONTENT_BLANK) != 0)
-		return 0;
-	TRY(boot_search(machine, err));
-	if (!machine->prepared.found)
+	if (is_guess || asked->text.is_signed)
+		TRY(boot_search(machine, err));
+	if (!is_guess || !machine->prepared.found)
 		return 0;
 	return err_set(err, E_INSTALL,
 		"install: this machine has a prepared OS on another disk; to keep that, replace os.install by os.root; to leave it for a new one, name %s in os.install.disk",

@@ -82,23 +82,36 @@ static int find_prepared(struct boot_machine *machine, const struct role_os *nam
 	struct root_prepared *ret, struct err *err)
 {
 	struct root_search ask = {&machine->facts, machine->policy, NULL,
-		!named && behind_is_known(machine->env, &machine->facts)};
+		!named && behind_is_there(machine->env, &machine->facts, true), NULL};
 	bool asked = machine->env->multipath.len;
+	struct err why = ERR_INIT;
+	unsigned int number;
 
 	if (named && plan_find_os(&machine->facts, named, &ask.named, NULL) < 0)
 		return 0;
+	if (named && named->install.present)
+		ask.installed =
+			install_find_own(&machine->facts, &named->install, &number);
 	TRY(root_find_prepared(machine->env, &ask, ret, err));
-	if (asked || !machine->env->multipath.len)
-		return 0;
-	root_prepared_done(ret);
-	TRY(probe_machine(machine->env, &machine->facts, err));
-	return find_prepared(machine, named, ret, err);
+	if (!asked && machine->env->multipath.len) {
+		root_prepared_done(ret);
+		TRY(probe_machine(machine->env, &machine->facts, err));
+		return find_prepared(machine, named, ret, err);
+	}
+	/* What is found here is entered after failures, also after this very refusal. */
+	if (ret->found && !ret->is_behind &&
+		root_check_rival(
+			machine->env, &machine->facts, named, ret->device, &why) < 0) {
+		log_event(LOG_LEVEL_WARN, "root", "search", "%s", why.text);
+		root_prepared_done(ret);
+	}
+	return 0;
 }
 
 int boot_find_named(
 	struct boot_machine *machine, const struct role_os *named, struct err *err)
 {
-	struct root_search ask = {&machine->facts, machine->policy, NULL, false};
+	struct root_search ask = {.facts = &machine->facts, .policy = machine->policy};
 	struct root_prepared here = {.found = false};
 
 	if (plan_find_os(&machine->facts, named, &ask.named, NULL) < 0 ||

@@ -117,12 +117,14 @@ static void keep_mistakes(struct strlist *ret, const struct role_mistakes *mista
 			return;
 }
 
-/* The last accepted serial, from the disk that the role names. Another disk's is not
- * read: whoever may write a file there could lock the operator out. */
+/* The last accepted serial, from the disk that the role names. Another disk's counts only
+ * with its signature: whoever may write a file there could lock the operator out. */
 static uint64_t last_serial(const struct boot_machine *machine, const struct role *role)
 {
 	const struct fact_partition *root = NULL;
 
+	if (machine->prepared.is_signed)
+		return machine->prepared.serial;
 	if (!machine->prepared.found ||
 		plan_find_os(&machine->facts, &role->os, &root, NULL) < 0)
 		return 0;
@@ -356,8 +358,9 @@ int boot_get_role(struct boot_role *asked, struct err *err)
 	waits->step = NULL;
 	if (rc != 0 || asked->is_stale)
 		return rc;
-	log_event(LOG_LEVEL_NOTICE, "role", "accepted", "'%s' from %s%s, serial %llu",
+	log_event(LOG_LEVEL_NOTICE, "role", "accepted", "'%s' from %s%s%s%.0llu",
 		asked->role.name, text->from, text->is_signed ? ", signed" : "",
+		asked->role.serial ? ", serial " : "",
 		(unsigned long long)asked->role.serial);
 	journal_add(asked->network->journal, "role", "accepted", text->from);
 	report_finish(asked->report, "role", REPORT_SUCCESS, "accepted");

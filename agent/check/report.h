@@ -7,6 +7,7 @@
 #ifndef PROMENADE_CHECK_REPORT_H
 #define PROMENADE_CHECK_REPORT_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -81,6 +82,10 @@ const char *check_level_name(enum check_level level) MUST_USE;
 
 /* JSON as agent/check.schema.json has it, with a newline at its end. Errors: -ENOMEM. */
 int check_render_json(const struct check_report *report, struct buf *ret) MUST_USE;
+
+/* {"nics": [...]} for an event: name, model, firmware and the codes that warn or fail, of the
+ * first 16 NICs and of further ones with such a code, 24 at most. Caller owns it. NULL: no memory. */
+json_t *check_nics_json(const struct check_report *report) MUST_USE;
 
 /* A table for people: a line a subject, beneath it what is not PASS with its evidence
  * and remedy. colour: ANSI. Errors: -ENOMEM. */

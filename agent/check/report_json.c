@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* What the checks found as JSON (agent/check.schema.json) and as a table for people. */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <jansson.h>
 
 #include "check/report.h"
 #include "formats/json.h"
+#include "formats/json_text.h"
 
 static json_t *result_json(const struct check_result *result)
 {
@@ -20,6 +22,31 @@ static json_t *result_json(const struct check_result *result)
 		return NULL;
 	}
 	return json;
+}
+
+json_t *check_nics_json(const struct check_report *report)
+{
+	json_t *nics = json_array();
+
+	for (size_t i = 0; i < report->count; i++) {
+		const struct check_subject *nic = report->subjects[i];
+		char model[48], codes[64] = "";
+
+		for (size_t r = 0; r < nic->count; r++)
+			if (nic->results[r].level >= CHECK_WARN)
+				str_add_item(codes, sizeof(codes), "%s",
+					check_code_name(nic->results[r].code));
+		(void)snprintf(model, sizeof(model), "%s%s%s", nic->driver,
+			nic->driver[0] && nic->id[0] ? " " : "", nic->id);
+		if (nic->kind == CHECK_NIC &&
+			json_array_size(nics) < (*codes ? 24U : 16U))
+			(void)json_array_append_new(
+				nics, json_pack("{s:o, s:o, s:o, s:s}", "name",
+					      json_text(nic->name), "model",
+					      json_text(model), "firmware",
+					      json_text(nic->firmware), "codes", codes));
+	}
+	return json_pack("{s:o}", "nics", nics);
 }
 
 static const char *kind_name(enum check_kind kind)

@@ -19,8 +19,9 @@ struct options {
 	const char *key;     /* --key FILE or NULL */
 	const char *from;    /* --from DIR or NULL */
 	const char *follow;  /* --follow ACCESS-LOG or NULL */
-	bool json;
-	bool renew; /* --renew */
+	bool json, svg;
+	bool renew;                      /* --renew */
+	bool write, watch, install, ask; /* of serve */
 };
 
 /* Prepares the node on options->root. Blocks. */
@@ -47,6 +48,13 @@ int command_status(const struct options *options) MUST_USE;
 
 /* Makes everything for the machines of a cluster from --cluster into --out. */
 int command_render(const struct options *options) MUST_USE;
+
+/* Serves the machines of the cluster document options->role. Blocks until a signal ends it, unless it only writes,
+ * installs or asks. */
+int command_serve(const struct options *options) MUST_USE;
+
+/* command_validate() of a cluster document. */
+int command_validate_cluster(const struct options *options) MUST_USE;
 
 /* Seals a machine's secrets to its key: options->role is its name, options->key the key.
  * With --follow blocks for ever. */

@@ -69,7 +69,7 @@ static int read_role(struct look *look, const struct options *options, struct er
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	TRY(command_http_open(&look->env, options, &http, err));
-	TRY(command_read_role(&http, options->role, &text, &look->role, err));
+	TRY(command_read_role(&http, options->role, false, &text, &look->role, err));
 	look->has_role = true;
 	return 0;
 }

@@ -142,6 +142,7 @@ static int attempt(const struct options *options, uint64_t last_ms, struct err *
 	struct node node CLEANUP(node_done) = NODE_INIT;
 	int rc = env_init(&node.env, err);
 
+	node.is_reported = true;
 	if (rc == 0)
 		rc = node_prepare(&node, options, err);
 	if (rc == 0)
@@ -199,8 +200,7 @@ static int run(struct env *env, struct facts *facts, struct err *err)
 	}
 	first_boot_notice(env, "it has not finished; see 'journalctl -u promenade'");
 	journal_init(&journal, env);
-	env->waits.tell = wait_news_tell;
-	env->waits.context = &news;
+	wait_news_connect(&env->waits, &news);
 	rc = forget_other(env, err);
 	if (rc == 0)
 		rc = find_role(env, facts, &role, err);

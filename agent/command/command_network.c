@@ -20,8 +20,10 @@
 #include "command/node.h"
 #include "host/probe/probe.h"
 #include "command/uplink.h"
+#include "kube/node/join.h"
 #include "report/events.h"
 #include "report/journal.h"
+#include "report/wait_news.h"
 #include "steps/edit/trial.h"
 #include "steps/kube/member_version.h"
 
@@ -34,6 +36,10 @@
 #define SERVER_MS 5000U
 #define PROGRAM_MS 60000U
 #define DRAIN_MS 10000U
+/* healthzBindAddress and healthzPort of KubeletConfiguration, as they are by default. */
+#define KUBELET_HEALTH "http://127.0.0.1:10248/healthz"
+/* It starts when the container images are imported. */
+#define KUBELET_MS 900000U
 
 struct watch {
 	struct node *node;
@@ -199,6 +205,43 @@ static int wait_for_answer(struct watch *watch, struct err *err)
 	}
 }
 
+/* The last word of a boot. A kubelet with another port for its health looks like one that is down, so
+ * that this is only a warning. */
+static void tell_of_kubelet(
+	struct node *node, struct report *report, struct journal *journal)
+{
+	const struct fetch_request request = {.url = KUBELET_HEALTH,
+		.limit = FS_TEXT_MAX,
+		.allow_http = true,
+		.stay = true,
+		.max_ms = SERVER_MS};
+	struct wait_news_sink news = {journal, report};
+	const struct wait wait = {
+		.step = "kubelet-up", /* "kubelet" is a step of the agent */
+		.what = "kubelet",
+		.since_ms = node->env.now_ms(),
+		.advice = "If that lasts, read 'journalctl -u kubelet' on the machine."};
+	const char *text;
+	bool is_up = false;
+
+	wait_news_connect(&node->env.waits, &news);
+	while (!is_up && node->env.now_ms() - wait.since_ms < KUBELET_MS) {
+		struct fetch_answer answer = {.status = 0};
+
+		is_up = fetch_small(node->http.fetch, &request, &answer, NULL) == 0;
+		buf_done(&answer.body);
+		if (!is_up)
+			env_wait(&node->env, PAUSE_MS, &wait);
+	}
+	wait_end(&node->env.waits, wait.step);
+	wait_news_connect(&node->env.waits, NULL);
+	text = is_up ? "kubelet is up"
+		     : "kubelet does not answer at " KUBELET_HEALTH
+		       ": read 'journalctl -u kubelet' on the machine";
+	journal_add(journal, wait.step, is_up ? "up" : "warn", text);
+	report_finish(report, wait.step, is_up ? REPORT_SUCCESS : REPORT_WARN, text);
+}
+
 /* To the logs and, where the role names a receiver, as an event. */
 static void tell(struct watch *watch, bool refused)
 {
@@ -228,8 +271,11 @@ static void tell(struct watch *watch, bool refused)
 		: good  ? REPORT_SUCCESS
 			: REPORT_WARN,
 		text);
-	if (report_open(report, &node->http.config, url, false, NULL) == 0)
-		report_close(report, DRAIN_MS, &lost);
+	if (report_open(report, &node->http.config, url, false, NULL) < 0)
+		return;
+	if (node->http.fetch && fs_exists(node->env.target_fd, JOIN_KUBELET_CONF))
+		tell_of_kubelet(node, report, &journal);
+	report_close(report, DRAIN_MS, &lost);
 }
 
 static int watch_network(

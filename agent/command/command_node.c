@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #include "base/log.h"
@@ -12,6 +13,7 @@
 #include "command/node.h"
 #include "crypto/certificate.h"
 #include "kube/assets/params.h"
+#include "role/cluster_document.h"
 #include "steps/run.h"
 
 static int apply(struct node *node, const struct options *options, struct err *err)
@@ -103,13 +105,27 @@ static int validate_cas(const char *path)
 	return command_flush();
 }
 
+/* A pipe can be read only once, and is taken for a role. */
+static bool is_cluster_document(const char *path)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct stat status;
+
+	return stat(path, &status) == 0 && S_ISREG(status.st_mode) &&
+	       command_read_path(path, ROLE_BYTES_MAX, &text, NULL) == 0 &&
+	       cluster_document_is(buf_text(&text), text.len);
+}
+
 int command_validate(const struct options *options)
 {
+	struct strlist gaps CLEANUP(strlist_done) = STRLIST_INIT;
 	struct node node CLEANUP(node_done) = NODE_INIT;
 	struct err err = ERR_INIT;
 
 	if (str_has_suffix(options->role, ".pem"))
 		return validate_cas(options->role);
+	if (is_cluster_document(options->role))
+		return command_validate_cluster(options);
 	if (env_init(&node.env, &err) < 0 || node_read_role(&node, options, &err) < 0 ||
 		params_check_role(&node.role, &err) < 0)
 		return command_fail(&err);
@@ -121,5 +137,8 @@ int command_validate(const struct options *options)
 		(void)printf(
 			"%s: warning: keys in 'network' that are not checked: %s; only an OS with netplan gets them, and has no network if its netplan refuses them\n",
 			options->role, node.role.network.ignored);
+	params_list_gaps(&node.role, &gaps);
+	for (size_t i = 0; i < gaps.count; i++)
+		(void)printf("%s: warning: %s\n", options->role, gaps.items[i]);
 	return command_flush();
 }

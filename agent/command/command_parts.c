@@ -43,7 +43,8 @@ int command_read_path(const char *path, size_t max, struct buf *ret, struct err 
 	return fs_read_fd(fd, path, max, ret, err);
 }
 
-void command_print_mistakes(const char *name, const struct role_mistakes *mistakes)
+void command_print_mistakes(
+	const char *name, const struct role_mistakes *mistakes, struct err *err)
 {
 	size_t shown =
 		mistakes->count < ROLE_MISTAKES_MAX ? mistakes->count : ROLE_MISTAKES_MAX;
@@ -56,6 +57,9 @@ void command_print_mistakes(const char *name, const struct role_mistakes *mistak
 	if (mistakes->count > shown)
 		(void)fprintf(
 			stderr, "%s: and %zu more\n", file, mistakes->count - shown);
+	if (err && mistakes->count && err->code != -ENOMEM)
+		(void)snprintf(err->text, sizeof(err->text), "'%s' has %zu mistake%s",
+			file, mistakes->count, mistakes->count == 1 ? "" : "s");
 }
 
 int command_write_path(

@@ -28,8 +28,10 @@ int command_print(const struct buf *text) MUST_USE;
 int command_read_path(
 	const char *path, size_t max, struct buf *ret, struct err *err) MUST_USE;
 
-/* Says every mistake of the document called name on stderr, "NAME:LINE:COLUMN: what". */
-void command_print_mistakes(const char *name, const struct role_mistakes *mistakes);
+/* Says every mistake of the document called name on stderr, "NAME:LINE:COLUMN: what". The
+ * parser's err, if given, has only their number afterwards, so that the first is not said twice. */
+void command_print_mistakes(
+	const char *name, const struct role_mistakes *mistakes, struct err *err);
 
 /* Writes a file that a person named, at once or not at all. Errors: errno. */
 int command_write_path(const struct env *env, const char *path, const struct buf *text,

@@ -16,8 +16,6 @@
 #include "command/command_parts.h"
 
 #define KEY_BYTES_MAX (64U * 1024U)
-#define PKI_DIR "pki"
-#define PKI_STAGE "pki.new"
 
 struct work {
 	const struct sys_ops *sys;
@@ -45,7 +43,7 @@ static int read_document(struct work *work, const char *path, struct err *err)
 	rc = cluster_document_parse(
 		buf_text(&text), text.len, &work->document, &mistakes, err);
 	if (rc < 0)
-		command_print_mistakes(path, &mistakes);
+		command_print_mistakes(path, &mistakes, err);
 	return rc;
 }
 
@@ -77,79 +75,14 @@ static int make_out(struct work *work, const char *path, struct err *err)
 	return work->out_fd < 0 ? err_errno(err, errno, "open directory '%s'", path) : 0;
 }
 
-static bool is_same(const struct work *work, const struct render_file *file)
-{
-	struct buf old CLEANUP(secret_done) = BUF_INIT;
-	struct stat status;
-
-	return fs_read(work->out_fd, file->path, FS_TEXT_MAX, &old, NULL) == 0 &&
-	       old.len == file->bytes.len &&
-	       (!old.len || memcmp(old.bytes, file->bytes.bytes, old.len) == 0) &&
-	       fs_stat(work->out_fd, file->path, true, &status) == 0 &&
-	       (status.st_mode & 07777) == file->mode;
-}
-
-static int write_file(const struct work *work, const struct render_file *file,
-	const char *path, struct err *err)
-{
-	struct fs_content content = {file->bytes.bytes, file->bytes.len, file->mode};
-
-	return fs_replace(work->sys, work->out_fd, path, &content, err);
-}
-
-static bool is_pki(const struct render_file *file)
-{
-	return str_has_prefix(file->path, PKI_DIR "/");
-}
-
-/* Writes new CAs, if there are any. They appear all at once, by a rename that fails where a
- * directory is: half a set would be refused ever after, and none is ever overwritten. */
-static int write_pki(const struct work *work, struct err *err)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < work->files.count; i++) {
-		const struct render_file *file = &work->files.items[i];
-		char path[96];
-
-		if (!is_pki(file))
-			continue;
-		if (!count++)
-			TRY(fs_remove_tree(work->sys, work->out_fd, PKI_STAGE, err));
-		(void)snprintf(
-			path, sizeof(path), PKI_STAGE "%s", file->path + strlen(PKI_DIR));
-		TRY(write_file(work, file, path, err));
-	}
-	if (!count)
-		return 0;
-	if (fchmodat(work->out_fd, PKI_STAGE, 0700, 0) < 0 ||
-		renameat(work->out_fd, PKI_STAGE, work->out_fd, PKI_DIR) < 0 ||
-		fsync(work->out_fd) < 0)
-		return err_errno(err, errno, "put the new CAs in place as '" PKI_DIR "'");
-	(void)printf("made the CAs: " PKI_DIR "/ (keep it safe and backed up)\n");
-	return 0;
-}
-
-static int write_files(const struct work *work, struct err *err)
-{
-	TRY(write_pki(work, err));
-	for (size_t i = 0; i < work->files.count; i++) {
-		const struct render_file *file = &work->files.items[i];
-
-		if (is_pki(file) || is_same(work, file))
-			continue;
-		TRY(write_file(work, file, file->path, err));
-		(void)printf("wrote %s\n", file->path);
-	}
-	return 0;
-}
-
 static int render_cluster(
 	struct work *work, const struct options *options, struct err *err)
 {
 	struct render_input input = {.document = &work->document,
 		.now = (int64_t)time(NULL),
 		.renew = options->renew};
+	struct strlist done CLEANUP(strlist_done) = STRLIST_INIT;
+	int rc;
 
 	TRY(read_document(work, options->cluster, err));
 	if (options->key)
@@ -159,7 +92,10 @@ static int render_cluster(
 	input.signing_key = work->signing_key;
 	TRY(render_make(&input, &work->files, err));
 	TRY(make_out(work, options->out, err));
-	return write_files(work, err);
+	rc = render_write(work->sys, work->out_fd, &work->files, &done, err);
+	for (size_t i = 0; i < done.count; i++)
+		(void)puts(done.items[i]);
+	return rc;
 }
 
 int command_render(const struct options *options)

@@ -61,7 +61,7 @@ static int fetch_role(
 	return rc;
 }
 
-int command_read_role(const struct command_http *http, const char *name,
+int command_read_role(const struct command_http *http, const char *name, bool is_reported,
 	struct buf *ret_text, struct role *ret, struct err *err)
 {
 	struct role_mistakes mistakes = {.count = 0};
@@ -73,6 +73,6 @@ int command_read_role(const struct command_http *http, const char *name,
 		return rc;
 	rc = role_parse(buf_text(ret_text), ret_text->len, ret, &mistakes, err);
 	if (rc < 0)
-		command_print_mistakes(name, &mistakes);
+		command_print_mistakes(name, &mistakes, is_reported ? NULL : err);
 	return rc;
 }

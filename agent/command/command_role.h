@@ -31,8 +31,9 @@ void command_http_done(struct command_http *http);
 /* Reads and parses the role called name. Every mistake is said on stderr, as
  * "NAME:LINE:COLUMN: what". ret_text gets the exact bytes (caller buf_done()s), ret the
  * role (caller role_done()s). Blocks as fetch_small(). Errors: those of reading, of
- * fetch_small() and of role_parse(). */
-int command_read_role(const struct command_http *http, const char *name,
+ * fetch_small() and of role_parse(). is_reported: err goes to somebody who does not see stderr,
+ * and repeats the first mistake. */
+int command_read_role(const struct command_http *http, const char *name, bool is_reported,
 	struct buf *ret_text, struct role *ret, struct err *err) MUST_USE;
 
 #endif

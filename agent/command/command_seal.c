@@ -12,8 +12,8 @@
 #include "base/fs.h"
 #include "command/command.h"
 #include "command/command_parts.h"
-#include "command/seal_follow.h"
 #include "host/machine_key.h"
+#include "serve/seal_follow.h"
 
 static void folders_done(struct seal_folders *folders)
 {
@@ -94,8 +94,15 @@ static int seal_by_hand(const struct seal_folders *folders, const struct options
 	return 0;
 }
 
+static void say(void *context UNUSED, const char *text)
+{
+	(void)puts(text);
+	(void)fflush(stdout);
+}
+
 int command_seal(const struct options *options)
 {
+	const struct seal_watcher watcher = {.say = say};
 	struct seal_folders folders CLEANUP(folders_done) = {
 		.sys = sys_default(), .from_fd = -1, .out_fd = -1};
 	struct err err = ERR_INIT;
@@ -108,7 +115,8 @@ int command_seal(const struct options *options)
 	}
 	rc = open_folders(options, &folders, &err);
 	if (rc == 0)
-		rc = options->follow ? seal_follow(&folders, options->follow, &err)
-				     : seal_by_hand(&folders, options, &err);
+		rc = options->follow
+			     ? seal_follow(&folders, options->follow, &watcher, &err)
+			     : seal_by_hand(&folders, options, &err);
 	return rc < 0 ? command_fail(&err) : command_flush();
 }

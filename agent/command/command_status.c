@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* `promenade status`: the journal of the last boot, and what the machine waits for now, as
- * a table or as JSON. */
+ * a table, as JSON or as a picture. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +14,7 @@
 #include "report/journal.h"
 #include "formats/json.h"
 #include "formats/json_text.h"
+#include "formats/timeline.h"
 
 struct row {
 	char boot[40];
@@ -128,9 +129,35 @@ static void print_rows(const json_t *rows, struct buf *out)
 	}
 }
 
+/* The journal's clock starts with the kernel. A step whose work was done before has one line, at its end. */
+static int draw(const json_t *top, struct buf *out)
+{
+	const json_t *rows = json_object_get(top, "steps");
+	struct timeline timeline = {.count = 0};
+	bool has_failed = false;
+
+	timeline_enter(&timeline, "kernel", 0);
+	for (size_t i = 0; i < json_array_size(rows); i++) {
+		const json_t *row = json_array_get(rows, i);
+		const char *state = json_text_at(row, "state"),
+			   *step = json_text_at(row, "step");
+		const char *stage = timeline_stage_of(step);
+
+		timeline_enter(&timeline, stage,
+			strcmp(state, "begin") == 0
+				? json_number_value(json_object_get(row, "t"))
+				: 0);
+		timeline_enter(
+			&timeline, NULL, json_number_value(json_object_get(row, "t")));
+		has_failed = strcmp(state, "held") == 0 || strcmp(state, "failed") == 0 ||
+			     strcmp(state, "refused") == 0;
+	}
+	return timeline_add_svg(&timeline, has_failed, out);
+}
+
 /* waits has three strings for each line, as wait_list() gives them. */
-static int render(
-	char *journal, const struct strlist *waits, bool as_json, struct buf *out)
+static int render(char *journal, const struct strlist *waits,
+	const struct options *options, struct buf *out)
 {
 	json_t *top CLEANUP(json_done) =
 		json_pack("{s:s, s:[], s:[]}", "boot", "", "steps", "waiting");
@@ -141,7 +168,9 @@ static int render(
 	for (size_t i = 0; i + 2 < waits->count; i += 3)
 		TRY(add_row(waiting, NULL, waits->items[i], waits->items[i + 1],
 			waits->items[i + 2]));
-	if (as_json) {
+	if (options->svg)
+		return draw(top, out);
+	if (options->json) {
 		TRY(json_add_line(out, top));
 		return buf_add_str(out, "\n");
 	}
@@ -168,7 +197,7 @@ int command_status(const struct options *options)
 	/* A worker that ends at its start has written none. */
 	if (rc == -ENOENT && waits.count)
 		rc = 0;
-	if (rc == 0 && render(journal.bytes, &waits, options->json, &out) < 0)
+	if (rc == 0 && render(journal.bytes, &waits, options, &out) < 0)
 		rc = err_errno(&err, ENOMEM, "render the journal");
 	return rc < 0 ? command_fail(&err) : command_print(&out);
 }

@@ -22,8 +22,8 @@
 struct command {
 	const char *name;
 	int (*run)(const struct options *options);
-	enum { NO_ROLE, MAY_HAVE_ROLE, NEEDS_ROLE, NAME_AND_KEY } role;
-	const char *takes[5]; /* its options */
+	enum { NO_ROLE, MAY_HAVE_ROLE, NEEDS_ROLE, NEEDS_FILE, NAME_AND_KEY } role;
+	const char *takes[6]; /* its options */
 };
 
 static const struct command commands[] = {
@@ -33,7 +33,9 @@ static const struct command commands[] = {
 	{"validate", command_validate, NEEDS_ROLE, {"--ca"}},
 	{"check", command_check, MAY_HAVE_ROLE, {"--root", "--facts", "--json", "--ca"}},
 	{"facts", command_facts, MAY_HAVE_ROLE, {"--root", "--facts", "--out", "--ca"}},
-	{"status", command_status, NO_ROLE, {"--root", "--json"}},
+	{"status", command_status, NO_ROLE, {"--root", "--json", "--svg"}},
+	{"serve", command_serve, NEEDS_FILE,
+		{"--write", "--watch", "--install", "--ask", "--key", "--ca"}},
 	{"render", command_render, NO_ROLE, {"--cluster", "--out", "--key", "--renew"}},
 	{"seal", command_seal, NAME_AND_KEY, {"--from", "--out", "--follow"}},
 	{"promote", command_promote, NO_ROLE, {"--root"}},
@@ -101,6 +103,28 @@ static const char **value_place(struct options *options, const char *word)
 	return NULL;
 }
 
+/* Likewise for an option without a value. */
+static bool *flag_place(struct options *options, const char *word)
+{
+	const struct {
+		const char *word;
+		bool *place;
+	} places[] = {
+		{"--json", &options->json},
+		{"--svg", &options->svg},
+		{"--watch", &options->watch},
+		{"--renew", &options->renew},
+		{"--write", &options->write},
+		{"--install", &options->install},
+		{"--ask", &options->ask},
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(places); i++)
+		if (strcmp(places[i].word, word) == 0)
+			return places[i].place;
+	return NULL;
+}
+
 static bool takes(const struct command *command, const char *option)
 {
 	for (size_t i = 0; i < ARRAY_LEN(command->takes) && command->takes[i]; i++)
@@ -115,6 +139,7 @@ static int parse_options(
 {
 	for (int i = 0; i < argc; i++) {
 		const char **place = value_place(options, argv[i]);
+		bool *flag = flag_place(options, argv[i]);
 
 		if (argv[i][0] == '-' && argv[i][1] && !takes(command, argv[i]))
 			return usage("'%s' takes no '%s'", command->name, argv[i]);
@@ -122,10 +147,8 @@ static int parse_options(
 			if (i + 1 == argc)
 				return usage("'%s' needs a value behind it", argv[i]);
 			*place = argv[++i];
-		} else if (strcmp(argv[i], "--json") == 0) {
-			options->json = true;
-		} else if (strcmp(argv[i], "--renew") == 0) {
-			options->renew = true;
+		} else if (flag) {
+			*flag = true;
 		} else if (command->role == NAME_AND_KEY && options->role &&
 			   !options->key) {
 			options->key = argv[i];
@@ -138,6 +161,8 @@ static int parse_options(
 	}
 	if (command->role == NEEDS_ROLE && !options->role)
 		return usage("'%s' needs a ROLE (a file, '-' or a URL)", command->name);
+	if (command->role == NEEDS_FILE && !options->role && !options->ask)
+		return usage("'%s' needs the FILE of a cluster document", command->name);
 	return 0;
 }
 

@@ -32,8 +32,8 @@ void node_done(struct node *node)
 int node_read_role(struct node *node, const struct options *options, struct err *err)
 {
 	TRY(command_http_open(&node->env, options, &node->http, err));
-	return command_read_role(
-		&node->http, options->role, &node->role_text, &node->role, err);
+	return command_read_role(&node->http, options->role, node->is_reported,
+		&node->role_text, &node->role, err);
 }
 
 /* Facts from a file, or of this machine and the OS on options->root. */
@@ -121,11 +121,10 @@ int node_run(struct node *node, struct err *err)
 	run.report = report;
 	journal_init(&journal, &node->env);
 	news.report = report;
-	node->env.waits.tell = wait_news_tell;
-	node->env.waits.context = &news;
+	wait_news_connect(&node->env.waits, &news);
 	rc = run_plan(&run, 0, err);
 	request_labels(node);
-	node->env.waits.tell = NULL;
+	wait_news_connect(&node->env.waits, NULL);
 	journal_close_target(&journal);
 	if (rc == 0) {
 		log_line(LOG_LEVEL_NOTICE,

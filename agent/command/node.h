@@ -27,6 +27,7 @@ struct node {
 	struct plan plan;
 	struct checks checks;
 	struct step_context context;
+	bool is_reported; /* as for command_read_role() */
 };
 
 #define NODE_INIT                                                                        \

@@ -12,6 +12,8 @@
 #include <immintrin.h>
 
 #define TARGET_SHA __attribute__((target("sha,sse4.1,ssse3")))
+/* With calls and loops, as -Os leaves them, state and message are in memory: a quarter slower. */
+#define INLINE_SHA TARGET_SHA __attribute__((always_inline)) static inline
 
 /* FIPS 180-4 4.2.2. */
 static const uint32_t round_constants[64]
@@ -39,7 +41,7 @@ bool sha256_x86_works(void)
 }
 
 /* Four message words for rounds 4*i.. from the sixteen before them. */
-TARGET_SHA static __m128i schedule(__m128i w0, __m128i w1, __m128i w2, __m128i w3)
+INLINE_SHA __m128i schedule(__m128i w0, __m128i w1, __m128i w2, __m128i w3)
 {
 	__m128i sum = _mm_add_epi32(_mm_sha256msg1_epu32(w0, w1),
 		_mm_alignr_epi8(w3, w2, 4)); /* w[t-16] + s0(w[t-15]) + w[t-7] */
@@ -47,8 +49,7 @@ TARGET_SHA static __m128i schedule(__m128i w0, __m128i w1, __m128i w2, __m128i w
 	return _mm_sha256msg2_epu32(sum, w3);
 }
 
-TARGET_SHA static void four_rounds(
-	__m128i *abef, __m128i *cdgh, __m128i w, unsigned int i)
+INLINE_SHA void four_rounds(__m128i *abef, __m128i *cdgh, __m128i w, unsigned int i)
 {
 	__m128i k =
 		_mm_load_si128((const __m128i *)(const void *)&round_constants[4 * i]);
@@ -58,11 +59,12 @@ TARGET_SHA static void four_rounds(
 	*abef = _mm_sha256rnds2_epu32(*abef, *cdgh, _mm_shuffle_epi32(wk, 0x0e));
 }
 
-TARGET_SHA static void one_block(__m128i *abef, __m128i *cdgh, const uint8_t *p)
+INLINE_SHA void one_block(__m128i *abef, __m128i *cdgh, const uint8_t *p)
 {
 	const __m128i swap = _mm_set_epi64x(0x0c0d0e0f08090a0bLL, 0x0405060700010203LL);
 	__m128i start_abef = *abef, start_cdgh = *cdgh, w[4];
 
+#pragma GCC unroll 4
 	for (unsigned int i = 0; i < 4; i++) {
 		w[i] = _mm_shuffle_epi8(
 			_mm_loadu_si128((const __m128i *)(const void *)(p + 16 * i)),
@@ -70,6 +72,7 @@ TARGET_SHA static void one_block(__m128i *abef, __m128i *cdgh, const uint8_t *p)
 		four_rounds(abef, cdgh, w[i], i);
 	}
 	for (unsigned int i = 4; i < 16; i += 4) {
+#pragma GCC unroll 4
 		for (unsigned int j = 0; j < 4; j++) {
 			w[j] = schedule(
 				w[j], w[(j + 1) & 3], w[(j + 2) & 3], w[(j + 3) & 3]);

@@ -212,8 +212,11 @@ $(shell mkdir -p $(OUT)/deps)
 # another make is writing anew finds it empty, and calls that a success.
 SCRIPT = $(abspath $(OUT))/deps/$(name).$(MAKE_PID).sh
 MAKE_PID := $(shell echo $$PPID)
-.PHONY: all always
+.PHONY: all always sources
 all: $(STAMP)
+# For a package, which needs their licences: the folder of each library's source.
+sources: $(foreach l,$(LIBRARIES),$(SOURCE_$(l))/.stamp)
+	@printf '%s\n' $(^D) >$(OUT)/sources
 
 # $(call once,COMMANDS): COMMANDS under the lock of this result, unless it is there by then. They make
 # its folder: one that a waiting make had made would stand in the way of a finished one's rename.

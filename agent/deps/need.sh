@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
 # Installs Debian's packages that a purpose needs and that are missing; silent and quick when all are
-# there. usage: need.sh [--check] build|test|lint|seed|image|qemu|cluster...   Debian 12 and 13 name them alike; a
+# there. usage: need.sh [--check] build|test|lint|seed|image|release|uki|qemu|cluster...   Debian 12 and 13 name them alike; a
 # purpose whose package has two names gets both on one line, joined by '|': any of them will do. --check installs
 # nothing and fails with the command that would; it passes where there is no dpkg to ask.
 set -eu
@@ -16,7 +16,9 @@ util-linux xz-utils zstd
 # What the suites run that start no virtual machine: real servers, real file systems.
 test="
 btrfs-progs bzip2 cpio curl dnsmasq-base dosfstools e2fsprogs etcd-server fdisk gfs2-utils iproute2
+docker-registry isc-dhcp-server kea-dhcp4-server qemu-utils skopeo systemd tgt
 libcmocka-dev lldpd mount nginx ocfs2-tools openssl openvswitch-switch procps python3-jsonschema python3-yaml swtpm xfsprogs
+sbsigntool systemd-boot-efi zsh chromium-headless-shell
 "
 
 # clang's run-time library is what the fuzzers link.
@@ -34,6 +36,14 @@ image="
 bzip2 e2fsprogs fdisk python3 qemu-utils util-linux xz-utils zstd
 "
 
+# `make release` and `make uki`: what signs, and the program at the head of a unified kernel image.
+release="
+openssl
+"
+uki="
+python3 sbsigntool systemd-boot-efi
+"
+
 # Firmware with iPXE in it comes with the emulator's ROMs (BIOS) and from ovmf (UEFI).
 qemu="
 cpio cryptsetup-bin dmsetup dnsmasq-base dosfstools e2fsprogs fakeroot fdisk ipxe-qemu lvm2 mdadm mmdebstrap mtools nginx
@@ -46,7 +56,7 @@ ca-certificates dpkg gpg gpg-agent iproute2 musl-tools openssl python3 tar util-
 "
 
 usage() {
-	echo "usage: need.sh [--check] build|test|lint|seed|image|qemu|cluster..." >&2
+	echo "usage: need.sh [--check] build|test|lint|seed|image|release|uki|qemu|cluster..." >&2
 	exit 2
 }
 
@@ -104,6 +114,8 @@ for purpose; do
 	lint) wanted="$wanted $lint" ;;
 	seed) wanted="$wanted $seed" ;;
 	image) wanted="$wanted $image" ;;
+	release) wanted="$wanted $release" ;;
+	uki) wanted="$wanted $uki" ;;
 	qemu) wanted="$wanted $qemu" ;;
 	cluster) wanted="$wanted $cluster" ;;
 	*) usage ;;

@@ -64,6 +64,12 @@ static const struct certificate_cause other_issuer[] = {
 		"is by no CA that is trusted here", "name its CA by --ca FILE", false},
 };
 
+/* False on a person's host, which has its network neither from the agent nor from a kernel command line. */
+static bool is_machine(const struct fetch_exchange *exchange)
+{
+	return exchange->fetch->config.trust != FETCH_TRUST_PERSON;
+}
+
 /* Messages about certificates, by where they come from. */
 static const struct trust_words {
 	const char *unparsed; /* a certificate or key does not parse */
@@ -288,14 +294,15 @@ static void connect_cause(
 
 	(void)curl_easy_getinfo(exchange->easy, CURLINFO_OS_ERRNO, &cause);
 	(void)str_copy(detail, CURL_ERROR_SIZE,
-		cause == ENETUNREACH
+		cause == ENETUNREACH && is_machine(exchange)
 			? "Network unreachable; does DHCP or ip= give an address of that kind (IPv4, IPv6) and a router?"
 		: cause ? strerror((int)cause)
 			: "");
 }
 
 /* Why a name is not resolved; detail becomes who was asked. */
-static const char *name_cause(const char *text, char detail[CURL_ERROR_SIZE])
+static const char *name_cause(const struct fetch_exchange *exchange, const char *text,
+	char detail[CURL_ERROR_SIZE])
 {
 	const char *host = strrchr(detail, ' ');
 	char servers[RESOLVE_LINE_MAX];
@@ -306,21 +313,25 @@ static const char *name_cause(const char *text, char detail[CURL_ERROR_SIZE])
 	resolve_read("nameserver", servers);
 	(void)snprintf(
 		detail, CURL_ERROR_SIZE, "%s%.200s", servers[0] ? "asked " : "", servers);
-	return servers[0]
-		       ? text
+	return servers[0] ? text
+	       : !is_machine(exchange)
+		       ? "/etc/resolv.conf names no name server"
 		       : "no name server is known: name one by DHCP option 6, or by nameserver=ADDRESS on the kernel command line";
 }
 
 /* A proxy says 5xx for a server that is down, which may pass as it does without one. */
-static int proxy_error(const char *url, long status, struct err *err)
+static int proxy_error(const struct fetch_exchange *exchange, const char *url,
+	long status, struct err *err)
 {
 	return err_set(err, status >= 500 ? E_NET : E_HTTP,
-		"'%s': the proxy %s (HTTP status %ld); %s A server that needs no proxy belongs into promenade.noproxy=",
+		"'%s': the proxy %s (HTTP status %ld); %s A server that needs no proxy belongs into %s",
 		url, status >= 500 ? "does not reach it" : "refuses to connect to it",
 		status,
-		status >= 500   ? "does the server run?"
-		: status == 403 ? "does it allow CONNECT to this host and port?"
-				: "does promenade.proxy= need a user and password?");
+		status >= 500          ? "does the server run?"
+		: status == 403        ? "does it allow CONNECT to this host and port?"
+		: is_machine(exchange) ? "does promenade.proxy= need a user and password?"
+				       : "does https_proxy need a user and password?",
+		is_machine(exchange) ? "promenade.noproxy=" : "no_proxy");
 }
 
 int fetch_error_curl(
@@ -339,7 +350,7 @@ int fetch_error_curl(
 	(void)curl_easy_getinfo(exchange->easy, CURLINFO_USED_PROXY, &used_proxy);
 	(void)curl_easy_getinfo(exchange->easy, CURLINFO_HTTP_CONNECTCODE, &proxy_status);
 	if (proxy_status >= 300)
-		return proxy_error(url, proxy_status, err);
+		return proxy_error(exchange, url, proxy_status, err);
 	if (result == CURLE_COULDNT_CONNECT &&
 		(used_proxy || !exchange->fetch->env->proxy))
 		connect_cause(exchange, detail);
@@ -362,7 +373,7 @@ int fetch_error_curl(
 	if (result == CURLE_COULDNT_CONNECT && used_proxy)
 		text = "no connection to the proxy";
 	if (result == CURLE_COULDNT_RESOLVE_HOST)
-		text = name_cause(text, detail);
+		text = name_cause(exchange, text, detail);
 	if (wants_certificate(exchange, result, detail))
 		return err_set(err, E_NET,
 			"'%s': the connection was cut before any answer; does the server want a client certificate? %s (%s)",

@@ -33,7 +33,8 @@ static const struct {
 	{CURLOPT_SSLVERSION, CURL_SSLVERSION_TLSv1_2},
 	{CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1},
 	{CURLOPT_TCP_KEEPALIVE, 1},
-	{CURLOPT_CERTINFO, 1}, /* for messages */
+	{CURLOPT_BUFFERSIZE, 128 << 10}, /* an eighth of the calls of recv(2) */
+	{CURLOPT_CERTINFO, 1},           /* for messages */
 	{CURLOPT_SUPPRESS_CONNECT_HEADERS, 1},
 };
 

@@ -116,7 +116,8 @@ static int check_head(struct slot *slot)
 	if (size || !part)
 		stream->size = size;
 	if (size > stream->limit)
-		return err_set(err, E_TOO_BIG, "%llu bytes, more than the %llu allowed",
+		return err_set(err, E_TOO_BIG,
+			"%llu bytes, more than the %llu allowed; is that the right file?",
 			(unsigned long long)size, (unsigned long long)stream->limit);
 	slot->at = part ? head->range_start : 0;
 	slot->mixed = stream->write ? stream->received > 0 : slot->at > 0;

@@ -213,11 +213,14 @@ static int from_url(const struct role_request *request, const char *url,
 	return rc < 0 ? rc : check_trust(policy, &signature, role, err);
 }
 
-/* The error that a person must fix is reported rather than "not yet" of another URL. */
-static bool is_worse(const struct err *a, const struct err *b)
+/* The error that a person must fix is reported rather than "not yet" of another URL, and that rather than a URL with a
+ * variable that this machine lacks: it is for other machines. */
+static int weight_of(int code)
 {
-	return b->code == 0 || (err_class(a->code) != ERR_CLASS_RETRY &&
-				       err_class(b->code) == ERR_CLASS_RETRY);
+	return code == 0                            ? 0
+	       : code == -ENODATA                   ? 1
+	       : err_class(code) == ERR_CLASS_RETRY ? 2
+						    : 3;
 }
 
 /* The time for one answer; 0, the client's own limit, where that ends before until_ms. */
@@ -249,7 +252,7 @@ static int from_urls(const struct env *env, const struct role_request *request,
 		if (rc == 0)
 			return 0;
 		buf_done(&role->bytes);
-		if (is_worse(&this_err, &worst))
+		if (weight_of(this_err.code) > weight_of(worst.code))
 			worst = this_err;
 	}
 	*err = worst;

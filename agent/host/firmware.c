@@ -81,10 +81,13 @@ static bool has_node(const struct env *env, unsigned int number, enum node node)
 	return false;
 }
 
-static bool is_own(const struct buf *option)
+static bool is_own(const struct env *env, unsigned int number)
 {
-	return option->len >= NAME_AT + sizeof(entry_name) &&
-	       memcmp(option->bytes + NAME_AT, entry_name, sizeof(entry_name)) == 0;
+	struct buf option CLEANUP(buf_done) = BUF_INIT;
+
+	return read_option(env, number, &option) == 0 &&
+	       option.len >= NAME_AT + sizeof(entry_name) &&
+	       memcmp(option.bytes + NAME_AT, entry_name, sizeof(entry_name)) == 0;
 }
 
 static void add_number(struct buf *value, size_t len, uint64_t number)
@@ -117,23 +120,37 @@ static int write_variable(
 	return rc < 0 ? err_errno(err, -rc, "write the UEFI variable %s", name) : 0;
 }
 
-/* ret_current: the entry that this boot began with, or a number that none has. */
+/* ret stays empty where the firmware has no order. ret_current: the entry that this boot began with, or a number that none has. */
 static int read_order(
 	struct env *env, struct buf *ret, unsigned int *ret_current, struct err *err)
 {
 	const struct mount_wish wish = {.source = "efivarfs", .type = "efivarfs"};
 	struct buf current CLEANUP(buf_done) = BUF_INIT;
+	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
+	int rc;
 
 	if (!fs_exists(env->run_fd, VARIABLES))
 		return err_set(
 			err, E_UNSUPPORTED, "this machine has booted without UEFI");
-	if (read_variable(env, "BootOrder", ret, NULL) < 0) {
+	if (fs_list(env->run_fd, VARIABLES, &names) == 0 && !names.count)
 		TRY(mount_device(env, env->run_fd, VARIABLES, &wish, err));
-		TRY(read_variable(env, "BootOrder", ret, err));
-	}
 	IGNORE_RESULT(read_variable(env, "BootCurrent", &current, NULL));
 	*ret_current = current.len < ATTRIBUTES + 2 ? ~0U : u16(&current, ATTRIBUTES);
-	return 0;
+	rc = read_variable(env, "BootOrder", ret, err);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+bool firmware_lacks_entry(struct env *env)
+{
+	struct buf order CLEANUP(buf_done) = BUF_INIT;
+	unsigned int current = 0;
+
+	if (read_order(env, &order, &current, NULL) < 0)
+		return false;
+	for (size_t i = ATTRIBUTES; i + 2 <= order.len; i += 2)
+		if (is_own(env, u16(&order, i)))
+			return false;
+	return true;
 }
 
 /* Firmware's own entries for networks, shells and whole disks have no node of a partition. */
@@ -145,13 +162,10 @@ int firmware_boot_disk_next(struct env *env, bool is_installed, struct err *err)
 
 	TRY(read_order(env, &order, &current, err));
 	for (size_t i = ATTRIBUTES; i + 2 <= order.len; i += 2) {
-		struct buf option CLEANUP(buf_done) = BUF_INIT;
 		unsigned int number = u16(&order, i);
 
 		if (number != current && has_node(env, number, NODE_PARTITION) &&
-			(!best ||
-				(is_installed && read_option(env, number, &option) == 0 &&
-					is_own(&option))))
+			(!best || (is_installed && is_own(env, number))))
 			best = i;
 	}
 	if (!best)
@@ -200,10 +214,21 @@ static unsigned int choose_number(const struct env *env)
 
 		if (rc == -ENOENT || (rc == 0 && !old.len))
 			unused = number;
-		if (is_own(&old))
+		else if (is_own(env, number))
 			return number;
 	}
 	return unused;
+}
+
+/* For firmware without an order: one with the disk alone would end its netboots. */
+static void make_order(const struct env *env, unsigned int current, struct buf *ret)
+{
+	add_number(ret, ATTRIBUTES, NON_VOLATILE);
+	if (current <= UINT16_MAX)
+		add_number(ret, 2, current);
+	for (unsigned int number = 0; number < NUMBERS; number++)
+		if (number != current && has_node(env, number, NODE_MAC))
+			add_number(ret, 2, number);
 }
 
 int firmware_add_entry(struct env *env, const struct gpt *gpt, unsigned int partition,
@@ -216,6 +241,8 @@ int firmware_add_entry(struct env *env, const struct gpt *gpt, unsigned int part
 	char name[16];
 
 	TRY(read_order(env, &old, &current, err));
+	if (!old.len)
+		make_order(env, current, &old);
 	if (!make_option(gpt, partition, loader, &option) ||
 		(number = choose_number(env)) == NUMBERS)
 		return err_errno(

@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -15,17 +16,17 @@
 
 /* Calls add with the content of every *.pem in a directory, in the order of their names. A
  * missing directory is empty. */
-static int read_each_pem(struct env *env, const char *dir,
+static int read_each_pem(int fd, const char *dir,
 	int (*add)(struct policy *policy, const struct buf *pem), struct policy *policy,
 	struct err *err)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
-	int rc = fs_list(env->run_fd, dir, &names);
+	int rc = fs_list(fd, dir, &names);
 
 	if (rc == -ENOENT)
 		return 0;
 	if (rc < 0)
-		return err_errno(err, -rc, "read directory '/%s'", dir);
+		return err_errno(err, -rc, "read directory '%s'", dir);
 	for (size_t i = 0; i < names.count; i++) {
 		struct buf pem CLEANUP(buf_done) = BUF_INIT;
 		char path[512];
@@ -33,9 +34,9 @@ static int read_each_pem(struct env *env, const char *dir,
 		if (!str_has_suffix(names.items[i], ".pem"))
 			continue;
 		(void)snprintf(path, sizeof(path), "%s/%s", dir, names.items[i]);
-		TRY(fs_read(env->run_fd, path, PEM_MAX, &pem, err));
+		TRY(fs_read(fd, path, PEM_MAX, &pem, err));
 		if (add(policy, &pem) < 0)
-			return err_errno(err, ENOMEM, "read '/%s'", path);
+			return err_errno(err, ENOMEM, "read '%s'", path);
 	}
 	return 0;
 }
@@ -100,24 +101,22 @@ static int parse_conf_line(
 	place = find_setting(policy, text);
 	if (!place)
 		return err_set(err, E_FORMAT,
-			"/" POLICY_DIR
-			"/policy.conf line %u: unknown word '%s', or nothing behind it; one of: require-signature, unsigned-http, unsigned-injected, role-server, os-cmdline",
+			"policy.conf line %u: unknown word '%s', or nothing behind it; one of: require-signature, unsigned-http, unsigned-injected, role-server, os-cmdline",
 			number, text);
 	if (strcmp(value, "yes") != 0 && strcmp(value, "no") != 0)
 		return err_set(err, E_FORMAT,
-			"/" POLICY_DIR
-			"/policy.conf line %u: '%s' is '%s'; must be yes or no",
-			number, text, value);
+			"policy.conf line %u: '%s' is '%s'; must be yes or no", number,
+			text, value);
 	*place = strcmp(value, "yes") == 0;
 	return 0;
 }
 
-static int load_conf(struct env *env, struct policy *policy, struct err *err)
+static int load_conf(int fd, struct policy *policy, struct err *err)
 {
 	struct buf conf CLEANUP(buf_done) = BUF_INIT;
 	unsigned int number = 0;
 	char *line, *rest;
-	int rc = fs_read(env->run_fd, POLICY_DIR "/policy.conf", PEM_MAX, &conf, err);
+	int rc = fs_read(fd, "policy.conf", PEM_MAX, &conf, err);
 
 	if (rc == -ENOENT)
 		return 0;
@@ -131,14 +130,26 @@ static int load_conf(struct env *env, struct policy *policy, struct err *err)
 
 int policy_load(struct env *env, struct policy *ret, struct err *err)
 {
+	int fd CLEANUP(fd_close) = fs_open(env->run_fd, POLICY_DIR, O_DIRECTORY);
+
+	if (fd == -ENOENT) {
+		*ret = (struct policy){.require_signature = false};
+		return 0;
+	}
+	if (fd < 0)
+		return err_errno(err, -fd, "read directory '/" POLICY_DIR "'");
+	return policy_read(fd, ret, err) < 0 ? err_wrap(err, "/" POLICY_DIR) : 0;
+}
+
+int policy_read(int fd, struct policy *ret, struct err *err)
+{
 	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
 	int rc;
 
-	TRY(read_each_pem(env, POLICY_DIR "/ca", add_ca, &policy, err));
-	TRY(read_each_pem(env, POLICY_DIR "/keys", add_key, &policy, err));
-	TRY(load_conf(env, &policy, err));
-	rc = fs_read(
-		env->run_fd, POLICY_DIR "/client.pem", PEM_MAX, &policy.client_pem, err);
+	TRY(read_each_pem(fd, "ca", add_ca, &policy, err));
+	TRY(read_each_pem(fd, "keys", add_key, &policy, err));
+	TRY(load_conf(fd, &policy, err));
+	rc = fs_read(fd, "client.pem", PEM_MAX, &policy.client_pem, err);
 	if (rc < 0 && rc != -ENOENT)
 		return rc;
 	*ret = policy;

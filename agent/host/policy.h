@@ -42,6 +42,9 @@ enum policy_origin {
  * CA. ret: caller policy_done()s. Errors: E_FORMAT with file and line; errno. */
 int policy_load(struct env *env, struct policy *ret, struct err *err) MUST_USE;
 
+/* The same of the folder that is open as fd; messages have paths beneath it. */
+int policy_read(int fd, struct policy *ret, struct err *err) MUST_USE;
+
 /* True for a host of role_servers, however it is written in a URL (fetch_url_host()): of a
  * site's CA every node may have a certificate. Without any, that certificate has to do. */
 bool policy_names_server(const struct policy *policy, const char *host) MUST_USE;

@@ -38,8 +38,7 @@ struct fact_nic {
 struct fact_unclaimed {
 	char bdf[16];
 	char kind[16]; /* "storage" or "network" */
-	uint16_t vendor;
-	uint16_t device;
+	uint16_t vendor, device;
 };
 
 struct fact_swap {
@@ -64,6 +63,7 @@ struct fact_partition {
 	char label[128];
 	char uuid[64];
 	char uuid_sub[64]; /* of this device, where several share a uuid (btrfs, md) */
+	char content[17];  /* a hash of its first bytes, where it has no uuid */
 	char log[FACT_PATH_SIZE]; /* device with its journal, /dev/vdb1; "": itself */
 	unsigned int devices;     /* that a btrfs is on; else 0 */
 	char partuuid[64];
@@ -72,7 +72,8 @@ struct fact_partition {
 	char holder[FACT_PATH_SIZE]; /* the volume that it is a member of, /dev/md0 */
 	/* Of a physical volume, in the initramfs: "vg0 (change 7: root data)". */
 	char group[256];
-	/* Of a member: which volumes on it were not assembled, why, and what to do. */
+	/* Of a member: which volumes on it were not assembled, why, and what to do. Of a
+	 * btrfs: the two halves that may have been written apart. */
 	char why[256];
 	bool refused; /* a volume whose start may lose data; not in the text of facts */
 };
@@ -94,6 +95,8 @@ struct fact_disk {
 	/* Of a disk without partitions and signatures: FACT_CONTENT_*, or a digest of both its
 	 * ends. "": it cannot be read. */
 	char content[17];
+	char signatures[96]; /* types that no partition shows: "gfs2, ext4" */
+	char given_up[17];   /* its hash before an installation began to clear it */
 	uint64_t size_bytes, sequence; /* diskseq: no later disk has it; 0: not known */
 	bool read_only;
 	bool removable; /* a stick, a card, a BMC's virtual medium */
@@ -115,8 +118,7 @@ struct fact_target {
 	char os_id[32];      /* os-release ID */
 	char os_version[32]; /* os-release VERSION_ID */
 	bool has_modules;    /* /lib/modules/RELEASE/modules.dep of the running kernel */
-	char newest_kernel[128]; /* release of the newest kernel with modules there, or ""
-				  */
+	char newest_kernel[128]; /* the newest release with modules there, or "" */
 	int overlay;             /* newest_kernel: 1 it has overlay, 0 not, -1 unknown */
 	bool has_containerd;
 	bool has_docker;
@@ -202,8 +204,7 @@ int facts_parse(
  * b44, rebranded vendor ids included (node.md#broadcom). */
 bool fact_nic_is_broadcom(const struct fact_nic *nic) MUST_USE;
 
-/* MAC of the NIC that booted, else of the one with the lease; "" when neither is known.
- */
+/* MAC of the NIC that booted, else of the one with the lease, else "". */
 const char *facts_boot_mac(const struct facts *facts) MUST_USE;
 
 /* Appends what an operator must know of the unclaimed controllers of a kind (NULL: of

@@ -11,8 +11,15 @@
 /* LVM on an array of arrays. The facts of a file may have volumes that hold each other. */
 #define DEPTH_MAX 4U
 #define LINES_MAX 100000U
-/* The system UUID of all mainboards whose maker has left AMI's default. */
-#define COMMON_UUID "03000200-0400-0500-0006-000700080009"
+
+/* The type of the partition in which GRUB keeps its code, and writes it anew at each update. */
+#define TYPE_OF_BIOS_BOOT "21686148-6449-6e6f-744e-656564454649"
+
+/* So begin the system UUIDs that many mainboards have: firmware's defaults, in both orders of bytes
+ * (SMBIOS 3.8, 7.2.1), and Dell's for a board without a service tag. */
+static const char *const common_uuids[] = {"03000200-0400-", "00020003-0004-",
+	"03020100-0504-", "00010203-0405-", "12345678-1234-", "78563412-3412-",
+	"4c4c4544-0000-", "44454c4c-0000-"};
 
 /* Other machines may be using these at this moment. They are types of libblkid, and the types of
  * partitions of GPFS, VMFS and vSAN (util-linux, include/pt-gpt-partnames.h). */
@@ -31,7 +38,7 @@ struct mark {
 struct contents {
 	struct strlist lines;
 	char summary[160];
-	const struct fact_partition *shared;
+	const char *shared; /* the path of what other machines may be using */
 	char hash[INSTALL_HASH_SIZE];
 };
 
@@ -55,7 +62,8 @@ static int hash_lines(const struct facts *facts, const struct strlist *lines,
 }
 
 /* Sizes and labels are left out: an OS changes them without adding anything. The disk's names are
- * in it, because a copy on another disk may be somebody's backup. */
+ * in it, because a copy on another disk may be somebody's backup. Only its content shows that a
+ * partition which was empty has got data without a signature. */
 int install_make_guid(const struct facts *facts, const struct fact_disk *written,
 	unsigned int generation, unsigned int root, char ret[GPT_GUID_SIZE],
 	struct err *err)
@@ -67,9 +75,11 @@ int install_make_guid(const struct facts *facts, const struct fact_disk *written
 	strlist_printf(&lines, "%s %s", written->wwn, written->serial);
 	for (size_t i = 0; i < written->partition_count; i++) {
 		const struct fact_partition *part = &written->partitions[i];
+		bool is_code = strcmp(part->part_type, TYPE_OF_BIOS_BOOT) == 0;
 
-		strlist_printf(&lines, "%u %s %s %s %u", part->number, part->partuuid,
-			part->type, part->uuid, part->devices);
+		strlist_printf(&lines, "%u %s %s %s%s %u", part->number, part->partuuid,
+			part->type, part->uuid, is_code ? "" : part->content,
+			part->devices);
 	}
 	TRY(hash_lines(facts, &lines, layout, err));
 	(void)snprintf(ret, GPT_GUID_SIZE, "%.8s-%04x-8%03x-b007-%.12s", machine,
@@ -88,10 +98,12 @@ static struct mark read_mark(const struct facts *facts, const struct fact_disk *
 	if (install_make_guid(facts, disk, mark.generation, mark.root, guid, NULL) < 0)
 		return mark;
 	mark.is_own = strncmp(guid, disk->table, 8) == 0;
-	mark.is_intact = strcmp(guid, disk->table) == 0;
-	/* What was added within LVM or LUKS does not show in the partitions. */
+	mark.is_intact = strcmp(guid, disk->table) == 0 && !disk->signatures[0];
+	/* What was added within LVM or LUKS does not show in the partitions. A hash tree
+	 * holds no data. */
 	for (size_t i = 0; i < disk->partition_count; i++)
-		mark.is_intact &= !storage_member_name(disk->partitions[i].type);
+		mark.is_intact &= !storage_member_name(disk->partitions[i].type) ||
+				  strcmp(disk->partitions[i].type, "DM_verity_hash") == 0;
 	return mark;
 }
 
@@ -131,13 +143,12 @@ static void add_line(struct buf *line, struct contents *ret)
 	buf_done(line);
 }
 
-static bool is_shared(const struct fact_partition *part)
+static bool has_shared(const char *types)
 {
 	for (size_t i = 0; i < ARRAY_LEN(shared_types); i++)
-		if (strcmp(shared_types[i], part->type) == 0 ||
-			strcmp(shared_types[i], part->part_type) == 0)
+		if (strstr(types, shared_types[i]))
 			return true;
-	return strstr(part->group, FACT_GROUP_SHARED) != NULL;
+	return false;
 }
 
 static void add_partition(const struct fact_disk *disk, const struct fact_partition *part,
@@ -156,6 +167,8 @@ static void add_partition(const struct fact_disk *disk, const struct fact_partit
 	add_word(&line, "type", part->type);
 	add_word(&line, "label", part->label);
 	add_word(&line, "uuid", part->uuid);
+	add_word(&line, "member", part->uuid_sub);
+	add_word(&line, "content", part->content);
 	add_word(&line, "partuuid", part->partuuid);
 	add_word(&line, "vg", part->group);
 	add_line(&line, ret);
@@ -164,8 +177,9 @@ static void add_partition(const struct fact_disk *disk, const struct fact_partit
 	else if (part->type[0])
 		str_add_item(ret->summary, sizeof(ret->summary),
 			part->label[0] ? "%s '%s'" : "%s%s", part->type, part->label);
-	if (is_shared(part))
-		ret->shared = part;
+	if (has_shared(part->type) || has_shared(part->part_type) ||
+		strstr(part->group, FACT_GROUP_SHARED))
+		ret->shared = part->path;
 }
 
 static void add_partitions(const struct facts *facts, const struct fact_disk *disk,
@@ -194,7 +208,11 @@ static int read_contents(const struct facts *facts, const struct fact_disk *disk
 	add_word(&line, "byPath", disk->wwn[0] || disk->serial[0] ? "" : disk->by_path);
 	add_word(&line, "table", disk->table);
 	add_word(&line, "content", disk->content);
+	add_word(&line, "signatures", disk->signatures);
 	add_line(&line, ret);
+	(void)str_copy(ret->summary, sizeof(ret->summary), disk->signatures);
+	if (has_shared(disk->signatures))
+		ret->shared = disk->path;
 	add_partitions(facts, disk, 0, ret);
 	if (!ret->summary[0])
 		(void)str_copy(
@@ -332,6 +350,14 @@ static bool fits_rule(const struct role_install *install, const struct fact_disk
 	       gib >= install->min_gib && (!install->max_gib || gib <= install->max_gib);
 }
 
+/* An installation that was cut off while it cleared the disk has changed the list itself. */
+static bool is_given_up(const struct role_install *install, const struct fact_disk *disk,
+	const struct contents *contents)
+{
+	return install->destroy && (strcmp(install->destroy, contents->hash) == 0 ||
+					   strcmp(install->destroy, disk->given_up) == 0);
+}
+
 /* How much speaks for a disk. No blank one is taken beside one that was installed before, or
  * a machine would install itself onto each of its disks in turn. */
 enum rank {
@@ -369,7 +395,7 @@ static enum rank rank_disk(const struct facts *facts, const struct role_install 
 	if (is_blank(disk))
 		return is_begun(disk) ? RANK_BEGUN : RANK_BLANK;
 	if (install->destroy && read_contents(facts, disk, &contents, NULL) == 0 &&
-		strcmp(contents.hash, install->destroy) == 0)
+		is_given_up(install, disk, &contents))
 		return RANK_GIVEN_UP;
 	return mark.generation ? RANK_FOREIGN : RANK_USED;
 }
@@ -480,6 +506,14 @@ static int check_guess(const struct facts *facts, const struct role_install *ins
 	return 0;
 }
 
+static bool has_own_uuid(const struct facts *facts)
+{
+	for (size_t i = 0; i < ARRAY_LEN(common_uuids); i++)
+		if (str_has_prefix(facts->uuid, common_uuids[i]))
+			return false;
+	return facts->uuid[0];
+}
+
 /* Why a disk that is not blank needs its hash; NULL when the raised generation is enough. One number
  * in the defaults of a cluster document must not take the data of all members of etcd. */
 static const char *why_by_hash(
@@ -492,7 +526,7 @@ static const char *why_by_hash(
 	if (!mark->is_intact)
 		return "may have more than was installed on it, or be a copy";
 	/* A mainboard without a UUID mostly has a serial like "Default string". */
-	if (!facts->uuid[0] || strcmp(facts->uuid, COMMON_UUID) == 0)
+	if (!has_own_uuid(facts))
 		return "may be another machine's, because this one has no system UUID of its own";
 	return role->cluster.role == ROLE_NODE_CONTROL_PLANE
 		       ? "may have the etcd data of a control plane"
@@ -516,12 +550,12 @@ static int judge(const struct facts *facts, const struct role *role,
 	if (contents.shared)
 		return err_set(err, E_INSTALL,
 			"%s has shared storage on %s, which other machines may be using; name another disk in os.install.disk, or, once none does, clear this one with `wipefs -a` in an OS",
-			choice->name, contents.shared->path);
+			choice->name, contents.shared);
 	(void)str_copy(choice->hash, sizeof(choice->hash), contents.hash);
 	choice->action = is_blank(choice->disk) ? INSTALL_WRITE : INSTALL_DESTROY;
 	why = why_by_hash(facts, role, &mark);
 	if (is_blank(choice->disk) || !why ||
-		(given && strcmp(given, contents.hash) == 0))
+		is_given_up(&role->os.install, choice->disk, &contents))
 		return 0;
 	return err_set(err, E_INSTALL,
 		"%s %s%s; set os.install.destroy: '%s' to destroy all that is on it: %s",

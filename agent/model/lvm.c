@@ -40,6 +40,25 @@ uint32_t lvm_checksum(const void *bytes, size_t len)
 	return sum;
 }
 
+/* struct label_header says where struct pv_header is: id and size, then places and sizes of the data
+ * areas up to an empty one, then those of the metadata areas. */
+void lvm_find_areas(const unsigned char front[LVM_LABEL_BYTES], uint64_t ret[2])
+{
+	const unsigned char *label = front;
+	uint64_t at;
+
+	ret[0] = ret[1] = 0;
+	while (memcmp(label, "LABELONE", 8) != 0)
+		if ((label += LVM_SECTOR) == front + LVM_LABEL_BYTES)
+			return;
+	at = (uint64_t)get32(label + 20) + 40;
+	while (at + 16 <= LVM_SECTOR && get64(label + at))
+		at += 16;
+	for (size_t i = 0; i < 2 && (at += 16) + 16 <= LVM_SECTOR && get64(label + at);
+		i++)
+		ret[i] = get64(label + at);
+}
+
 /* RAW_LOCN_IGNORED of lvm2: this copy is old on purpose (`vgchange --vgmetadatacopies`). */
 #define AREA_IGNORED 1U
 
@@ -271,20 +290,19 @@ int lvm_check_group(const struct lvm_copy *group, struct err *err)
 			group->name, owner, group->name);
 	if (is_shared(group))
 		return err_set(err, E_ROOT,
-			"VG '%s' is shared with other machines, which is not supported yet",
+			"VG '%s' is shared with other machines, which is not mapped here",
 			group->name);
 	return 0;
 }
 
-/* "MAJOR:MINOR" of the physical volume with this id; NULL: it is not here, or says that it is
- * another group's. */
-static const char *find_disk(const struct lvm_copy *group, const char *id)
+/* The physical volume with this id; NULL: it is not here, or says that it is another group's. */
+static const struct lvm_copy *find_disk(const struct lvm_copy *group, const char *id)
 {
 	for (const struct lvm_copy *here = group->all;
 		here < group->all + group->all_count; here++)
 		if (strcmp(here->member->uuid, id) == 0 && here->number[0] &&
 			(!here->name[0] || strcmp(here->id, group->id) == 0))
-			return here->number;
+			return here;
 	return NULL;
 }
 
@@ -307,14 +325,15 @@ bool lvm_may_be_stale(const struct lvm_copy *group)
 	return false;
 }
 
-/* Appends "MAJOR:MINOR SECTOR" for `"pv0", 5` of a list of stripes, and moves *at behind it. */
-static int add_stripe(const struct lvm_copy *group, uint64_t extent, const char **at,
-	struct buf *ret, struct err *err)
+/* Appends "MAJOR:MINOR SECTOR" for `"pv0", 5` of a list of stripes, and moves *at behind it.
+ * extent and length are in sectors. */
+static int add_stripe(const struct lvm_copy *group, uint64_t extent, uint64_t length,
+	const char **at, struct buf *ret, struct err *err)
 {
 	const struct lvm_node *top = find_group(group), *pv;
 	char name[LVM_NAME_SIZE], digits[20], id[39];
-	const char *disk;
-	uint64_t start, number;
+	const struct lvm_copy *disk;
+	uint64_t start, number, size;
 	int used = 0;
 
 	if (sscanf(*at, " \"%127[^\"]\" , %19[0-9] %n", name, digits, &used) != 2 ||
@@ -324,16 +343,25 @@ static int add_stripe(const struct lvm_copy *group, uint64_t extent, const char 
 	pv = find(group, find(group, top, "physical_volumes"), name);
 	if (!pv)
 		return err_set(err, E_ROOT,
-			"on another LV (%s), which is not supported yet; if `pvmove` was cut short, let it end",
+			"on another LV (%s), which is not mapped here; if `pvmove` was cut short, let it end",
 			name);
 	get_string(group, pv, "id", id, sizeof(id));
 	if (!get_number(group, pv, "pe_start", &start))
 		return -E_FORMAT;
 	disk = find_disk(group, id);
-	if (!disk || has_word(group, pv, "flags", "MISSING"))
+	if (!disk)
 		return err_set(err, E_ROOT, "a disk is missing (PV %s): connect it", id);
-	return buf_printf(
-		ret, " %s %llu", disk, (unsigned long long)(start + number * extent));
+	if (has_word(group, pv, "flags", "MISSING"))
+		return err_set(err, E_ROOT,
+			"a disk is missing no more, but marked so: `vgextend --restoremissing %s %s`",
+			group->name, disk->member->path);
+	start += number * extent;
+	size = disk->member->size_bytes / LVM_SECTOR;
+	if (size && (start > size || length > size - start))
+		return err_set(err, E_ROOT,
+			"%s is shorter than its PV: give it its old size back, and change nothing else",
+			disk->member->path);
+	return buf_printf(ret, " %s %llu", disk->number, (unsigned long long)start);
 }
 
 static int add_segment(const struct lvm_copy *group, const struct lvm_node *segment,
@@ -346,7 +374,7 @@ static int add_segment(const struct lvm_copy *group, const struct lvm_node *segm
 
 	get_string(group, segment, "type", type, sizeof(type));
 	if (strcmp(type, "striped") != 0)
-		return err_set(err, E_ROOT, "type '%.*s' is not supported yet",
+		return err_set(err, E_ROOT, "type '%.*s' is not mapped here",
 			(int)strcspn(type, "+"), type); /* its flags */
 	if (!get_number(group, find_group(group), "extent_size", &extent) || !extent ||
 		!get_number(group, segment, "start_extent", &first) ||
@@ -362,8 +390,8 @@ static int add_segment(const struct lvm_copy *group, const struct lvm_node *segm
 	else
 		buf_printf(ret, "striped %llu %llu", (unsigned long long)stripes,
 			(unsigned long long)chunk);
-	while (stripes--)
-		TRY(add_stripe(group, extent, &at, ret, err));
+	for (uint64_t i = 0; i < stripes; i++)
+		TRY(add_stripe(group, extent, count * extent / stripes, &at, ret, err));
 	return buf_add_str(ret, "\n");
 }
 
@@ -377,6 +405,10 @@ static int check_snapshots(
 
 		if (node->value)
 			continue;
+		get_string(group, node, "external_origin", name, sizeof(name));
+		if (name[0] && is_named(lv, name))
+			return err_set(
+				err, E_ROOT, "it is the old state of a thin volume");
 		get_string(group, node, "origin", name, sizeof(name));
 		if (!name[0] || !is_named(lv, name))
 			continue;
@@ -398,6 +430,9 @@ static int add_segments(const struct lvm_copy *group, const struct lvm_node *lv,
 	struct lvm_volume *ret, struct err *err)
 {
 	TRY(check_snapshots(group, lv, err));
+	/* `lvconvert --splitmirrors --trackchanges` shows one, with the label of the whole. */
+	if (strstr(ret->name, "_rimage_"))
+		return err_set(err, E_ROOT, "it is an old half of a mirror");
 	for (size_t i = (size_t)(lv - group->nodes) + 1; i < lv->end;
 		i = group->nodes[i].end)
 		if (!group->nodes[i].value)

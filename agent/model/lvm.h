@@ -19,6 +19,12 @@
 #define LVM_SECTOR 512U
 #define LVM_NAME_SIZE 128U /* what device-mapper takes */
 
+/* The label of a physical volume is in one of its first sectors. */
+#define LVM_LABEL_BYTES (4 * LVM_SECTOR)
+
+/* Where the metadata areas are, in bytes, by that label; 0 for each that is not there. */
+void lvm_find_areas(const unsigned char front[LVM_LABEL_BYTES], uint64_t ret[2]);
+
 /* Where the text is in its area, and how large that is; in bytes. */
 struct lvm_place {
 	uint64_t offset, size, area_size;

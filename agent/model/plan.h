@@ -103,6 +103,10 @@ int plan_find_root(const struct facts *facts, const struct role_root *root,
 int plan_find_os(const struct facts *facts, const struct role_os *os,
 	const struct fact_partition **ret, struct err *err) MUST_USE;
 
+/* True when other is the disk, a volume on it, or a disk that a btrfs on it has grown onto. */
+bool plan_belongs_to(const struct facts *facts, const struct fact_disk *disk,
+	const struct fact_disk *other) MUST_USE;
+
 /* True when file systems here have the name, whether or not plan_find_root() refuses them. */
 bool plan_sees_root(const struct facts *facts, const struct role_root *root) MUST_USE;
 

@@ -81,7 +81,7 @@ static void describe_volumes(const struct facts *facts, char *text, size_t size)
 			text, size, "no partition on %zu disks", facts->disk_count);
 }
 
-/* The advice where the root is on a kind of storage that is not supported, so that the member has
+/* The advice where the root is on a kind of storage that the agent does not open, so that the member has
  * none of its own. */
 #define ADVICE_BEHIND                                                                    \
 	"a netboot leaves that to the OS's own initramfs where /boot is a partition of " \
@@ -94,7 +94,7 @@ struct candidate {
 
 /* The partitions that a role's root names. */
 struct matches {
-	size_t count; /* of file systems: arrays have labels and UUIDs, too */
+	size_t count; /* of file systems, and of containers that a role may name for their root */
 	struct candidate usable[2]; /* the first ones that can be a root */
 	size_t usable_count;
 	const struct fact_partition *member; /* the first that is part of something */
@@ -125,9 +125,12 @@ static void add_matches(const struct facts *facts, const struct role_root *root,
 				is_known(facts, ret, part))
 				continue;
 			member = storage_member_of(facts, part);
-			/* What a volume has is found there. */
-			ret->count += !storage_member_name(part->type) &&
-				      !(member && member->holder[0]);
+			/* What a volume has is found there, and an array may be called as its file system. */
+			ret->count += member == part
+					      ? root->partuuid ||
+							strcmp(part->type,
+								"linux_raid_member") != 0
+					      : !(member && member->holder[0]);
 			if (member)
 				ret->member = ret->member ? ret->member : part;
 			else if (ret->usable_count < ARRAY_LEN(ret->usable))
@@ -202,6 +205,9 @@ static int refuse_several_roots(const struct facts *facts, const struct matches 
 	name_root(facts, &matches->usable[0], first, sizeof(first));
 	if (matches->usable_count > 1)
 		name_root(facts, &matches->usable[1], second, sizeof(second));
+	else if (storage_member_of(facts, b) == b)
+		name_root(facts, &(struct candidate){storage_disk_of(facts, b), b},
+			second, sizeof(second));
 	if (!first[0] && !second[0])
 		(void)str_copy(first, sizeof(first),
 			"another disk, or take one of these out: nothing tells them apart");
@@ -233,7 +239,14 @@ static int refuse_absent_root(
 	if (facts_add_unclaimed(facts, "storage", &unclaimed) < 0)
 		return err_errno(err, ENOMEM, "look for root %s", asked);
 	describe_volumes(facts, seen, sizeof(seen));
-	if (storage_list_members(facts, members, sizeof(members)))
+	if (!storage_list_members(facts, members, sizeof(members)))
+		members[0] = '\0';
+	/* That has advice of its own, and without promenade the OS would start it. */
+	if (members[0] && storage_has_refused(facts))
+		return err_set(err, E_ROOT,
+			"root %s is on nothing that can be mounted here, but may be in %s; else correct os.root",
+			asked, members);
+	if (members[0])
 		return err_set(err, E_ROOT,
 			"root %s is on nothing that can be mounted here, but may be in %s; %s%sunless the OS's own initramfs is started for it, correct os.root of the role or boot this machine without promenade (ipxe/local.ipxe); found: %s",
 			asked, members, buf_text(&unclaimed), unclaimed.len ? "; " : "",
@@ -283,8 +296,7 @@ int plan_find_root(const struct facts *facts, const struct role_root *root,
 	return 0;
 }
 
-/* True for the disk, for volumes on it, and for disks that a btrfs on it has grown onto. */
-static bool belongs_to(const struct facts *facts, const struct fact_disk *disk,
+bool plan_belongs_to(const struct facts *facts, const struct fact_disk *disk,
 	const struct fact_disk *other)
 {
 	for (size_t i = 0; i < disk->partition_count; i++) {
@@ -331,7 +343,7 @@ int plan_find_os(const struct facts *facts, const struct role_os *os,
 		if (!role_root_is_named(&root) && own->partitions[i].number == number)
 			root.partuuid = own->partitions[i].partuuid;
 	for (size_t d = 0; d < facts->disk_count && rc == 0; d++)
-		if (belongs_to(facts, own, &facts->disks[d]))
+		if (plan_belongs_to(facts, own, &facts->disks[d]))
 			rc = array_append(&view.disks, &view.disk_count, &facts->disks[d],
 				sizeof(*own));
 	if (rc < 0)

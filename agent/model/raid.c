@@ -48,6 +48,7 @@ static void read_1(const struct mdp_superblock_1 *super, struct raid_member *ret
 	ret->disks = le32toh(super->raid_disks);
 	ret->features = le32toh(super->feature_map);
 	ret->events = le64toh(super->events);
+	ret->data_at = le64toh(super->data_offset) * 512;
 	for (unsigned int i = 0; i < count && i < RAID_NUMBERS_MAX; i++)
 		ret->roles[i] = le16toh(super->dev_roles[i]);
 }
@@ -75,6 +76,20 @@ bool raid_read(const void *bytes, uint64_t offset, struct raid_member *ret)
 	ret->minor = offset == 4096 ? 2 : offset == 0;
 	return le32toh(super.new.major_version) == 1 &&
 	       le64toh(super.new.super_offset) == offset / 512;
+}
+
+bool raid_is_remnant(const void *end, uint64_t end_offset, const void *front)
+{
+	const uint64_t seconds = (1ULL << 40) - 1;
+	struct mdp_superblock_1 inner, outer;
+	mdp_super_t old;
+
+	memcpy(&inner, front, sizeof(inner));
+	memcpy(&outer, end, sizeof(outer));
+	memcpy(&old, end, sizeof(old));
+	return le64toh(inner.data_offset) + le64toh(inner.data_size) > end_offset / 512 &&
+	       (le64toh(inner.ctime) & seconds) >=
+		       (old.major_version ? le64toh(outer.ctime) & seconds : old.ctime);
 }
 
 /* The bit of the place that member says the device with this number has; 0: none. */
@@ -113,7 +128,8 @@ struct members {
 };
 
 /* Whom an array has left behind, his superblock names one who went on. When it names nobody, or
- * only others whom the array has left behind too, he went on himself. */
+ * only others whom the array has left behind too, he went on himself. One who has dropped him
+ * since does not count: all disks of a mirror may have been replaced, one after the other. */
 static bool went_on_alone(const struct members *members, const struct raid_member *member)
 {
 	uint64_t others = 0;
@@ -123,10 +139,15 @@ static bool went_on_alone(const struct members *members, const struct raid_membe
 		return false;
 	for (unsigned int i = 0; i < RAID_NUMBERS_MAX; i++)
 		others |= i == member->number ? 0 : place_of(member, i);
-	for (size_t i = 0; i < members->count; i++)
-		if (!place_of(members->newest, members->items[i].number) ||
-			!is_fresh(members->newest, &members->items[i]))
-			others &= ~place_of(member, members->items[i].number);
+	for (size_t i = 0; i < members->count; i++) {
+		const struct raid_member *other = &members->items[i];
+
+		if (other->events > member->events && !place_of(other, member->number))
+			continue;
+		if (!place_of(members->newest, other->number) ||
+			!is_fresh(members->newest, other))
+			others &= ~place_of(member, other->number);
+	}
 	return !others;
 }
 
@@ -205,8 +226,11 @@ int raid_judge(const struct raid_member *members, size_t count, enum raid_lack l
 	name_places(all.newest, incomplete, lacks, sizeof(lacks));
 	if (!is_enough(all.newest, complete))
 		return err_set(err, E_ROOT,
-			"%s is missing or has failed, and the others have not all data: connect it",
-			lacks);
+			"%s is missing or has failed, and the others have not all data: connect it%s",
+			lacks,
+			(size_t)__builtin_popcountll(ret->use) == count
+				? ""
+				: "; `mdadm --assemble --force` in a rescue system takes back one that dropped out, at the cost of the last writes");
 	if (missing && lack != RAID_LACK_ANY && is_enough(all.newest, missing))
 		return err_set(err, E_ROOT,
 			"%s is missing and may have newer data: connect it, or set `os.degraded: allow` in the role",

@@ -29,6 +29,7 @@ struct raid_member {
 	unsigned int layout, disks; /* of the whole array */
 	unsigned int features;      /* MD_FEATURE_... */
 	uint64_t events;            /* grows with each change of the array's state */
+	uint64_t data_at;           /* where the data begins on this device, in bytes */
 	unsigned int number;        /* of this device */
 	uint16_t roles[RAID_NUMBERS_MAX]; /* by number: its place, or MD_DISK_ROLE_... */
 };
@@ -41,6 +42,10 @@ uint64_t raid_place(unsigned int place, uint64_t size_bytes) MUST_USE;
 /* Reads the RAID_SUPER_SIZE bytes from offset on. Sets all of ret but part. False when no
  * superblock that belongs there is among them. */
 bool raid_read(const void *bytes, uint64_t offset, struct raid_member *ret) MUST_USE;
+
+/* True when the RAID_SUPER_SIZE bytes at the end of a device, from end_offset on, are what an older array
+ * has left in the data of the one whose superblock is front. That of an array in an array ends before. */
+bool raid_is_remnant(const void *end, uint64_t end_offset, const void *front) MUST_USE;
 
 /* Whether an array starts that lacks disks which were in use when it ran last. */
 enum raid_lack {

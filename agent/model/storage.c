@@ -118,7 +118,7 @@ static bool has_volume_link(const struct fact_disk *disk,
 {
 	const char *map = strrchr(partition->path, '/');
 	unsigned int number = partition->number;
-	char part[2][16] = {"", ""}, links[3][300] = {""};
+	char part[2][16] = {"", ""}, links[4][300] = {""};
 
 	if (!disk->id[0] || !map)
 		return false;
@@ -136,6 +136,11 @@ static bool has_volume_link(const struct fact_disk *disk,
 	else
 		(void)snprintf(links[2], sizeof(links[2]), "/dev/disk/by-id/%s%s",
 			disk->id, part[1]);
+	/* RHEL's kpartx: mpatha2, and a "p" behind a name that ends in a digit. */
+	if (number && disk->path[0] && str_has_prefix(disk->id, "dm-uuid-mpath-"))
+		(void)snprintf(links[3], sizeof(links[3]), "%s%s", disk->path,
+			part[0] + !strchr("0123456789",
+					  disk->path[strlen(disk->path) - 1]));
 	for (size_t i = 0; i < ARRAY_LEN(links); i++)
 		if (strcmp(links[i], path) == 0)
 			return true;
@@ -246,7 +251,7 @@ static void describe_member(const struct fact_partition *member, char *text, siz
 			" of %s: name the file system on that (findmnt -no UUID /)",
 			member->holder);
 	else
-		(void)str_copy(text, size, ": not supported yet");
+		(void)str_copy(text, size, ": not opened here");
 }
 
 int storage_check_alone(const struct facts *facts, const struct fact_partition *partition,
@@ -386,6 +391,10 @@ int storage_check_devices(const struct facts *facts,
 				return err_set(err, E_ROOT,
 					"a btrfs on several devices, of which %s and %s are copies of one: take the wrong one out, or the two would be mixed",
 					a->path, b->path);
+		if (a->why[0])
+			return err_set(err, E_ROOT,
+				"a btrfs mirror whose halves %s may each have been written without the other: in a rescue system `wipefs -a` the one whose data you do not want, mount the other with `-o degraded`, and `btrfs replace` the missing one; if the older one was never mounted alone, start the OS without promenade and run `btrfs scrub start -B` instead",
+				a->why);
 	}
 	if (count == partition->devices)
 		return 0;

@@ -79,8 +79,8 @@ const struct fact_partition *storage_next_device(const struct facts *facts,
 	const struct fact_partition *partition,
 	const struct fact_partition *after) MUST_USE;
 
-/* Succeeds when every device of the partition's file system is there, and none twice.
- * Errors: E_ROOT, with a text that follows "it is". */
+/* Succeeds when every device of the partition's file system is there, none twice, and
+ * none has been written without another (host/volume/btrfs.h). Errors: E_ROOT, with a text that follows "it is". */
 int storage_check_devices(const struct facts *facts,
 	const struct fact_partition *partition, struct err *err) MUST_USE;
 

@@ -226,9 +226,10 @@ static void parse_message(const uint8_t *bytes, size_t len, struct dhcp_reply *r
 	str_make_printable(reply->message);
 }
 
-static int parse_fixed(
+int dhcp_parse_head(
 	const uint8_t *bytes, size_t len, struct dhcp_reply *reply, struct err *err)
 {
+	struct dhcp_value value;
 	uint32_t xid;
 
 	if (len < DHCP_OPTIONS_AT || len > DHCP_MESSAGE_MAX)
@@ -243,22 +244,21 @@ static int parse_fixed(
 	memcpy(&xid, bytes + 4, sizeof(xid));
 	reply->xid = ntohl(xid);
 	memcpy(reply->mac, bytes + 28, sizeof(reply->mac));
+	if (!dhcp_option_find(bytes, len, DHCP_OPTION_TYPE, &value) || value.len != 1)
+		return err_set(err, E_FORMAT, "DHCP reply: no message type, so BOOTP");
+	reply->type = value.bytes[0];
+	if (!dhcp_option_find(bytes, len, DHCP_OPTION_SERVER_ID, &value) ||
+		value.len != 4)
+		return err_set(err, E_FORMAT, "DHCP reply: no server identifier");
+	memcpy(reply->lease.server_id, value.bytes, 4);
 	return 0;
 }
 
 int dhcp_parse(const uint8_t *bytes, size_t len, struct dhcp_reply *ret, struct err *err)
 {
 	struct dhcp_reply reply = {0};
-	struct dhcp_value value;
 
-	TRY(parse_fixed(bytes, len, &reply, err));
-	if (!dhcp_option_find(bytes, len, DHCP_OPTION_TYPE, &value) || value.len != 1)
-		return err_set(err, E_FORMAT, "DHCP reply: no message type, so BOOTP");
-	reply.type = value.bytes[0];
-	if (!dhcp_option_find(bytes, len, DHCP_OPTION_SERVER_ID, &value) ||
-		value.len != 4)
-		return err_set(err, E_FORMAT, "DHCP reply: no server identifier");
-	memcpy(reply.lease.server_id, value.bytes, 4);
+	TRY(dhcp_parse_head(bytes, len, &reply, err));
 	if (reply.type == DHCP_NAK)
 		parse_message(bytes, len, &reply);
 	else if (reply.type != DHCP_OFFER && reply.type != DHCP_ACK)

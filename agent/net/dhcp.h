@@ -76,6 +76,10 @@ size_t dhcp_build(
  */
 void dhcp_client_id_text(const uint8_t mac[6], char text[128]);
 
+/* Of dhcp_parse() only type, xid, mac and server_id, of a reply of any type. */
+int dhcp_parse_head(const uint8_t *bytes, size_t len, struct dhcp_reply *reply,
+	struct err *err) MUST_USE;
+
 /* Parses the UDP payload of a reply. An optional option that is malformed counts as
  * missing. Errors: E_FORMAT for what is no usable OFFER, ACK or NAK: truncated, no server
  * identifier, an address that no host can have (proxyDHCP offers have 0.0.0.0). */

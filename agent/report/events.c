@@ -52,8 +52,8 @@ void report_set_facts(struct report *report, const struct facts *facts, const ch
 	const struct {
 		const char *key, *value;
 	} members[] = {{"uuid", facts->uuid}, {"serial", facts->serial},
-		{"mac", facts_boot_mac(facts)}, {"hostname", name},
-		{"ip", facts->lease.address}};
+		{"product", facts->product}, {"mac", facts_boot_mac(facts)},
+		{"hostname", name}, {"ip", facts->lease.address}};
 	json_t *node;
 
 	if (!report)
@@ -195,9 +195,9 @@ bool report_is_open(const struct report *report)
 }
 
 /* In the form of cloudinit/reporting/events.py, plus "node" (consumers ignore keys that
- * they do not know; servers.md#events). result and files may be NULL. */
+ * they do not know; servers.md#events). more is taken over, and may be NULL. */
 static int format_event(const struct report *report, struct buf *ret, const char *step,
-	const char *description, const char *result, json_t *files)
+	const char *description, const char *type, json_t *more)
 {
 	struct timespec now = {0, 0};
 	struct buf name CLEANUP(buf_done) = BUF_INIT;
@@ -205,12 +205,13 @@ static int format_event(const struct report *report, struct buf *ret, const char
 	int rc = buf_printf(&name, "promenade/%s", step);
 
 	(void)clock_gettime(CLOCK_REALTIME, &now);
-	event = json_pack("{s:o, s:o, s:s, s:s, s:f, s:o*, s:O*, s:O*}", "name",
+	event = json_pack("{s:o, s:o, s:s, s:s, s:f, s:O*}", "name",
 		json_text(buf_text(&name)), "description", json_text(description),
-		"event_type", result ? "finish" : "start", "origin", "promenade",
-		"timestamp", (double)now.tv_sec + (double)(now.tv_nsec / 1000) / 1e6,
-		"result", result ? json_string(result) : NULL, "files", files, "node",
+		"event_type", type, "origin", "promenade", "timestamp",
+		(double)now.tv_sec + (double)(now.tv_nsec / 1000) / 1e6, "node",
 		report->node);
+	if (more && json_object_update_new(event, more) < 0)
+		rc = -ENOMEM;
 	if (rc == 0)
 		rc = event ? json_add_line(ret, event) : -ENOMEM;
 	json_decref(event);
@@ -232,19 +233,18 @@ static void keep_event(struct report *report, const char *event)
 		report->lost++;
 }
 
+/* Takes more over. */
 static void add_event(struct report *report, const char *step, const char *description,
-	const char *result)
+	const char *type, json_t *more)
 {
 	struct buf json CLEANUP(buf_done) = BUF_INIT;
 
-	if (!report)
-		return;
-	if (format_event(report, &json, step, description, result, NULL) < 0 ||
-		json.len > EVENT_MAX) {
+	if (!report || (report->fd < 0 && strcmp(type, "progress") == 0))
+		json_decref(more);
+	else if (format_event(report, &json, step, description, type, more) < 0 ||
+		 json.len > EVENT_MAX)
 		report->lost++;
-		return;
-	}
-	if (report->fd >= 0)
+	else if (report->fd >= 0)
 		send_event(report, json.bytes);
 	else
 		keep_event(report, json.bytes);
@@ -252,7 +252,7 @@ static void add_event(struct report *report, const char *step, const char *descr
 
 void report_start(struct report *report, const char *step, const char *description)
 {
-	add_event(report, step, description, NULL);
+	add_event(report, step, description, "start", NULL);
 }
 
 void report_finish(struct report *report, const char *step, enum report_result result,
@@ -262,7 +262,29 @@ void report_finish(struct report *report, const char *step, enum report_result r
 		[REPORT_WARN] = "WARN",
 		[REPORT_FAIL] = "FAIL"};
 
-	add_event(report, step, description, words[result]);
+	add_event(report, step, description, "finish",
+		json_pack("{s:s}", "result", words[result]));
+}
+
+void report_add(struct report *report, enum report_kind kind, const char *step,
+	const char *description, json_t *more)
+{
+	static const char *const types[] = {[REPORT_KIND_START] = "start",
+		[REPORT_KIND_PROGRESS] = "progress",
+		[REPORT_KIND_FAIL] = "finish"};
+
+	if (kind == REPORT_KIND_FAIL) {
+		more = more ? more : json_object();
+		(void)json_object_set_new(more, "result", json_string("FAIL"));
+	}
+	add_event(report, step, description, types[kind], more);
+}
+
+void report_percent(struct report *report, const char *step, const char *description,
+	uint64_t done, uint64_t total)
+{
+	add_event(report, step, description, "progress",
+		total ? json_pack("{s:i}", "percent", (int)(done * 100 / total)) : NULL);
 }
 
 int report_post(struct env *env, const struct fetch_config *config,
@@ -282,8 +304,9 @@ int report_post_files(struct report *report, const struct fetch_config *config,
 	struct fetch_request request = {
 		.url = url, .limit = 65536, .body_type = "application/json"};
 
-	if (format_event(report, &json, event->step, event->description, "WARN",
-		    event->files) < 0)
+	if (format_event(report, &json, event->step, event->description, "finish",
+		    json_pack("{s:s, s:O*}", "result", "WARN", "files", event->files)) <
+		0)
 		return err_errno(err, ENOMEM, "report %s", event->step);
 	request.body_bytes = json.bytes;
 	request.body_len = json.len;

@@ -20,13 +20,15 @@
 
 enum report_result { REPORT_SUCCESS, REPORT_WARN, REPORT_FAIL };
 
+enum report_kind { REPORT_KIND_START, REPORT_KIND_PROGRESS, REPORT_KIND_FAIL };
+
 struct report;
 
 /* A reporter that keeps events until report_open(). Borrows env. Caller report_free()s.
  * Errors: -ENOMEM. */
 int report_new(struct env *env, struct report **ret, struct err *err) MUST_USE;
 
-/* Names the machine in every later event ("node": uuid, serial, mac, hostname, ip). */
+/* Names the machine in every later event ("node": uuid, serial, product, mac, hostname, ip). */
 void report_set_facts(struct report *report, const struct facts *facts, const char *name);
 
 /* Starts the sending child for url, unless it runs already; one for another URL is ended,
@@ -44,6 +46,15 @@ void report_start(struct report *report, const char *step, const char *descripti
 /* Event of type finish with its result. NULL report: nothing. */
 void report_finish(struct report *report, const char *step, enum report_result result,
 	const char *description);
+
+/* An event with the further members of the object more, which is taken over and may be NULL.
+ * Progress is not kept for a URL that is not known yet. NULL report: nothing. */
+void report_add(struct report *report, enum report_kind kind, const char *step,
+	const char *description, json_t *more);
+
+/* Progress with "percent", unless total is 0, which is unknown. NULL report: nothing. */
+void report_percent(struct report *report, const char *step, const char *description,
+	uint64_t done, uint64_t total);
 
 /* Posts one request by the caller itself, in a few tries; config is of a client that may
  * do other things as well. Blocks at most 15 s. Errors: those of fetch_small(). */

@@ -4,6 +4,7 @@
 #ifndef PROMENADE_REPORT_WAIT_NEWS_H
 #define PROMENADE_REPORT_WAIT_NEWS_H
 
+#include "base/wait.h"
 #include "report/events.h"
 #include "report/journal.h"
 
@@ -12,8 +13,7 @@ struct wait_news_sink {
 	struct report *report; /* NULL: there are no events */
 };
 
-/* For waits->tell(), with a struct wait_news_sink as its context. A machine that is held
- * has failed; any other wait is the start of something. */
-void wait_news_tell(void *context, const char *step, const char *state, const char *text);
+/* Sends the news of these waits to sink, which is borrowed; NULL: nowhere any more. */
+void wait_news_connect(struct waits *waits, struct wait_news_sink *sink);
 
 #endif

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "role/cluster_document.h"
 
+#include <string.h>
+
 #include "role/role_decode.h"
 #include "role/role_fields.h"
 #include "role/role_mistake.h"
@@ -21,6 +23,33 @@ static void check_machine(const struct tree_node *node,
 			"'advertiseAddress': only with 'role: control-plane'");
 }
 
+static bool is_same(const char *one, const char *other)
+{
+	return one == other || (one && other && strcmp(one, other) == 0);
+}
+
+/* One machine would take both roles. */
+static void check_match(const struct tree_node *machines,
+	const struct cluster_document *document, size_t index,
+	struct role_mistakes *mistakes)
+{
+	const struct role_match *own = &document->machines[index].match;
+	const struct tree_node *node = machines->first, *twin = NULL;
+
+	for (size_t i = 0; i < index; i++, node = node->next) {
+		const struct role_match *other = &document->machines[i].match;
+
+		if (!twin && (own->uuid || own->mac || own->serial) &&
+			is_same(own->uuid, other->uuid) &&
+			is_same(own->mac, other->mac) &&
+			is_same(own->serial, other->serial))
+			twin = node;
+	}
+	if (twin)
+		role_mistake_add(mistakes, tree_child(node, "match")->key_place,
+			"'match': the machine in line %u has the same", twin->place.line);
+}
+
 static void check_machines(const struct tree_node *machines,
 	const struct cluster_document *document, struct role_mistakes *mistakes)
 {
@@ -33,6 +62,7 @@ static void check_machines(const struct tree_node *machines,
 		const struct cluster_machine *machine = &document->machines[i];
 
 		check_machine(node, machine, mistakes);
+		check_match(machines, document, i, mistakes);
 		if (machine->bootstrap && first)
 			role_mistake_add(mistakes,
 				tree_child(node, "bootstrap")->key_place,
@@ -41,9 +71,6 @@ static void check_machines(const struct tree_node *machines,
 		if (machine->bootstrap && !first)
 			first = tree_child(node, "bootstrap");
 	}
-	if (!first)
-		role_mistake_add(mistakes, machines->key_place,
-			"'machines': one must have 'bootstrap: true', a control plane; the others join it");
 }
 
 static int parse(const char *bytes, size_t len, struct cluster_document *ret,
@@ -76,6 +103,20 @@ int cluster_document_parse(const char *bytes, size_t len, struct cluster_documen
 	*ret = made;
 	made = (struct cluster_document){.tree = {0}};
 	return 0;
+}
+
+bool cluster_document_is(const char *bytes, size_t len)
+{
+	const struct tree_format format = {.noun = "a document"};
+	struct role_mistakes mistakes = {.count = 0};
+	struct tree tree CLEANUP(tree_done) = {0};
+	const struct tree_node *kind;
+
+	if (tree_read(bytes, len, &format, &tree, &mistakes) < 0)
+		return false;
+	kind = tree_child(tree.root, "kind");
+	return kind ? is_same(kind->text, "Cluster")
+		    : tree_child(tree.root, "machines") != NULL;
 }
 
 void cluster_document_done(struct cluster_document *document)

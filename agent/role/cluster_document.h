@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The cluster document (kind: Cluster), from which `promenade render` makes everything
+ * The cluster document (kind: Cluster), from which `promenade serve` and `render` make everything
  * that a cluster's machines need: read with the tables and the strictness of the role.
  * What belongs to roles alone (os, node, ...) is checked here key by key and handed
  * through as the tree; whether a whole role has all that it needs is told once it is
@@ -21,6 +21,9 @@
  * holds the first. Errors: E_ROLE, E_TOO_BIG, -ENOMEM. */
 int cluster_document_parse(const char *bytes, size_t len, struct cluster_document *ret,
 	struct role_mistakes *mistakes, struct err *err) MUST_USE;
+
+/* True when the bytes are meant as a cluster document and not as a role, with or without mistakes. */
+bool cluster_document_is(const char *bytes, size_t len) MUST_USE;
 
 /* Frees everything and zeroes; takes a zeroed one. */
 void cluster_document_done(struct cluster_document *document);

@@ -11,6 +11,25 @@
 #include "role/role.h"
 #include "role/role_tree.h"
 
+struct cluster_serve {
+	char *link; /* serve.link */
+	char *address; /* serve.address */
+	char *listen; /* serve.listen */
+	unsigned int http_port; /* serve.httpPort */
+	unsigned int https_port; /* serve.httpsPort */
+	char *range; /* serve.dhcp.range */
+	char *router; /* serve.dhcp.router */
+	struct strlist dns; /* serve.dhcp.dns */
+	struct strlist relayed; /* serve.dhcp.relayed */
+	char *cmdline; /* serve.cmdline */
+	bool secure_boot; /* serve.secureBoot */
+	char *kernel; /* serve.kernel */
+	char *initramfs; /* serve.initramfs */
+	char *image; /* serve.image */
+	char *kubernetes_url; /* serve.sources.kubernetes */
+	char *cni_url; /* serve.sources.cni */
+};
+
 struct cluster_machine {
 	char *name; /* machines[].name */
 	enum role_node_role role; /* machines[].role */
@@ -30,6 +49,7 @@ struct cluster_document {
 	unsigned int credential_hours; /* validity.credentialHours */
 	unsigned int role_days; /* validity.roleDays */
 	uint64_t serial; /* serial */
+	struct cluster_serve serve; /* serve */
 	struct role defaults; /* only those keys */
 	struct cluster_machine *machines; /* machines */
 	size_t machine_count;

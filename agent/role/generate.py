@@ -235,11 +235,14 @@ def default_of(value):
 def roff(text):
     """Text in lines; `word` is bold and *word* italic."""
     def font(found):
+        if found[1] and len(found[1]) > 70:  # a URL that no line has room for
+            return r"\fB" + found[1].replace("-", r"\-").replace("/", r"/\:") + r"\fR"
         return (r"\fB" + found[1].replace("-", r"\-") if found[1] else r"\fI" + found[2]) + r"\fR"
 
     text = re.sub(r"`([^`]+)`|\*([^*\s]+)\*", font, text.replace("\\", r"\e")).replace('"', r"\(dq")
     lines = textwrap.wrap(text, 100, break_long_words=False, break_on_hyphens=False)
-    return "".join((r"\&" if line[0] in ".'" else "") + line + "\n" for line in lines)
+    text = "".join((r"\&" if line[0] in ".'" else "") + line + "\n" for line in lines)
+    return f".na\n{text}.ad\n" if r"/\:" in text else text
 
 
 def manual_keys(document):

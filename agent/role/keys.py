@@ -183,8 +183,8 @@ ABOUT_ROLE = (
     "What a machine shall become. promenade-role(5) is the reference. The agent also refuses what a schema cannot "
     "see: keys and paths that are given twice, anchors, aliases, tags, more than one document, more than 256 KiB.")
 ABOUT_CLUSTER = (
-    "`promenade render` makes of this all that the machines of a cluster need; promenade-cluster(5) is the "
-    "reference. The agent also refuses what a schema cannot see: names that are given twice, not exactly one "
+    "`promenade serve` and `render` make of this all that the machines of a cluster need; promenade-cluster(5) is the "
+    "reference. The agent also refuses what a schema cannot see: names that are given twice, more than one "
     "bootstrap machine, and a role that lacks something once defaults and machine are put together.")
 
 ROLE = [
@@ -244,7 +244,7 @@ ROLE = [
     Key("os.root", map_with("role_root"), "root", """
         The root file system. Required without `install`. With it, the root is looked for on the installed disk alone,
         and the default is the image's partition of the type "Linux root", else its ext4, xfs or btrfs with "root" in
-        the label, else its last one.
+        the label, else its ext4 or xfs with /etc and /usr, else its last one that may have these.
 
         Exactly one of `label`, `uuid`, `partuuid`, `lv` and `disk`.
 
@@ -517,12 +517,53 @@ def part_of_role(path, name):
     ]
 
 
+PORT = number(1, 65535)
+SERVE = [
+    Key("serve", map_with("cluster_serve"), "serve", """
+        Settings of `promenade serve`. A relative *file* is beside the document."""),
+    Key("serve.link", LINK_NAME, "link", """
+        The link of this host that leads to the machines. Default: the one in whose subnet `address`, `dhcp.range` or a
+        control plane is; else the only one that has an IPv4 address and a carrier; else that of the default route."""),
+    Key("serve.address", IPV4, "address", "Where the machines reach this host. Default: the link's address."),
+    Key("serve.listen", IPV4, "listen", "Where nginx listens, on a host behind address translation. Default: `address`."),
+    Key("serve.httpPort", PORT.default(8480), "http_port", "For kernel, initramfs, boot scripts and artifacts."),
+    Key("serve.httpsPort", PORT.default(8443), "https_port", "For roles, sealed credentials and events."),
+    Key("serve.dhcp", map_with(), None, """
+        DHCP. Default: the site's server gives the addresses, and this host adds where to boot from (proxy DHCP)."""),
+    Key("serve.dhcp.range", IPV4_RANGE, "range", """
+        Addresses that this host gives, for a network without a DHCP server. A machine keeps its address for good."""),
+    Key("serve.dhcp.router", IPV4, "router", "The router that goes with `range`. Default: this host."),
+    Key("serve.dhcp.dns", list_of(IPV4, 3), "dns", "The name servers that go with `range`. Default: none."),
+    Key("serve.dhcp.relayed", list_of(CIDR, 64), "relayed", """
+        Further IPv4 subnets, whose routers relay DHCP both to the site's server and to this host."""),
+    Key("serve.cmdline", BOOT_WORDS.default("console=tty0 console=ttyS0,115200"), "cmdline", """
+        Further words for the netboot kernel."""),
+    Key("serve.secureBoot", BOOL, "secure_boot", """
+        UEFI machines get Debian's signed shim and GRUB in the place of iPXE, so that they boot with Secure Boot on."""),
+    Key("serve.kernel", TEXT, "kernel", "The *file* of the netboot kernel. Default: the one that came with the program."),
+    Key("serve.initramfs", TEXT, "initramfs", "The *file* of its initramfs, from `make initramfs`. Default: likewise."),
+    Key("serve.image", TEXT, "image", """
+        The image of an OS for blank disks: a *file* or an https URL, in any format that `make image` takes. It becomes
+        `os.install.image` of each machine that names neither that nor `os.root` alone. Default: such a machine has
+        its OS on a file system with the label `root`."""),
+    Key("serve.sources", map_with(), None, "Where programs are fetched. Each file has its digest beside it, as *NAME*`.sha256`."),
+    Key("serve.sources.kubernetes", URL_HTTPS.default("https://dl.k8s.io/release"), "kubernetes_url", """
+        Has `v`*VERSION*`/bin/linux/amd64/kubelet`."""),
+    Key("serve.sources.cni", URL_HTTPS.default(
+        "https://github.com/containernetworking/plugins/releases/download/v1.8.0/cni-plugins-linux-amd64-v1.8.0.tgz"),
+        "cni_url", "The archive of the CNI plugins."),
+]
+
 CLUSTER = [
-    Key("apiVersion", constant("promenade/v1"), None, "Version of this format."),
-    Key("kind", constant("Cluster"), None, "What the document is."),
+    Key("apiVersion", one_of("promenade/v1"), None, "Version of this format."),
+    Key("kind", one_of("Cluster"), None, "What the document is."),
     Key("name", DNS_NAME.default("kubernetes"), "name", "Name of the cluster."),
-    Key("version", KUBE_VERSION.required(), "version", "Flags, files and objects are those of that version."),
-    Key("endpoint", ENDPOINT.required(), "endpoint", "Where everybody reaches the API."),
+    Key("version", KUBE_VERSION, "version", """
+        Flags, files and objects are those of that version. Default: the machines are prepared, and there is no
+        cluster."""),
+    Key("endpoint", ENDPOINT, "endpoint", """
+        Where everybody reaches the API. `promenade render` needs it. Default of `promenade serve`: port 6443 of the
+        machine that makes the cluster."""),
     Key("endpoints", list_of(ENDPOINT, 16), "endpoints", "Further API servers, which are tried in turn."),
     Member("", "struct role_cluster shared", "what all machines have in section cluster of their roles"),
     # kube/render/render_role.c copies these keys to each role.
@@ -532,8 +573,8 @@ CLUSTER = [
     LikeRole("leases", "shared.leases", "cluster.leases"),
     LikeRole("exposeCAKeys", "shared.expose_ca_keys", "cluster.exposeCAKeys"),
     Key("credentials", map_with(), None, """
-        Where machines get their credentials. Without it they are injected: as a systemd credential, or as a file
-        by iPXE."""),
+        Where machines get their credentials. Default of `promenade serve`: from there. With `promenade render` they
+        are injected without it: as a systemd credential, or as a file by iPXE."""),
     Key("credentials.url", URL_HTTPS.required(), "credentials_url", """
         Where the files that `promenade seal` makes are served. Each role then names its machine's file there."""),
     Key("validity", map_with(), None, "How long what is made stays valid."),
@@ -543,20 +584,24 @@ CLUSTER = [
     Key("validity.roleDays", number(1, 3650).default(30), "role_days", "How long a signed role is valid."),
     Key("serial", SERIAL, "serial", """
         Serial of all roles. Default: of signed roles the time of rendering, of others none."""),
+    *SERVE,
     Key("defaults", map_with(), None, """
         Keys of a role for all machines: `checks`, `os`, `node`, `network`, `artifacts`, `cni`, `report` and
         `ntp`."""),
     Member("", "struct role defaults", "only those keys"),
     *part_of_role("defaults", "defaults"),
-    Key("machines", maps("cluster_machine", 512).required(), "machines", """
-        The machines. Exactly one has `bootstrap: true`.
+    Key("machines", maps("cluster_machine", 1024).required(), "machines", """
+        The machines. One of them makes the cluster: see `bootstrap`.
 
         Beside these keys a machine may have those of `defaults`. Maps are put together key by key; all else is
         taken as a whole from the machine, and so is a `disk`. A machine that has `os.root` and no `os.install` keeps
         its OS: the `os.install` of `defaults` is not for it."""),
     Key("machines[].name", HOST_NAME.required(), "name", "Host name and Node name; each only once."),
     Key("machines[].role", NODE_ROLE.default("worker"), "role", "What the machine is in the cluster."),
-    Key("machines[].bootstrap", BOOL, "bootstrap", "This control plane makes the cluster; the others join it."),
+    Key("machines[].bootstrap", BOOL, "bootstrap", """
+        This control plane makes the cluster; the others join it. `promenade render` needs one such machine. Where there
+        is none, `promenade serve` takes the first control plane, else the first machine without `role`, and
+        remembers it."""),
     LikeRole("machines[].match", "match", "match", "Which machine this is.", required=True),
     Key("machines[].advertiseAddress", ADDRESS, "advertise_address", """
         Where the others reach this control plane. Default: the node's own address."""),

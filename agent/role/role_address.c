@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The checks of role_value.h that are about names of machines and addresses. */
 #include <arpa/inet.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/str.h"
@@ -99,6 +100,22 @@ const char *value_cidr(const char *text)
 		(slash[1] == '0' && slash[2]) || strlen(slash) > 4)
 		return wanted;
 	return value_address(address) ? wanted : NULL;
+}
+
+const char *value_ipv4(const char *text)
+{
+	return value_address(text) || strchr(text, ':') ? "an IPv4 address" : NULL;
+}
+
+const char *value_ipv4_range(const char *text)
+{
+	char first[16] = "";
+	int len = 0;
+
+	return sscanf(text, "%15[0-9.]-%n", first, &len) != 1 || !len ||
+			       value_ipv4(first) || value_ipv4(text + len)
+		       ? "two IPv4 addresses, like 10.0.0.100-10.0.0.199"
+		       : NULL;
 }
 
 const char *value_link_name(const char *text)

@@ -137,7 +137,8 @@ static const struct field *find_field(
 }
 
 /* The section beneath this one that knows the key, by the key of that section. */
-static const char *find_home(const struct field_section *section, const char *key)
+static const char *find_home(
+	const struct field_section *section, const char *key, bool is_deep)
 {
 	for (const struct field *field = section->fields; field->key; field++) {
 		const char *home;
@@ -146,7 +147,7 @@ static const char *find_home(const struct field_section *section, const char *ke
 			continue;
 		if (find_field(field->section, key))
 			return field->key;
-		home = find_home(field->section, key);
+		home = is_deep ? find_home(field->section, key, true) : NULL;
 		if (home)
 			return home;
 	}
@@ -189,7 +190,9 @@ static void refuse_key(struct role_decoder *decoder, const struct field_section 
 	const struct tree_node *entry, char *base)
 {
 	const char *nearest = nearest_key(section, entry->key);
-	const char *home = find_home(decoder->top, entry->key);
+	const char *below = find_home(section, entry->key, false);
+	const char *home = find_home(decoder->top, entry->key, true);
+	const bool is_of_top = find_field(decoder->top, entry->key);
 	const char *dot = strrchr(entry->key, '.');
 	struct role_shown shown = role_show(entry->key);
 	char keys[160];
@@ -209,14 +212,18 @@ static void refuse_key(struct role_decoder *decoder, const struct field_section 
 	} else if (strcmp(entry->key, "<<") == 0) {
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"merge key '<<': %s has none; write the keys out", decoder->noun);
+	} else if (below && !section->ignored) { /* likelier than a slip of the pen */
+		role_mistake_add(decoder->mistakes, entry->key_place,
+			"unknown key '%s' here; it belongs into '%s'%s", shown.text,
+			below, is_of_top ? ", or to the top level" : "");
 	} else if (nearest) {
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"unknown key '%s'; did you mean '%s'?", shown.text, nearest);
-	} else if (dot && find_home(decoder->top, dot + 1)) { /* as messages name it */
+	} else if (dot && find_home(decoder->top, dot + 1, true)) { /* as in messages */
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"unknown key '%s'; write each part of it as a key of its own, indented below the one before",
 			shown.text);
-	} else if (find_field(decoder->top, entry->key)) {
+	} else if (is_of_top) {
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"unknown key '%s' here; it belongs to the top level", shown.text);
 	} else if (home && (!section->ignored || strcmp(home, "network") == 0)) {

@@ -387,6 +387,33 @@ static const struct field_section map_validity = {.fields = (const struct field[
 	{.key = "roleDays", .type = FIELD_NUMBER, .min = 1, .max = 3650, .absent = 30, .offset = offsetof(struct cluster_document, role_days)},
 	{.key = NULL}}};
 
+static const struct field_section map_serve_dhcp = {.fields = (const struct field[]){
+	{.key = "range", .type = FIELD_TEXT, .check = value_ipv4_range, .offset = offsetof(struct cluster_serve, range)},
+	{.key = "router", .type = FIELD_TEXT, .check = value_ipv4, .offset = offsetof(struct cluster_serve, router)},
+	{.key = "dns", .type = FIELD_TEXTS, .check = value_ipv4, .max = 3, .offset = offsetof(struct cluster_serve, dns)},
+	{.key = "relayed", .type = FIELD_TEXTS, .check = value_cidr, .max = 64, .offset = offsetof(struct cluster_serve, relayed)},
+	{.key = NULL}}};
+
+static const struct field_section map_serve_sources = {.fields = (const struct field[]){
+	{.key = "kubernetes", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://dl.k8s.io/release", .offset = offsetof(struct cluster_serve, kubernetes_url)},
+	{.key = "cni", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://github.com/containernetworking/plugins/releases/download/v1.8.0/cni-plugins-linux-amd64-v1.8.0.tgz", .offset = offsetof(struct cluster_serve, cni_url)},
+	{.key = NULL}}};
+
+static const struct field_section map_serve = {.fields = (const struct field[]){
+	{.key = "link", .type = FIELD_TEXT, .check = value_link_name, .offset = offsetof(struct cluster_serve, link)},
+	{.key = "address", .type = FIELD_TEXT, .check = value_ipv4, .offset = offsetof(struct cluster_serve, address)},
+	{.key = "listen", .type = FIELD_TEXT, .check = value_ipv4, .offset = offsetof(struct cluster_serve, listen)},
+	{.key = "httpPort", .type = FIELD_NUMBER, .min = 1, .max = 65535, .absent = 8480, .offset = offsetof(struct cluster_serve, http_port)},
+	{.key = "httpsPort", .type = FIELD_NUMBER, .min = 1, .max = 65535, .absent = 8443, .offset = offsetof(struct cluster_serve, https_port)},
+	{.key = "dhcp", .type = FIELD_SECTION, .section = &map_serve_dhcp},
+	{.key = "cmdline", .type = FIELD_TEXT, .check = value_boot_words, .absent_text = "console=tty0 console=ttyS0,115200", .offset = offsetof(struct cluster_serve, cmdline)},
+	{.key = "secureBoot", .type = FIELD_BOOL, .offset = offsetof(struct cluster_serve, secure_boot)},
+	{.key = "kernel", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_serve, kernel)},
+	{.key = "initramfs", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_serve, initramfs)},
+	{.key = "image", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_serve, image)},
+	{.key = "sources", .type = FIELD_SECTION, .section = &map_serve_sources},
+	{.key = NULL}}};
+
 static const struct field_section map_defaults = {.fields = (const struct field[]){
 	{.key = "checks", .type = FIELD_SECTION, .partial = true, .section = &map_checks, .offset = offsetof(struct cluster_document, defaults.checks)},
 	{.key = "os", .type = FIELD_SECTION, .partial = true, .section = &map_os, .offset = offsetof(struct cluster_document, defaults.os)},
@@ -416,11 +443,11 @@ static const struct field_section map_machines = {.fields = (const struct field[
 	{.key = NULL}}, .item_size = sizeof(struct cluster_machine)};
 
 const struct field_section cluster_fields = {.fields = (const struct field[]){
-	{.key = "apiVersion", .type = FIELD_CONSTANT, .required = true, .choices = (const struct field_choice[]){{"promenade/v1", 0}, {NULL, 0}}},
-	{.key = "kind", .type = FIELD_CONSTANT, .required = true, .choices = (const struct field_choice[]){{"Cluster", 0}, {NULL, 0}}},
+	{.key = "apiVersion", .type = FIELD_CONSTANT, .choices = (const struct field_choice[]){{"promenade/v1", 0}, {NULL, 0}}},
+	{.key = "kind", .type = FIELD_CONSTANT, .choices = (const struct field_choice[]){{"Cluster", 0}, {NULL, 0}}},
 	{.key = "name", .type = FIELD_TEXT, .check = value_dns_name, .absent_text = "kubernetes", .offset = offsetof(struct cluster_document, name)},
-	{.key = "version", .type = FIELD_TEXT, .check = value_kube_version, .required = true, .offset = offsetof(struct cluster_document, version)},
-	{.key = "endpoint", .type = FIELD_TEXT, .check = value_endpoint, .required = true, .offset = offsetof(struct cluster_document, endpoint)},
+	{.key = "version", .type = FIELD_TEXT, .check = value_kube_version, .offset = offsetof(struct cluster_document, version)},
+	{.key = "endpoint", .type = FIELD_TEXT, .check = value_endpoint, .offset = offsetof(struct cluster_document, endpoint)},
 	{.key = "endpoints", .type = FIELD_TEXTS, .check = value_endpoint, .max = 16, .offset = offsetof(struct cluster_document, endpoints)},
 	{.key = "networking", .type = FIELD_SECTION, .section = &map_cluster_networking, .offset = offsetof(struct cluster_document, shared.networking)},
 	{.key = "images", .type = FIELD_SECTION, .section = &map_cluster_images, .offset = offsetof(struct cluster_document, shared.images)},
@@ -435,6 +462,7 @@ const struct field_section cluster_fields = {.fields = (const struct field[]){
 	{.key = "credentials", .type = FIELD_SECTION, .section = &map_credentials},
 	{.key = "validity", .type = FIELD_SECTION, .section = &map_validity},
 	{.key = "serial", .type = FIELD_NUMBER, .min = 1, .max = 9007199254740991, .wide = true, .offset = offsetof(struct cluster_document, serial)},
+	{.key = "serve", .type = FIELD_SECTION, .section = &map_serve, .offset = offsetof(struct cluster_document, serve)},
 	{.key = "defaults", .type = FIELD_SECTION, .section = &map_defaults},
-	{.key = "machines", .type = FIELD_ITEMS, .max = 512, .required = true, .section = &map_machines, .offset = offsetof(struct cluster_document, machines)},
+	{.key = "machines", .type = FIELD_ITEMS, .max = 1024, .required = true, .section = &map_machines, .offset = offsetof(struct cluster_document, machines)},
 	{.key = NULL}}};

@@ -190,6 +190,16 @@ static struct fault find_open(
 				       : "the bracket that opens here is not closed"};
 }
 
+/* Whether the last thing that was read is a [], to which a person has added entries below. */
+static bool has_filled_empty_list(const struct builder *builder, const char *line)
+{
+	const struct tree_node *list = builder->tree->newest;
+
+	return str_has_prefix(line, "- ") && list && list->kind == TREE_LIST &&
+	       list->key && !list->first && !builder->key && builder->depth &&
+	       builder->open[builder->depth - 1] != list;
+}
+
 /* After an error of the scanner or the parser, which both say what they looked for. */
 static struct fault find_fault(const struct builder *builder)
 {
@@ -221,6 +231,9 @@ static struct fault find_fault(const struct builder *builder)
 	line = copy_line(builder, mark, text, sizeof(text));
 	if (*text == '\t')
 		return (struct fault){line, "a tab; indent with spaces"};
+	if (has_filled_empty_list(builder, text))
+		return (struct fault){builder->tree->newest->place,
+			"the list has entries below; delete this []"};
 	if (value && strstr(parser->problem, "mapping values"))
 		return find_colon(value, line);
 	if (value && !value->plain && !builder->quoted)

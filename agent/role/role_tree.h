@@ -16,7 +16,7 @@
 #include "role/role_mistake.h"
 
 #define TREE_EVENTS_MAX 20000U /* node.md#yaml */
-#define TREE_ENTRIES_MAX 512U  /* of one map or list: bounds the search for duplicates */
+#define TREE_ENTRIES_MAX 1024U /* of one map or list: bounds the search for duplicates */
 #define TREE_KEY_MAX 255U
 
 /* TREE_REFUSED: already a mistake (alias, control character); decoding passes it by. */

@@ -384,6 +384,16 @@ const char *value_module(const char *text)
 	return is_made_of(text, ALNUM "_-", 1, 55) ? NULL : "the name of a kernel module";
 }
 
+const char *value_boot_words(const char *text)
+{
+	size_t len = strspn(text,
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 _-.,:=/@%+[]");
+
+	return !len || len > 1023 || text[len]
+		       ? "1 to 1023 letters, digits, blanks and _-.,:=/@%+[]"
+		       : NULL;
+}
+
 const char *value_cmdline(const char *text)
 {
 	size_t len = strlen(text);

@@ -35,6 +35,8 @@ bool value_parse_time(const char *text, int64_t *ret) MUST_USE;
 value_check value_host_name; /* at most 63 bytes: what Linux, and a label's value, hold */
 value_check value_dns_name;  /* RFC 1123 subdomain, at most 253 */
 value_check value_address;   /* IPv4 or IPv6, no zone */
+value_check value_ipv4;
+value_check value_ipv4_range; /* 10.0.0.100-10.0.0.199 */
 value_check value_address_or_name;
 value_check value_cidr; /* a subnet with its prefix length */
 value_check value_link_name;
@@ -71,7 +73,8 @@ value_check value_path; /* absolute, normalized, not in /proc /sys /dev /run, no
 value_check value_unit; /* name of a systemd unit */
 value_check value_sysctl_key;
 value_check value_module;
-value_check value_cmdline; /* printable ASCII */
+value_check value_cmdline;    /* printable ASCII */
+value_check value_boot_words; /* which iPXE and GRUB hand on as they are */
 
 /* Of Kubernetes and the engines */
 value_check value_word;  /* a driver or snapshotter: a-z 0-9 and hyphens */

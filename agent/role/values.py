@@ -71,6 +71,8 @@ HOST_NAME = _text("host_name", "a host name of at most 63 bytes: a-z, 0-9, hyphe
                   rf"^(?=.{{1,63}}$){_NAME}$")
 DNS_NAME = _text("dns_name", "a DNS name in lower case", rf"^(?=.{{1,253}}$){_NAME}$")
 ADDRESS = _text("address", "an IPv4 or IPv6 address", anyOf=_ADDRESSES)
+IPV4 = _text("ipv4", "an IPv4 address", rf"^{_IPV4}$")
+IPV4_RANGE = _text("ipv4_range", "two IPv4 addresses with a hyphen between them", rf"^{_IPV4}-{_IPV4}$")
 ADDRESS_OR_NAME = _text("address_or_name", "an address or a host name",
                         anyOf=[*_ADDRESSES, {"pattern": rf"^(?=.{{1,253}}$){_HOST_NAME}$"}])
 CIDR = _text("cidr", "a subnet with its prefix length",
@@ -132,6 +134,8 @@ SYSCTL_KEY = _text("sysctl_key", "a sysctl like `net.ipv4.ip_forward`", "^[A-Za-
                    maxLength=255)
 MODULE = _text("module", "the name of a kernel module", "^[A-Za-z0-9_-]{1,55}$")
 CMDLINE = _text("cmdline", "1 to 2047 printable ASCII characters", "^[ -~]{1,2047}$", field=_OTHER_SYNTAX)
+BOOT_WORDS = _text("boot_words", "1 to 1023 letters, digits, blanks and `_-.,:=/@%+[]`",
+                   r"^[A-Za-z0-9 _.,:=/@%+\[\]-]{1,1023}$")
 
 # Of Kubernetes and the engines
 WORD = _text("word", "a name of a-z, 0-9 and hyphens", "^[a-z0-9][a-z0-9-]{0,62}$")

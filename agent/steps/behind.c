@@ -9,6 +9,7 @@
 
 #include "base/fs.h"
 #include "crypto/secret.h"
+#include "formats/cpio.h"
 #include "host/mount.h"
 #include "model/storage.h"
 #include "steps/root/kexec.h"
@@ -18,9 +19,11 @@
 #define BOOT_DIR ROOT_TARGET_DEFAULT "/boot"
 
 /* In the initramfs, when the root is mounted. klibc has neither cp nor chmod. A file system of its
- * own, because initramfs-tools mounts /run noexec. */
+ * own, because initramfs-tools mounts /run noexec. It is started twice where another script reads
+ * conf.d again, as with iSCSI. */
 #define HAND_OVER                                                                        \
 	"#!/bin/sh\n"                                                                    \
+	"[ ! -d " KEXEC_BEHIND_DIR " ] || exit 0\n"                                      \
 	"mkdir -m 0700 /run/promenade\n"                                                 \
 	"mkdir -p " KEXEC_BEHIND_DIR "\n"                                                \
 	"mount -t tmpfs -o mode=0700,nosuid,nodev promenade " KEXEC_BEHIND_DIR           \
@@ -75,24 +78,9 @@
 	"ExecStartPre=" KEXEC_BEHIND_DIR "/promenade apply %s" KEXEC_BEHIND_DIR          \
 	"/role.yaml\n"
 
-/* A member of a "newc" archive (Documentation/driver-api/early-userspace/buffer-format.rst). */
-static void add(
-	struct buf *ret, const char *path, mode_t mode, const void *bytes, size_t len)
-{
-	static const char zeros[4];
-
-	buf_printf(ret, "070701%08x%08x%08x%08x%08x%08x%08zx%08x%08x%08x%08x%08zx%08x",
-		0U, (unsigned int)mode, 0U, 0U, 1U, 0U, len, 0U, 0U, 0U, 0U,
-		strlen(path) + 1, 0U);
-	buf_add(ret, path, strlen(path) + 1);
-	buf_add(ret, zeros, -ret->len % 4);
-	buf_add(ret, bytes, len);
-	buf_add(ret, zeros, -ret->len % 4);
-}
-
 static void add_text(struct buf *ret, const char *path, const char *text)
 {
-	add(ret, path, S_IFREG | 0700, text, strlen(text));
+	cpio_add(ret, path, S_IFREG | 0700, text, strlen(text));
 }
 
 /* What iPXE has added to our initramfs: credentials. */
@@ -110,7 +98,7 @@ static int add_injected(const struct env *env, struct buf *ret, struct err *err)
 		if (fs_stat(env->run_fd, path, false, &st) < 0 || !S_ISREG(st.st_mode))
 			continue;
 		TRY(fs_read(env->run_fd, path, FS_TEXT_MAX, &bytes, err));
-		add(ret, path, S_IFREG | 0600, bytes.bytes, bytes.len);
+		cpio_add(ret, path, S_IFREG | 0600, bytes.bytes, bytes.len);
 	}
 	return 0;
 }
@@ -120,7 +108,7 @@ int behind_pack(const struct step_context *context, const struct fact_partition 
 {
 	struct buf unit CLEANUP(buf_done) = BUF_INIT, agent CLEANUP(buf_done) = BUF_INIT;
 
-	add(ret, "promenade", S_IFDIR | 0700, "", 0);
+	cpio_add(ret, "promenade", S_IFDIR | 0700, "", 0);
 	buf_add_str(&unit, UNIT);
 	if (context->boot_is_half)
 		buf_printf(&unit, UNIT_OF_HALF, context->facts->uuid);
@@ -129,10 +117,11 @@ int behind_pack(const struct step_context *context, const struct fact_partition 
 	if (context->role_text) {
 		TRY(add_injected(context->env, ret, err));
 		TRY(env_read_program(context->env, &agent, err));
-		add(ret, "promenade/promenade", S_IFREG | 0700, agent.bytes, agent.len);
-		add(ret, "promenade/role.yaml", S_IFREG | 0600, context->role_text,
+		cpio_add(ret, "promenade/promenade", S_IFREG | 0700, agent.bytes,
+			agent.len);
+		cpio_add(ret, "promenade/role.yaml", S_IFREG | 0600, context->role_text,
 			context->role_len);
-		add(ret, "promenade/ca.pem", S_IFREG | 0600, buf_text(ca_pem),
+		cpio_add(ret, "promenade/ca.pem", S_IFREG | 0600, buf_text(ca_pem),
 			ca_pem->len);
 		buf_printf(&unit, UNIT_OF_ROLE,
 			ca_pem->len ? "--ca " KEXEC_BEHIND_DIR "/ca.pem " : "");
@@ -143,7 +132,7 @@ int behind_pack(const struct step_context *context, const struct fact_partition 
 	/* Folders that are missing are not made, and the file is passed over. */
 	add_text(ret, "lib/dracut/hooks/pre-pivot/99-promenade.sh", DRACUT);
 	add_text(ret, "var/lib/dracut/hooks/pre-pivot/99-promenade.sh", DRACUT);
-	add(ret, "TRAILER!!!", 0, "", 0);
+	cpio_add(ret, "TRAILER!!!", 0, "", 0);
 	return ret->failed || unit.failed
 		       ? err_errno(err, ENOMEM, "pack the role for the initramfs")
 		       : 0;
@@ -259,7 +248,7 @@ static bool starts_hidden_root(struct step_context *context,
 	       mount_boot(context, boot, data, NULL) == 0 &&
 	       kexec_find(context, ret, NULL) == 0 && ret->initrd[0] &&
 	       (has_hidden(facts, boot) || strcasestr(ret->cmdline, "iscsi")) &&
-	       (!known || kexec_is_noted(context));
+	       (!known || kexec_is_noted(context, NULL));
 }
 
 /* With a mirror, each disk has an EFI system partition of the OS, or shows the array's /boot. */
@@ -322,15 +311,15 @@ int behind_open(struct step_context *context, bool known,
 		context, *ret, context->boot_is_half ? look_data(*ret) : NULL, err);
 }
 
-bool behind_is_known(struct env *env, const struct facts *facts)
+bool behind_is_there(struct env *env, const struct facts *facts, bool known)
 {
 	const struct role role = {.name = NULL};
 	const struct plan plan = {.count = 0};
 	struct step_context context = {
 		.env = env, .facts = facts, .role = &role, .plan = &plan};
 	const struct fact_partition *boot;
-	bool known = find_boot(&context, true, &boot, NULL) == 0;
+	bool found = find_boot(&context, known, &boot, NULL) == 0;
 
 	IGNORE_RESULT(root_unmount(env, NULL));
-	return known;
+	return found;
 }

@@ -19,8 +19,8 @@
 int behind_open(struct step_context *context, bool known,
 	const struct fact_partition **ret, struct err *err) MUST_USE;
 
-/* True when an earlier boot has started such an OS here. Blocks on the disks. */
-bool behind_is_known(struct env *env, const struct facts *facts);
+/* True when there is such an OS; known as above. Blocks on the disks. */
+bool behind_is_there(struct env *env, const struct facts *facts, bool known);
 
 /* Makes the archive, a cpio for the kernel. Without context->role_text the unit only says that the
  * OS is up. boot: where the note is. ca_pem: who vouches for the servers of the role. ret: caller secret_done()s. Errors:

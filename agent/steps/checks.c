@@ -28,7 +28,12 @@ static int run_checks(struct step_context *context, bool later, struct err *err)
 		.later = later};
 
 	check_report_done(&checks->report);
-	return check_run(checks->source, &rules, &checks->report, err);
+	TRY(check_run(checks->source, &rules, &checks->report, err));
+	if (!checks->taken || later)
+		report_add(context->report, REPORT_KIND_PROGRESS, "nics",
+			"the network cards were checked",
+			check_nics_json(&checks->report));
+	return 0;
 }
 
 /* Runs the checks for the first gate; the other gates use the same report. */

@@ -9,7 +9,7 @@
 #          [kubelet=no|yes] [root=partition|lvm|md|multipath|luks]
 #        build.sh cloud=trixie|bookworm
 #   modules=no leaves /lib/modules empty, so that a role must bring the kernel's tree.
-#   root= other than partition has logical volumes, as Debian's installer makes them (volumes.sh).
+#   root= other than partition has logical volumes; those of lvm and md are by Debian's installer (volumes.sh).
 #   kubelet=yes has what kubelet and pods need, a /var that holds a control plane, and no Docker.
 #   cloud=SUITE is another machine: Debian's cloud image before its first boot (cloud.sh).
 #   image=yes makes of the same packages an image for os.install, with boot loaders (image.sh).

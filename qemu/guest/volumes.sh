@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=sh disable=SC2154
-# The part of disk.sh that lays a disk out as Debian's installer does with LVM under BIOS: /boot on
-# partition 1, and the group debian-vg on the logical partition 5. By $root:
-#   md         both partitions are mirrored on a second disk, mirror.raw
-#   multipath  the OS knows the disk as mpatha
-#   luks       partition 5 is encrypted; the initramfs has the key, because nobody types here
-# The OS's own lvm2 and mdadm judge at each boot what lvm.py and md.py write.
+# The part of disk.sh for a root in the group debian-vg, under BIOS. By $root:
+#   lvm, md    the empty disks that Debian's installer has made (partman/README.md) are filled
+#   multipath  an imitation of such a disk, which the OS knows as mpatha
+#   luks       one whose partition 5 is encrypted; the initramfs has the key, because nobody types here
+# The OS's own lvm2 judges at each boot what lvm.py writes for the imitations.
 
 boot_uuid=0d9f0a44-0000-4000-8000-00000000b007
 luks_uuid=0d9f0a44-0000-4000-8000-00000000015c
@@ -46,12 +45,11 @@ describe_stack() { # INITRD
 	more=$work/initrd
 	mkdir -p "$more/etc/mdadm" "$more/cryptroot" "$tree/etc/multipath"
 	case $root in
-	md)
-		for id in 0 1; do
-			part=a${id}a${id}a${id}a$id
-			echo "ARRAY /dev/md/$id metadata=1.2 UUID=$part:$part:$part:$part"
-		done >>"$tree/etc/mdadm/mdadm.conf"
+	lvm | md)
+		cp -R "$here/partman/$root/etc" "$tree"
+		[ "$root" != md ] || cat "$here/partman/md/arrays" >>"$tree/etc/mdadm/mdadm.conf"
 		cp "$tree/etc/mdadm/mdadm.conf" "$more/etc/mdadm/"
+		cp -R "$here/partman/$root/etc/initramfs-tools" "$more/conf"
 		;;
 	multipath)
 		printf 'defaults {\n\tuser_friendly_names yes\n}\n' >"$tree/etc/multipath.conf"
@@ -80,34 +78,46 @@ encrypt() { # START-MIB
 	done
 }
 
-make_volumes() {
-	release=$(basename "$tree"/boot/vmlinuz-* | cut -d - -f 2-)
-	write_fstab
-	ln -sf /dev/null "$tree/etc/systemd/zram-generator.conf" # the installer sets up no zram
-	write_menu "$release"
-	describe_stack "$tree/boot/initrd.img-$release"
-	mv "$tree/boot" "$work/boot"
-	mkdir "$tree/boot"
-	# In MiB: where /boot and the physical volume begin, behind the headers of their partitions.
-	case $root in
-	md) boot=2 pv=258 ;;
-	luks) boot=1 pv=273 ;;
-	*) boot=1 pv=257 ;;
-	esac
+fill_recorded() {
+	# One time for all inodes, so that the halves of a mirror are the same.
+	E2FSPROGS_FAKE_TIME=$(date +%s)
+	export E2FSPROGS_FAKE_TIME
+	tar -C "$out" --no-same-owner -xf "$here/partman/$root/disks.tar.xz"
+	while read -r folder start; do
+		[ -d "$work/$folder" ] || cp -a "$tree/$folder" "$work" # /home and /tmp, which are empty
+		"$here/fill.py" "$out/disk.raw" "$start" "$work/$folder"
+		[ "$root" != md ] || "$here/fill.py" "$out/mirror.raw" "$start" "$work/$folder"
+	done <"$here/partman/$root/places"
+}
+
+imitate() {
+	# In MiB: where the physical volume begins, behind the header of its partition.
+	pv=257
+	[ "$root" != luks ] || pv=273
 	root_mib=1280
 	end=$((pv + 1 + root_mib + var_mib + 64))
 	truncate -s "${end}M" "$out/disk.raw"
 	printf '%s\n' '1MiB,255MiB,83,*' 256MiB,,5 257MiB,,8e | sfdisk -q "$out/disk.raw"
-	make_ext4 boot "$work/boot" "$boot" 254
-	tune2fs -U "$boot_uuid" "$out/disk.raw?offset=$((boot * 1048576))" >/dev/null
+	make_ext4 boot "$work/boot" 1 254
+	tune2fs -U "$boot_uuid" "$out/disk.raw?offset=1048576" >/dev/null
 	"$here/lvm.py" "$out/disk.raw" "$pv" debian-vg root=$root_mib var="$var_mib" swap_1=64
 	make_ext4 root "$tree" $((pv + 1)) $root_mib
 	make_ext4 var "$work/var" $((pv + 1 + root_mib)) "$var_mib"
 	make_swap $((end - 64)) 64
 	[ "$root" != luks ] || encrypt 257
-	[ "$root" = md ] || return 0
-	cp --sparse=always "$out/disk.raw" "$out/mirror.raw"
-	sfdisk -q --disk-id "$out/mirror.raw" 0x2
-	"$here/md.py" 0 1 255 "$out/disk.raw" "$out/mirror.raw"
-	"$here/md.py" 1 257 $((end - 257)) "$out/disk.raw" "$out/mirror.raw"
+}
+
+make_volumes() {
+	release=$(basename "$tree"/boot/vmlinuz-* | cut -d - -f 2-)
+	write_fstab
+	ln -sf /dev/null "$tree/etc/systemd/zram-generator.conf" # the installer sets up no zram
+	describe_stack "$tree/boot/initrd.img-$release"
+	boot_uuid=$(sed -n 's,^UUID=\([^ ]*\) */boot .*,\1,p' "$tree/etc/fstab")
+	write_menu "$release"
+	mv "$tree/boot" "$work/boot"
+	mkdir "$tree/boot"
+	case $root in
+	lvm | md) fill_recorded ;;
+	*) imitate ;;
+	esac
 }

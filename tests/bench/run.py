@@ -75,7 +75,7 @@ def _without_firmware(path):
 
 def size_rows(build):
     """The agent and both sets against their limits."""
-    result = [rows.size("agent", os.path.getsize(os.path.join(build, "promenade")), AGENT_LIMIT)]
+    result = [rows.size("agent", os.path.getsize(os.path.join(build, "init")), AGENT_LIMIT)]
     for name, path in (("broadcom", os.path.join(build, "bench", "broadcom.cpio.zst")),
                        ("full", os.path.join(build, "initramfs.cpio.zst"))):
         limit, without = _limits(name)

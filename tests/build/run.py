@@ -325,7 +325,7 @@ class Agent(Case):
         words = ask(os.path.join(TOP, "Makefile"), "VERSION=$(VERSION) SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH)")
         tree = self.path("a-tree-of-another-name")
         listed = run("git", "-c", f"safe.directory={TOP}", "ls-files", "-co", "--exclude-standard", "Makefile",
-                     "agent", "initramfs", cwd=TOP)[1].splitlines()
+                     "agent", "initramfs", "ipxe", cwd=TOP)[1].splitlines()
         for name in listed:
             if os.path.exists(os.path.join(TOP, name)):
                 os.makedirs(os.path.join(tree, os.path.dirname(name)), exist_ok=True)

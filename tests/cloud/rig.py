@@ -210,12 +210,12 @@ class Machine:
         try:
             with open(f"/proc/{self.process.pid}/task/{self.process.pid}/children", encoding="ascii") as file:
                 children = file.read().split()
-        except FileNotFoundError:
-            return None
-        for child in children:
-            with open(f"/proc/{child}/comm", encoding="ascii") as file:
-                if file.read().strip() in ("systemd", "init"):
-                    return child
+            for child in children:
+                with open(f"/proc/{child}/comm", encoding="ascii") as file:
+                    if file.read().strip() in ("systemd", "init"):
+                        return child
+        except (FileNotFoundError, ProcessLookupError):
+            pass  # a program that comes before init has ended
         return None
 
     def call(self, *words):

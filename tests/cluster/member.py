@@ -30,7 +30,7 @@ version: "{version}"
 endpoint: https://192.0.2.10:6443
 machines:
 - {{name: cp1, role: control-plane, bootstrap: true, match: {{mac: "{mac}"}}, advertiseAddress: 192.0.2.10}}
-- {{name: w1, role: worker, match: {{mac: "{mac}"}}}}
+- {{name: w1, role: worker, match: {{serial: w1}}}}
 """
 ROLE = """apiVersion: promenade/v1
 kind: Role

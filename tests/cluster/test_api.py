@@ -2,16 +2,21 @@
 """kube/api/api and kube/etcd/etcd against the real kube-apiserver and the real etcd behind it; api.py and
 etcd.py have the servers that lie."""
 import concurrent.futures
+import fcntl
 import json
+import os
 import pathlib
 import re
+import shutil
 import signal
+import subprocess
 import tempfile
 import time
 import unittest
 
 import lab
 from cases import tool
+from worker import AGENT
 
 ONCE = ("deadline_ms=0",)  # one round: it ends with the server's answer, however late
 DEPLOYMENT = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "d", "namespace": "default"},
@@ -105,6 +110,40 @@ class ObjectsTest(RealTest):
         kind = {"apiVersion": "v1", "kind": "Nonsense", "metadata": {"name": "x"}}
         self.assertRegex(self.apply({**kind, "apiVersion": "nonsense.example/v1"}, options=ONCE),
                          "^E_NOT_FOUND apply Nonsense 'x': find kind 'Nonsense': ")
+
+    @unittest.skipIf(os.geteuid(), "promenade serve needs root")
+    def test_serve_says_what_the_cluster_says(self):
+        """Of more nodes than one answer has, by the admin.conf that it makes. It starts no servers, for the lock is held."""
+        def status(ready):
+            return {"conditions": [{"type": "MemoryPressure", "status": "True"},
+                                   {"type": "Ready", "status": str(ready), "reason": "No\x1bCNI\nn0 Forged"}]}
+        names, site = [f"n{i}" for i in range(60)], self.folder / "site"
+        machines = [{"name": name, "match": {"serial": name}} for name in (*names, "absent")]
+        document = self.write("site.yaml", {
+            "version": self.lab.version()[1:], "endpoint": self.lab.local_endpoint, "archives": [], "machines": machines,
+            "serve": {"link": "lo", "kernel": "site.yaml", "initramfs": "site.yaml"},
+            "defaults": {"cni": {"plugins": []}, "node": {"kubelet": {"binary": "/usr/bin/kubelet"}}}})
+        shutil.copytree(self.lab.pki, site / "pki")
+        subprocess.run([AGENT, "serve", "--write", document], check=True, stdout=subprocess.DEVNULL)
+        (site / "released").mkdir()
+        (site / "released/n0").touch()
+        self.lab.signal("kube-controller-manager", signal.SIGSTOP)  # it would miss their kubelets
+        self.addCleanup(self.lab.signal, "kube-controller-manager", signal.SIGCONT)
+        self.lab.kubectl("create", "--validate=false", "-f", self.write("nodes.json", {"apiVersion": "v1", "kind": "List", "items": [
+            {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}, "status": status(name != "n9")}
+            for name in (*names, "other")]}))
+        with (site / "serve/lock").open("w") as lock, (site / "said").open("w") as out:
+            fcntl.lockf(lock, fcntl.LOCK_EX)
+            with subprocess.Popen([AGENT, "serve", document], stdin=subprocess.DEVNULL, stdout=out, stderr=out) as serve:
+                try:
+                    said = (site / "said").read_text
+                    self.until(said, r"(?s)59 of 61 machines are Ready.*\nn9 +NotReady \(No\\x1bCNI\)\n")
+                    self.lab.kubectl("patch", "node", "n9", "--subresource=status", "-p", json.dumps({"status": status(True)}))
+                    self.until(said, r"60 of 61 machines are Ready\nn9 +Ready\n")
+                finally:
+                    serve.terminate()
+        self.assertEqual(serve.returncode, 0, said())
+        self.assertNotIn("Forged", said())
 
     def test_tokens(self):
         self.assertRegex(self.by_token(self.lab.token, "get", "/api/v1/nodes"),

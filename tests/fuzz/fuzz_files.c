@@ -186,7 +186,10 @@ static void try_journal(struct env *env)
 
 	if (wait_list(env->run_fd, 0, &waits) == 0 &&
 		read_journal(env, "/", &text, &err) == 0)
-		demand(render(text.bytes, &waits, env->random_seed, &out) == 0);
+		demand(render(text.bytes, &waits,
+			       &(struct options){.json = env->random_seed,
+				       .svg = text.len % 3 == 0},
+			       &out) == 0);
 }
 
 /* What cloud-init and a cloud say of the machine gets into names and onto consoles. */

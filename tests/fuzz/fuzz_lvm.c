@@ -48,8 +48,13 @@ static void read_area(const uint8_t *bytes, size_t len)
 {
 	unsigned char header[LVM_SECTOR] = {0};
 	struct lvm_place text;
+	unsigned char front[LVM_LABEL_BYTES] = {0};
+	uint64_t areas[2];
 	uint32_t sum;
 
+	memcpy(front, bytes, len < sizeof(front) ? len : sizeof(front));
+	memcpy(front, "LABELONE", 8);
+	lvm_find_areas(front, areas);
 	memcpy(header, bytes, len < sizeof(header) ? len : sizeof(header));
 	sum = htole32(lvm_checksum(header + 4, sizeof(header) - 4));
 	memcpy(header, &sum, sizeof(sum));

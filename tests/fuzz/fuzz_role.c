@@ -81,14 +81,14 @@ static void check_document(const struct cluster_document *document)
 {
 	size_t bootstrap = 0;
 
-	demand(document->name && document->machine_count > 0);
+	demand(document->name);
 	for (size_t i = 0; i < document->machine_count; i++) {
 		const char *name = document->machines[i].name;
 
 		demand(name && *name && !strchr(name, '/')); /* it becomes a file's */
 		bootstrap += document->machines[i].bootstrap;
 	}
-	demand(bootstrap == 1);
+	demand(bootstrap <= 1);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)

@@ -148,6 +148,8 @@ MISTAKES = {
     "a required key misspelt": ("name:", "^Name:"),
     "one of several keys misspelt": ("label:", "^lable:"),
     "a key of an entry misspelt": ("sha256:", "^sha265:"),
+    "entries below an empty list": ("artifacts:\n", "artifacts: ^[]\n"),
+    "entries below an empty list, not indented": ("[10.0.0.1, 10.0.0.2]", "^[]\n- 10.0.0.1"),
     # the whole document
     "conflict of a merge": ("os:\n", "^<<<<<<< HEAD\nos:\n"),
     "end of a conflict": ("os:\n", "^>>>>>>> other\nos:\n"),
@@ -209,6 +211,7 @@ FOLLOW = {
     "indent this line like the text above": put(lambda old, _: 8 * " " + old),
     "did you mean '(.*)'": put(lambda old, match: match[1] + old[old.index(":"):]),
     "delete this line": without_line,
+    r"delete this \[\]": put(lambda *_: ""),
     "write it in quotes: (\".*\")$": put(lambda _, match: match[1]),
     "in quotes; write (\".*\")$": put(lambda _, match: match[1]),
     "type a plain one in its place": put(lambda old, _: " " + old[1:]),

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """What kexec starts of an installed OS. A case is a folder of tests/golden/kexec: target/ has the configuration of its
-boot loader, `kernels` the paths of kernels and initramfs, expected what is found for the root of `facts`. UPDATE=1
-writes `expected` anew: read the diff."""
+boot loader, `kernels` the paths of kernels and initramfs, expected what is found for the root of `facts`. A file
+`uefi` gives the machine that firmware. UPDATE=1 writes `expected` anew: read the diff."""
 import difflib
 import os
 import pathlib
@@ -21,6 +21,8 @@ def find(program, case, work):
         (work / "target" / path).parent.mkdir(parents=True, exist_ok=True)
         (work / "target" / path).touch()
     (work / "run/proc/self").mkdir(parents=True)
+    if (case / "uefi").exists():
+        (work / "run/sys/firmware/efi").mkdir(parents=True)
     (work / "run/proc/self/mountinfo").touch()
     (work / "run/proc/cmdline").write_text("quiet panic=30 console=tty0 console=ttyS0,115200 promenade.role=https://a/b\n")
     facts = case / "facts" if (case / "facts").exists() else CASES / "facts"

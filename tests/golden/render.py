@@ -253,6 +253,10 @@ def case_mistakes(folder):
     assert status == 2 and "machine 'cp-01'" in err and "'root' is missing" in err, err
     status, _, err = render(folder, text=document(version="1.39.0"))
     assert status == 1 and "1.20 to 1.38" in err, err
+    for line, wanted in (("    bootstrap: true\n", "one must have 'bootstrap: true'"),
+                         ("endpoint: https://api.example:6443\n", "'endpoint' is missing")):
+        status, _, err = render(folder, text=document().replace(line, ""))
+        assert status == 2 and wanted in err, err
     assert not os.path.exists(f"{folder}/out"), "something was written"
     assert run(AGENT, "render", "--out", f"{folder}/out")[0] == 2
     status, _, err = run(AGENT, "render", "--cluster", f"{folder}/none", "--out", f"{folder}/out")

@@ -189,10 +189,8 @@ def packing_cases():
             ("magic-only", packed[:6], "does not unpack|no tar|damaged|to nothing"),
             ("packed-twice", squeeze(packed, command), "packed twice|no tar"),
             ("packed-otherwise", squeeze(packed, other), "no tar"),
+            ("flipped", packed[:9000] + bytes([packed[9000] ^ 255]) + packed[9001:], "does not unpack|damaged|no tar"),
         ]
-        if compression != "gz":  # libarchive does not check gzip's CRC; the digest is there for that
-            cases.append(("flipped", packed[:9000] + bytes([packed[9000] ^ 255]) + packed[9001:],
-                          "does not unpack|damaged|no tar"))
         # As gzip and bzip2, but not xz and zstd.
         for name, more in ("zeros", bytes(5001)), ("junk", b"junk"), ("tar", good):
             if compression in ("gz", "bz2"):

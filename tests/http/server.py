@@ -184,6 +184,7 @@ class Authority:
 
     def __init__(self, folder, name, issuer=None, more=""):
         self.folder, self.name = folder, name
+        self.lock = threading.Lock()
         os.makedirs(os.path.join(folder, name + ".d"))
         if issuer:
             issuer.issue(name, more="basicConstraints=critical,CA:TRUE\n" + more)
@@ -214,10 +215,11 @@ class Authority:
         self.openssl("req", "-new", "-key", name + ".key", "-subj", "/CN=" + name, "-out", name + ".csr")
         with open(self.path(name + ".ext"), "w", encoding="ascii") as ext:
             ext.write(f"subjectAltName={san}\n{more}\n")
-        self.openssl("ca", "-batch", "-notext", "-config", self.name + ".cnf", "-cert",
-                     self.name + ".pem", "-keyfile", self.name + ".key", "-in", name + ".csr",
-                     "-extfile", name + ".ext", "-startdate", start, "-enddate", end, "-out",
-                     name + ".crt")
+        with self.lock:  # cases run side by side, and "openssl ca" renames its index without a lock
+            self.openssl("ca", "-batch", "-notext", "-config", self.name + ".cnf", "-cert",
+                         self.name + ".pem", "-keyfile", self.name + ".key", "-in", name + ".csr",
+                         "-extfile", name + ".ext", "-startdate", start, "-enddate", end, "-out",
+                         name + ".crt")
         with open(self.path(name + ".both"), "wb") as both:
             for part in (".crt", ".key"):
                 with open(self.path(name + part), "rb") as data:

@@ -22,7 +22,7 @@ def use(kernel, build):
 
 def agent():
     """The agent where it was built, else a program of the largest size that it may have."""
-    path = os.path.join(PLACE["build"], "promenade")
+    path = os.path.join(PLACE["build"], "init")
     if os.path.exists(path):
         return path
     stand_in = os.path.join(PLACE["build"], "agent-stand-in")

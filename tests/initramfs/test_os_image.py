@@ -98,6 +98,8 @@ class OsImage(unittest.TestCase):
                 ("head -c 4M good >in", "ends after 4194304 of its 8388608 bytes"),
                 ("qemu-img convert -O qcow2 good in; truncate -s -128K in", "cut short or damaged"),
                 ("qemu-img convert -O vmdk good in; truncate -s -128K in", "cut short or damaged"),
+                ("qemu-img convert -O vdi good in; truncate -s -128K in", "cut short or damaged"),
+                ("python3 -m zipfile -c in good", "unpack it first"),
                 ("gzip <good | head -c 2000 >in", "gzip cannot unpack"),
                 ("cp good in; echo x | put in 1100", "GPT is damaged"),
                 ("cp good in; head -c 512 /dev/zero | put in 0", "GPT is damaged"),

@@ -61,11 +61,11 @@ class Disk:
         return int(pathlib.Path("/sys/block", os.path.basename(self.loop), "stat").read_text("ascii").split()[6])
 
     @contextlib.contextmanager
-    def mounted(self):
-        """The file system of partition 1."""
+    def mounted(self, number=1):
+        """The file system of that partition."""
         place = self.path.with_suffix(".mounted")
         place.mkdir(exist_ok=True)
-        run("mount", self.loop + "p1", str(place))
+        run("mount", f"{self.loop}p{number}", str(place))
         try:
             yield place
         finally:

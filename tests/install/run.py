@@ -17,6 +17,7 @@ import sys
 import threading
 import time
 import unittest
+import uuid
 import zlib
 
 import disks
@@ -26,8 +27,11 @@ TOOL = os.path.join(rig.TOP, "build/host/install/install_one")
 WORK = pathlib.Path("/run/install")  # in the memory of these namespaces
 KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIG5vdCBhIGtleQ ops"
 NOISE = random.Random(1).randbytes(24 * MIB)
-SHARED = {"etc/machine-id": b"0" * 31 + b"1\n", "etc/ssh/ssh_host_ed25519_key": b"everybody's", "etc/ssh/sshd_config": b"",
+SKIPPED = b"\x5e\x2a\x4d\x18\1\0\3\0" + bytes(0x30001)  # a frame of zstd that holds no data
+SHARED = {"etc/machine-id": b"0" * 31 + b"1\n", "etc/ssh/ssh_host_ed25519_key": b"everybody's", "usr/sbin/sshd": b"",
           "usr/bin/cloud-init": b"", "root/.ssh/authorized_keys": b"ssh-rsa AAAAB3 builder"}
+NAMES = {"etc/iscsi/initiatorname.iscsi": "InitiatorName=iqn.2016-04.com.open-iscsi:", "etc/nvme/hostid": "",
+         "etc/nvme/hostnqn": "nqn.2014-08.org.nvmexpress:uuid:"}
 CLUSTER = """{apiVersion: promenade/v1, kind: Cluster, version: "1.34.2", endpoint: "https://192.0.2.9:6443",
 defaults: {node: {engine: {name: containerd}}}, machines: [{name: node-1, match: {serial: A}},
 {name: cp, role: control-plane, bootstrap: true, advertiseAddress: 192.0.2.9, match: {serial: B}}]}"""
@@ -37,8 +41,8 @@ def sha(data):
     return hashlib.sha256(data).hexdigest()
 
 
-def zstd(data):
-    return subprocess.run(["zstd", "-c"], input=data, capture_output=True, check=True).stdout
+def zstd(data, *options):
+    return subprocess.run(["zstd", "-c", *options], input=data, capture_output=True, check=True).stdout
 
 
 def patched(image, at, data):
@@ -146,11 +150,21 @@ class Step(Site):
     def test_compressions(self):
         half = len(self.image) // 2
         for pack in (bytes, gzip.compress, bz2.compress, zstd, lambda data: lzma.compress(data, preset=1),
-                     lambda data: zstd(data[:half]) + zstd(data[half:]), lambda data: gzip.compress(data) + bytes(9 * MIB)):
+                     lambda data: zstd(data[:half]) + zstd(data[half:]), lambda data: gzip.compress(data) + bytes(9 * MIB),
+                     lambda data: SKIPPED + zstd(data[:half]) + SKIPPED + zstd(data[half:]) + SKIPPED):
             self.disk.fill(bytes(2 * MIB) + NOISE[:21 * MIB] + bytes(MIB))
             self.role(pack(self.image))
             self.assertRegex(self.install(), "which is blank\n$")
             self.check_whole()
+
+    def test_matches_across_the_end_of_the_ring(self):
+        """Frames of odd lengths, with windows that the ring can hold and then with one that it cannot."""
+        self.use(self.new_disk(48, name="large"))
+        image = disks.make_image(WORK / "made", 44)[:8 * MIB] + NOISE[:4 * MIB - 999] * 9
+        first = zstd(image[:7 * MIB + 5]) + zstd(image[7 * MIB + 5:30 * MIB + 77], "--long=22")
+        self.role(first + zstd(image[30 * MIB + 77:], "--long=24"))
+        self.install()
+        self.assertEqual(sha(self.disk.path.read_bytes()[MIB:43 * MIB]), sha(image[MIB:43 * MIB]))
 
     def test_zeros_over_old_bytes(self):
         """On a disk that makes them itself, and on one that cannot: ramfs has no holes."""
@@ -174,6 +188,24 @@ class Step(Site):
         self.assertEqual(Careless.answers, 2)
         self.check_whole()
 
+    def test_a_killed_child_is_not_the_images_fault(self):
+        with http.server.HTTPServer(("127.0.0.1", 0), Slow) as server:
+            Slow.data = self.image
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+            self.role(self.image, url=f"'http://127.0.0.1:{server.server_port}/'")
+            before = self.disk.sectors_written()
+            with subprocess.Popen([TOOL, WORK / "system", f"{self.servers.files}/role.yaml"], env={},
+                                  stdout=subprocess.PIPE, text=True) as tool:
+                while self.disk.sectors_written() == before and tool.poll() is None:
+                    time.sleep(0.01)
+                os.kill(int(pathlib.Path(f"/proc/{tool.pid}/task/{tool.pid}/children").read_text("ascii")), signal.SIGKILL)
+                self.assertRegex(tool.stdout.read(), "was killed; .*memory")
+            server.shutdown()
+
+    def test_a_file_far_larger_than_the_disk(self):
+        os.truncate(f"{self.servers.files}/image", 1 << 40)
+        self.check_refused("allowed; is that the right file")
+
     def test_mirrors_with_other_bytes(self):
         packed = zstd(self.image)
         wrong = [b"<html>", b"", packed[:-9000], disks.make_image(WORK / "made", sector=4096),
@@ -188,6 +220,12 @@ class Step(Site):
 
     def test_nothing_is_destroyed_for_a_role_that_cannot_end_well(self):
         self.install()
+        (WORK / "boot").write_bytes(self.image + bytes(3 * MIB))
+        run("e2label", f"{WORK}/boot?offset={2 * MIB}", "boot")
+        boot = patched((WORK / "boot").read_bytes(), 1152, b"T" * 32 + b"".join(
+            (mib * 2048 - end).to_bytes(8, "little") for mib, end in ((8, 0), (10, 1))))
+        luks = patched(boot, 8 * MIB, b"LUKS\xba\xbe\0\1")
+        squashfs = patched(boot, 8 * MIB, b"hsqs" + bytes(24) + b"\4")
         tool = "artifacts: [{url: '%s', sha256: '%s', path: /opt/tool}]"
         join = ("cluster: {action: join, endpoint: 'https://%s', caCertHashes: ['sha256:" + sha(b"") + "'], "
                 f"credential: {{url: '{self.servers.base}/secret'}}}}")
@@ -199,12 +237,19 @@ class Step(Site):
                 (self.image, {"rest": join % f"{rig.SERVER}:{rig.PORT}"}, "not ready without"),
                 (self.image[:5 * MIB + 7], {}, "ends before its last partition"),
                 (zstd(self.image)[:-9000], {}, "damaged or cut short"),
+                (zstd(self.image)[:-4] + b"sum!", {}, "damaged or cut short"),
+                (zstd(self.image) + b"junk", {}, "damaged or cut short"),
+                (gzip.compress(self.image, 0).replace(NOISE[:8], bytes(8)), {}, "damaged or cut short"),
                 (self.image[:1100] + b"x" + self.image[1101:], {}, "damaged partition table"),
                 (self.image[2 * MIB:], {}, "no disk with a GUID partition table; .*make image"),
                 (self.image[:2 * MIB] + NOISE[:6 * MIB], {}, "no partition of the image holds ext4"),
                 (self.image, {"root": "root: {label: old},"}, "os.root names no file system of the image"),
                 (self.image, {"root": "root: {lv: vg/root},"}, "os.root names no file system of the image"),
                 (self.image[:2 * MIB] + lvm_label().ljust(6 * MIB, b"\0"), {}, "on LVM; name it"),
+                (luks, {}, "root is a LUKS volume"),
+                (patched(squashfs, 1152, uuid.UUID("4f68bce3-e8cd-4db1-96e7-fbcaf984b709").bytes_le), {}, "another kind"),
+                (patched(self.image, 1024, uuid.UUID("b921b045-1df0-41c3-af44-4c6f280d3fae").bytes_le), {}, "for arm64"),
+                (luks, {"root": "root: {label: inside},"}, "root is a LUKS volume"),
                 (b"QFI\xfb" + NOISE[:999], {}, "qcow2.*digest into the role .E_INSTALL"),
                 (zstd(disks.make_image(WORK / "made", 25)), {}, "needs 25 MiB")):
             self.role(image, "generation: 2", **more)
@@ -284,6 +329,58 @@ class Step(Site):
         self.install()
         self.assertIn("-8001-B007-", self.disk.table()["id"])
 
+    def test_a_root_without_a_label_before_data(self):
+        """With blocks of 4 KiB, a rehearsal sees only where an ext4 was mounted."""
+        two = patched(self.image + bytes(3 * MIB), 1152, b"T" * 32 + b"".join(
+            (mib * 2048 - end).to_bytes(8, "little") for mib, end in ((8, 0), (10, 1))))
+        run("mkfs.ext4", "-q", str(WORK / "home"), "2M")
+        luks = b"LUKS\xba\xbe\0\1"
+        for name in ("etc", "usr"):
+            (WORK / "top" / name).mkdir(parents=True)
+        old = b"old".ljust(24 * MIB, b"\0")
+        self.disk.fill(old)
+        destroy = self.advice(self.install("look"))
+        for mount, data, has_root in (("", (WORK / "home").read_bytes(), True), ("/mnt", luks, True),
+                                      ("/mnt/boot", luks, False), ("", luks, False)):
+            (WORK / "two").write_bytes(patched(two, 8 * MIB, data))
+            run("mkfs.ext4", "-qF", "-b4096", "-M", mount, "-d", str(WORK / "top"), f"-Eoffset={2 * MIB}", str(WORK / "two"), "5M")
+            self.disk.fill(old)
+            self.role((WORK / "two").read_bytes(), destroy)
+            if has_root:
+                self.install()
+                self.assertIn("-8001-B007-", self.disk.table()["id"], mount)
+            else:
+                self.check_refused("root is a LUKS volume")
+
+    def test_the_root_is_what_has_etc_and_usr(self):
+        """Of three partitions without labels, as installers make them."""
+        self.use(self.new_disk(700, name="large"))
+        for root, kinds in ((2, "ext4 xfs xfs"), (1, "btrfs ext4 xfs"), (1, "ext3 ext4 btrfs"), (0, "ext4 xfs luks")):
+            made = disks.Disk(WORK / "made", 630)
+            run("sfdisk", "-q", "--no-reread", "--label=gpt", made.loop, input="".join(
+                f",{dict(xfs=300, btrfs=120).get(kind, 8)}MiB\n" for kind in kinds.split()))
+            made.reread()
+            for number, kind in enumerate(kinds.split(), 1):
+                if kind == "luks":
+                    pathlib.Path(f"{made.loop}p{number}").write_bytes(b"LUKS\xba\xbe\0\1")
+                    continue
+                run(f"mkfs.{kind}", "-q", f"{made.loop}p{number}")
+                with made.mounted(number) as top:
+                    for name in ("etc", "usr" if number == root else "lib"):
+                        (top / name).mkdir()
+            self.role(subprocess.check_output(["zstd", "-1c", made.path]))
+            made.done()
+            os.truncate(self.disk.path, 0)
+            os.truncate(self.disk.path, 700 * MIB)
+            self.disk.reread()
+            self.install()
+            self.assertIn(f"-800{root}-B007-", self.disk.table()["id"], kinds)
+
+    def test_an_image_of_half_a_mirror(self):
+        self.install()
+        self.role(patched(self.image, 7 * MIB - 65536, md_superblock(5 * 1024)), "generation: 2")
+        self.check_refused("nothing was written.*take an image")
+
     def test_a_bad_image_is_written_once(self):
         """The machine tries again every few minutes, which would wear the disk out."""
         for image, url, pattern in ((self.image, repr(self.serve(self.image + b"x", "other")), "E_DIGEST"),
@@ -304,6 +401,7 @@ class Step(Site):
         self.use(self.new_disk(24, 4096, "4k"))
         self.role(self.image)
         self.check_refused("sectors of 512 bytes, and .* has 4096")
+        run("sfdisk", "-q", self.disk.loop, input="label: gpt\n")
         self.role(image)
         self.install()
         self.check_whole(image)
@@ -317,11 +415,15 @@ class Step(Site):
                 (False, "echo , | sfdisk -q -X dos $0; dd if=/dev/zero of=$0 bs=4 seek=110 count=1"),
                 (False, "echo , | sfdisk -q -X gpt $0; dd if=/dev/zero of=$0 bs=1M count=4"),
                 (False, "mkfs.ext4 -q -E offset=1048576 $0 8M; echo label:gpt | sfdisk -q $0"),
+                (False, "echo label:gpt | sfdisk -q $0; dd if=$0 of=$1 count=34; echo 8MiB, | sfdisk -q $0; dd if=$1 of=$0"),
+                (False, "echo 8MiB, | sfdisk -q -X gpt $0; dd if=/dev/zero of=$0 seek=1 count=33"),
+                (False, "echo label:dos | sfdisk -q $0; dd if=$0 of=$1 count=34; echo 8MiB, | sfdisk -qX gpt $0; dd if=$1 of=$0"),
+                (False, r"echo label:gpt | sfdisk -q $0; printf '\203\0\0\0\0@\0\0\0@' | dd of=$0 bs=1 seek=466"),
                 (False, "mkswap $0"),
                 (False, "mkfs.ext4 -q $0; wipefs -a $0"),
                 (False, "echo x | dd of=$0 bs=1k seek=24000")):
             self.disk.fill(bytes(24 * MIB))
-            run("sh", "-c", command, self.disk.loop)
+            run("sh", "-c", command, self.disk.loop, str(WORK / "table"))
             self.disk.reread()
             self.assertIn("which is blank" if is_blank else "is not blank", self.install("look"), command)
 
@@ -342,6 +444,62 @@ class Step(Site):
         run("mkfs.ext4", "-qF", "-L", "root", self.disk.loop + "p1", "8M")
         self.role(self.image, "generation: 3")
         self.check_refused("more than was installed")
+
+    def test_raw_data_in_a_partition_that_was_empty(self):
+        """As plain dm-crypt and some databases write it. New code of GRUB is no data."""
+        self.role(patched(self.image + bytes(3 * MIB), 1152, b"T" * 32 + b"".join(
+            (mib * 2048 - end).to_bytes(8, "little") for mib, end in ((8, 0), (10, 1)))), "generation: 1")
+        self.install()
+        self.role(self.image, "generation: 2")
+        for mib, pattern in ((1, "^generation 2 onto"), (8, "more than was installed")):
+            self.disk.fill(self.disk.path.read_bytes()[:mib * MIB] + NOISE[:4096])
+            self.assertRegex(self.install("look"), pattern)
+
+    def test_signatures_that_no_partition_shows(self):
+        """mkfs.gfs2 leaves a partition table and the superblock of an ext4 as they are."""
+        gfs2 = b"".join(word.to_bytes(4) for word in (0x01161970, 1, 0, 0, 100, 0, 1802, 1900))
+        self.use(self.new_disk(40, name="large"))
+        self.install()
+        own = self.disk.path.read_bytes()
+        self.role(self.image, "generation: 2")
+        for data, at, signature, pattern in (
+                (own, 65536, gfs2, "shared storage"), (own, 2 * MIB + 65536, gfs2, "shared storage"),
+                (own[2 * MIB:] + bytes(2 * MIB), 65536, gfs2, "shared storage"),
+                (own, 32768, b"\1CD001\1" + bytes(121) + b"\0\x08\x08\0", "more than was installed.*iso9660")):
+            self.disk.fill(data[:at] + signature + data[at + len(signature):])
+            self.check_refused(pattern)
+
+    def test_a_table_within_a_partition(self):
+        self.install()
+        run("sfdisk", "-q", "--no-reread", "--no-tell-kernel", "--label=dos", self.disk.loop + "p14", input="8,\n")
+        self.role(self.image, "generation: 2")
+        self.check_refused("more than was installed.*dos")
+
+    def test_what_has_no_uuid_counts_by_its_content(self):
+        for _ in range(2):
+            self.disk.fill(f"bluestore block device\n{uuid.uuid4()}\n".encode())
+            self.role(self.image, self.advice(self.check_refused("is not blank")))
+        self.disk.fill(bytes(MIB))
+        run("sfdisk", "-q", "--no-reread", self.disk.loop, input="2048,\n")
+        for _ in range(2):
+            self.disk.fill(self.disk.path.read_bytes()[:MIB] + uuid.uuid4().bytes)
+            self.role(self.image, self.advice(self.check_refused("of something else")))
+
+    def test_the_hash_of_one_member_is_not_the_others(self):
+        """Virtual disks often have no serial, and the members of a btrfs or an array have one UUID."""
+        members = [self.new_disk(128, name=name) for name in ("first", "second")]
+        run("mkfs.btrfs", "-qK", "-m", "raid1", "-d", "raid1", *(disk.loop for disk in members))
+        for disk, pattern in zip(members, ("is not blank", "of something else")):
+            self.use(disk)
+            (WORK / "system/sys/block/vda/serial").unlink()
+            self.role(self.image, self.advice(self.check_refused(pattern)))
+
+    def test_a_hash_tree_needs_no_hash(self):
+        image = patched(self.image, MIB, b"verity\0\0\1")
+        for generation in (1, 2):
+            self.role(image, f"generation: {generation}")
+            self.install()
+            self.check_whole(image, generation)
 
     def test_a_disk_in_use(self):
         self.install()
@@ -381,6 +539,17 @@ class Step(Site):
         self.install()
         self.check_whole()
 
+    def test_a_rule_knows_its_disk_without_the_first_mib(self):
+        """People zero it so that the machine boots from the network."""
+        self.install()
+        self.disk.fill(bytes(MIB))
+        self.use(self.disk, self.new_disk(30, name="vdb"))
+        self.assertRegex(self.install("look"), "/dev/vda.*generation")
+        self.role(self.image, "generation: 2")
+        self.role(self.image, "generation: 2, " + self.advice(self.check_refused("/dev/vda")))
+        self.install()
+        self.check_whole(generation=2)
+
     def state(self, old):
         """What the next boot finds; anything else fails."""
         self.disk.reread()
@@ -392,6 +561,22 @@ class Step(Site):
             return "old"
         self.check_whole(generation=2)
         return "whole"
+
+    def test_killed_before_the_old_signatures_are_gone(self):
+        """Half of a mirror, which has another hash once its partition table is gone."""
+        old = patched(self.image + bytes(16 * MIB), 24 * MIB - 65536, md_superblock(24 * 1024))
+        self.disk.fill(old)
+        self.role(self.image, self.advice(self.install("look")))
+        self.install(FAULT_LOG=WORK / "clearing")
+        for number in [at for at, name in enumerate((WORK / "clearing").read_text().split(), 1) if name == "write"][:5]:
+            self.disk.fill(old)
+            self.install(FAULT_KILL_AT=number)
+            self.disk.reread()
+            self.assertRegex(self.install("look"), "^generation 1 onto")
+            note = self.disk.path.read_bytes()[:512]
+            if note.startswith(b"promenade"):
+                self.disk.fill(note + lvm_label()[512:].ljust(24 * MIB - 512, b"\0"))
+                self.check_refused("hash is of something else")
 
     def test_killed_at_every_write(self):
         """And a power cut there: of the sectors that were written since the last flush, any may be on the disk."""
@@ -447,6 +632,7 @@ class Boots(Site):
         identity = self.read("etc/machine-id")
         self.assertRegex(identity, "^(?!0{31})[0-9a-f]{32}\n$")
         self.assertIsNone(self.read("etc/ssh/ssh_host_ed25519_key"))
+        self.assertIn("ssh-keygen -A", self.read("etc/systemd/system/multi-user.target.wants/promenade-host-keys.service") or "")
         self.assertRegex(self.read("root/.ssh/authorized_keys"), f"^{KEY} .*\nssh-rsa AAAAB3 builder\n$")
         self.assertEqual(self.read("var/lib/cloud/seed/nocloud/user-data"), "#cloud-config")
         with self.disk.mounted() as root:
@@ -491,6 +677,22 @@ class Boots(Site):
         with self.disk.mounted() as root:
             self.assertGreater(os.statvfs(root).f_blocks * os.statvfs(root).f_frsize, 600 * MIB)
 
+    def test_a_withdrawn_role_writes_no_other_disk(self):
+        """Each role has its own image: the same one is refused for a second disk anyway."""
+        key, role = str(WORK / "role.key"), f"{self.servers.files}/role.yaml"
+        self.use(self.new_disk(24), self.new_disk(24, name="vdb"))
+        run("openssl", "ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", key)
+        os.makedirs(self.machine.path("keys"), exist_ok=True)
+        run("openssl", "ec", "-in", key, "-pubout", "-out", self.machine.path("keys/a.pem"))
+        self.addCleanup(os.remove, role + ".sig")
+        for serial, name, expected in ((5, "vda", "step=install state=done"), (4, "vdb", "E_ROLE_SERIAL")):
+            image = disks.make_image(WORK / "made", 24)
+            self.role(image, f"disk: {{serial: S-{name}}}", f"serial: {serial}\nnotAfter: 2099-01-01T00:00:00Z\n"
+                      "match: {uuid: 4c4c4544-0042-3510-8052-b4c04f4a3132}")
+            run("openssl", "dgst", "-sha256", "-sign", key, "-out", role + ".sig", role)
+            self.assertIn(expected, self.boot())
+        self.assertFalse(any(self.machine.disks[1].path.read_bytes()))
+
     def test_a_wrong_image_is_not_read_in_silence(self):
         self.use(self.new_disk(24))
         self.role(b"QFI\xfb", self.NAMED)
@@ -518,26 +720,102 @@ class Boots(Site):
             os.truncate(self.disk.path, mib * MIB)
             run("losetup", "--set-capacity", self.disk.loop)
             self.disk.reread()
-            self.role(image, self.NAMED)
+            self.role(image, self.NAMED, f"serial: {99 - mib}")  # lower than the one in the image
             self.boot()
+            self.assertEqual(self.read("etc/promenade/serial"), f"{99 - mib}\n")
             seen.add(self.read("etc/machine-id"))
             image = self.disk.path.read_bytes()
         self.assertEqual(len(seen), 3)
+
+    def test_whose_the_kept_role_is(self):
+        """The machine's own also without the records; the image's also when no server says so."""
+        self.use(self.new_disk(24))
+        self.role(disks.make_image(WORK / "made", 24), self.NAMED, "serial: 5")
+        self.boot()
+        image = self.disk.path.read_bytes()
+        with self.disk.mounted() as root:
+            run("rm", "-r", str(root / "etc/promenade/install"))
+        self.role(image, self.NAMED + "generation: 2", "serial: 4")
+        self.assertIn("E_ROLE_SERIAL", self.boot())
+        self.use(self.new_disk(25, name="next"))
+        disks.make_folder(WORK / "system", self.disk)
+        run(TOOL, str(WORK / "system"), f"{self.servers.files}/role.yaml")
+        os.remove(f"{self.servers.files}/role.yaml")
+        boot = self.machine.boot()
+        self.assertTrue(boot.await_text("it has come with the image"), boot.console)
+        boot.cut()
+
+    def test_names_for_storage_and_a_home_for_root(self):
+        gone = ["var/lib/urandom/random-seed", "var/lib/wicked/duid.xml", "var/lib/wicked/lease-eth0-dhcp-ipv4.xml",
+                "boot/loader/random-seed", "var/lib/dhcp/dhclient6.eth0.leases"]
+        self.use(self.new_disk(24))
+        self.disk.fill(disks.make_image(WORK / "made", 24, files=dict.fromkeys([*NAMES, *gone], b"everybody's")))
+        with self.disk.mounted() as root:
+            (root / "root").rmdir()
+            (root / "etc/ssh").mkdir(exist_ok=True)
+            (root / "etc/ssh/ssh_host_rsa_key").symlink_to("/gone")
+        self.role(self.disk.path.read_bytes(), self.NAMED + f"sshKeys: ['{KEY}']")
+        self.disk.fill(bytes(24 * MIB))
+        self.boot()
+        own = self.read("etc/nvme/hostid")
+        self.assertEqual(f"{uuid.UUID(own.strip(), version=4)}\n", own)
+        self.assertEqual([self.read(name) for name in NAMES], [prefix + own for prefix in NAMES.values()])
+        self.assertEqual([name for name in gone if self.read(name)], [])
+        with self.disk.mounted() as root:
+            self.assertEqual([(root / name).stat().st_mode & 0o777 for name in ("root", "root/.ssh")], [0o700] * 2)
+            self.assertFalse((root / "etc/ssh/ssh_host_rsa_key").is_symlink())
+
+    def test_keys_that_sshd_does_not_take(self):
+        self.use(self.new_disk(24))
+        self.role(disks.make_image(WORK / "made", 24, files={
+            "etc/ssh/sshd_config": b"#PermitRootLogin yes\nPermitRootLogin no\n"}), self.NAMED + f"sshKeys: ['{KEY}']")
+        self.assertIn("'/etc/ssh/sshd_config' has 'PermitRootLogin no'", self.boot())
+        with self.disk.mounted() as root:
+            (root / "etc/ssh/sshd_config.d").mkdir()
+            (root / "etc/ssh/sshd_config.d/root.conf").write_text("\tpermitrootlogin=prohibit-password")
+            (root / "etc/ssh/sshd_config.d/site.conf").write_text("AuthorizedKeysFile\t/etc/ssh/keys/%u\n")
+            run("chown", "-R", "1000", str(root / "root/.ssh"))
+        console = self.boot()
+        self.assertNotIn("PermitRootLogin", console)
+        self.assertIn("site.conf' names another AuthorizedKeysFile", console)
+        with self.disk.mounted() as root:
+            (root / "etc/ssh/sshd_config.d/site.conf").write_text("Match User git\nAuthorizedKeysFile none\n")
+            for advice in re.findall("in the image run '(.*?)'", console):
+                run("sh", "-ec", advice.replace(" /", f" {root}/"))
+            self.assertEqual({path.stat().st_uid for path in root.glob("root/**/*")}, {0})
+        self.assertNotIn("lets nobody in", self.boot())
 
     def test_user_data_for_a_cloud_init_that_is_off(self):
         """As Ubuntu's installer leaves it."""
         off = "etc/cloud/cloud-init.disabled"
         image = disks.make_image(WORK / "made", 24, files={
-            **SHARED, off: b"", "etc/cloud/cloud.cfg.d/99-installer.cfg": b"datasource_list:\n- None\n"})
+            **SHARED, off: b"", "etc/cloud/cloud.cfg.d/99-installer.cfg": b"datasource_list:\n- None\n",
+            "etc/cloud/ds-identify.cfg": b"datasource: Ec2\n"})
         self.use(self.new_disk(24))
         self.role(image, self.NAMED + "userData: '#cloud-config'")
         self.boot()
         self.assertIsNone(self.read(off))
-        self.assertIn("[NoCloud, None]", self.read("etc/cloud/cloud.cfg.d/zz-promenade-seed.cfg"))
+        self.assertIsNone(self.read("etc/cloud/ds-identify.cfg"))
+        self.assertRegex(self.read("etc/cloud/cloud.cfg.d/zz-promenade-seed.cfg"),
+                         r"\[NoCloud, None\]\n.*fs_label: null, seedfrom: null")
         with self.disk.mounted() as root:
             (root / off).touch()
         self.boot()
         self.assertIsNotNone(self.read(off))
+
+    def test_a_btrfs_that_was_moved_grows(self):
+        first, second = self.new_disk(302, name="first"), self.new_disk(302, name="second")
+        first.fill(disks.make_image(WORK / "made", 302, "btrfs"))
+        run("sfdisk", "-q", "--no-reread", "--label=gpt", second.loop, input="1MiB,\n")
+        second.reread()
+        with first.mounted() as root:
+            run("btrfs", "device", "add", second.loop + "p1", str(root))
+            run("btrfs", "device", "remove", first.loop + "p1", str(root))
+        self.role(zstd(second.path.read_bytes()), self.NAMED)
+        self.use(self.new_disk(700))
+        self.boot()
+        with self.disk.mounted() as root:
+            self.assertGreater(os.statvfs(root).f_blocks * os.statvfs(root).f_frsize, 650 * MIB)
 
     def test_the_time_that_is_left(self):
         self.use(self.new_disk(24))

@@ -23,20 +23,22 @@ MAY = {
     "steps": "base formats crypto role model host net fetch report check kube",
     "pid1": "base",
     "boot": "base formats crypto role model host net fetch report check kube steps pid1",
-    "command": "base formats crypto role model host net fetch report check kube steps pid1 boot",
+    "serve": "base formats crypto role model host net fetch kube",
+    "command": "base formats crypto role model host net fetch report check kube steps pid1 boot serve",
 }
-GENERATED = {"build_info.h", "help.h", "blueprints.h"}
+GENERATED = {"build_info.h", "help.h", "blueprints.h", "templates.h"}
 # Headers of libraries: who alone may include them (prefixes of paths below agent/).
 USERS = {
     "curl/": ("fetch/fetch",),
     "yaml.h": ("role/role",),
     "archive": ("formats/compression", "fetch/unpack/", "host/module/module_unpack"),
     "zlib.h": ("formats/gpt", "fetch/role_source"),
+    "zstd.h": ("fetch/unpack/unpack_ring",),
     "mbedtls/": ("crypto/",),
     "psa/": ("crypto/", "kube/pki/kubeadm_certs"),
     "libkmod.h": ("host/module/",),
     "blkid/": ("host/probe/block",),
-    "jansson.h": ("formats/", "crypto/jws", "check/", "kube/", "report/", "steps/containers/engine", "steps/network/network_map",
+    "jansson.h": ("formats/", "crypto/jws", "check/", "kube/", "report/", "serve/", "steps/containers/engine", "steps/network/network_map",
                   "host/probe/probe_instance"),
 }
 # What pure folders may not touch: descriptors, clock, environment (sys/mount.h is there for its flags).

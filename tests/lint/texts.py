@@ -101,7 +101,7 @@ def check_names():
         with open(path, encoding="utf-8") as file:
             source = file.read()
         steps |= set(re.findall(r"struct step_ops step_\w+ = \{\s*\.name = \"(\w+)\"", source))
-        words |= set(re.findall(r"\"(promenade\.(?!conf\b)[a-z]+)=?\"", source))
+        words |= set(re.findall(r"\"(promenade\.(?!conf\b|efi\b)[a-z]+)=?\"", source))
     if len(steps) < 15 or len(words) < 5:
         yield f"found only the steps {sorted(steps)} and the words {sorted(words)}"
     for name in sorted((steps | words) - set(tags)):

@@ -1339,7 +1339,8 @@ def ipv6_before_a_slow_dhcp_server(lab):
     """The role can be asked for at once; who would tell others the node's address waits for the lease."""
     lab.link("eth0", "fd00:77::1/64")
     run("ip", "-n", lab.outside, "address", "add", OWN + "/24", "dev", "seth0")
-    router(lab, "eth0", 4, "--dhcp-range=10.77.0.50,10.77.0.99", "--dhcp-reply-delay=12")
+    router(lab, "eth0", 4)
+    lab.dnsmasq("eth0", "--dhcp-reply-delay=12")
     client = lab.up("keep=600")
     expect(client, lease_due="1")
     claim(client.values()["address"].startswith("fd00:77::"), client.text())

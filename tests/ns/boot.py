@@ -364,9 +364,14 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         boot.cut()
 
     def events(self):
-        """The texts of the events about the role that nginx has kept."""
+        """The events about the role that nginx has kept, in the console's words. One event is all lines of a hold."""
         with open(os.path.join(self.servers.folder, "events.log"), encoding="utf-8") as log:
-            return [json.loads(line)["description"] for line in log if '"promenade/role"' in line]
+            events = [json.loads(line) for line in log if '"promenade/role"' in line]
+        lines = [event["description"] for event in events]
+        for event in (event for event in events if event.get("state") == "held"):
+            lines += [f"what happened: {event['description']}", f"what to do: {event['remedy']}"]
+            lines += [f"evidence: {piece}" for piece in event.get("evidence", [])]
+        return lines
 
     def check_same_words(self, boot, state):
         """What is awaited, by the console, `promenade status` and the events; times aside."""
@@ -379,6 +384,9 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         for line in map(plain, lines):
             self.assertRegex(table, rf"(?m)^ +now  role +{state} +{re.escape(line)}$")
             self.assertIn(line, [plain(row["message"]) for row in document["waiting"]])
+            if line.startswith("this machine: "):  # each event has that in "node"
+                continue
+            line = line.partition(" This machine tries again")[0]
             for _ in range(600):  # a process of its own sends them
                 if line in map(plain, self.events()):
                     break

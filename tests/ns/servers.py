@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""A machine boots by the commands and files of agent/doc/{matchbox,tinkerbell,nocloud}.md, with the real
+"""A machine boots by the commands and files of agent/doc/{matchbox,tinkerbell,nocloud,own-servers}.md, with the real
 servers. Needs root, loop devices, and the programs that tests/cluster/kube/build.sh builds."""
 import os
 import re
@@ -127,6 +127,13 @@ class Pages(unittest.TestCase):
         self.know_a_key()
         boot = self.boots_by_matchbox("-key-ring-path", self.folder + "/ring")
         self.assertRegex(boot.console, "/generic.sig.* the role counts as unsigned")
+
+    def test_matchbox_before_the_folder_of_serve(self):
+        steps = re.search(r"^## Matchbox\n.*?^```sh\n(.*?)^```", page("agent/doc/own-servers.md"), re.M | re.S).group(1)
+        self.addCleanup(shutil.rmtree, "/var/lib/matchbox/groups")
+        self.start("sh", "-ec", steps + "matchbox -address 0.0.0.0:8081\n")
+        self.assertRegex(self.get("ipxe?mac=" + MAC.replace(":", "-"), 8081),
+                         r"^#!ipxe\nkernel http://10.0.0.1:8480/boot.ipxe\nboot\n$")
 
     def test_tinkerbell(self):
         text = page("agent/doc/tinkerbell.md")

@@ -241,10 +241,10 @@ def boot(case, switch, images, chosen):
 
 
 def enter():
-    """Runs this program again in a network namespace of its own, unless it is there."""
+    """Runs this program again in namespaces of its own, unless it is there."""
     if os.environ.get("LINKS_SPACE") != "own":
         os.environ["LINKS_SPACE"] = "own"
-        os.execvp("unshare", ["unshare", "--net", sys.executable, *sys.argv])
+        os.execvp("unshare", ["unshare", "--net", "--mount", sys.executable, *sys.argv])
 
 
 def main():

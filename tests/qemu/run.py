@@ -161,7 +161,7 @@ class Panics:
     def __init__(self, panics, *lines):
         self.panics, self.lines, self.boots = panics, lines, 0
 
-    def boot(self, *words):
+    def boot(self, *words, **_hardware):
         """One outcome."""
         self.boots += 1
         for line in self.lines:
@@ -298,6 +298,29 @@ def test_dhcp_text(folder):
         "ip=10.0.2.15::10.0.2.2:255.255.255.0:::none:10.0.2.3"])
 
 
+def test_server_gone(folder):
+    """The server dies while a real iPXE loads. A disk that boots is started; a machine with a blank one stays, and goes
+    on when the server is back."""
+    def serve(name, content):
+        with open(os.path.join(folder, name), "w", encoding="ascii") as file:
+            file.write(content)
+
+    def come_back(_, line, __):
+        if line.startswith("Waiting for"):
+            serve("initramfs.cpio.zst", "x")
+            serve("vmlinuz", "#!ipxe\necho It goes on && sleep 99\n")
+
+    with open(os.path.join(TOP, "ipxe", "host-default.ipxe"), encoding="ascii") as file:
+        serve("boot.ipxe", "#!ipxe\nset base tftp://${next-server}\nset attempts:int32 1\n" + file.read())
+    serve("blank.raw", "\0" * (1 << 20))
+    scenario.rig.Site.local_disk(os.path.join(folder, "good.qcow2"))
+    for disk, wanted in (("good.qcow2", scenario.rig.LOCAL_DISK_WORDS), ("blank.raw", "It goes on")):
+        spec = machine.Spec(os.path.join(folder, "run"), os.path.join(folder, disk), tftp=folder, memory_mib=64, cpus=1)
+        with machine.Machine(spec) as real:
+            outcome = real.run(240, f"^{scenario.rig.LOCAL_DISK_WORDS}|^It goes on|No more network devices", come_back)
+        check(f"{disk} without a server: {outcome.kind} {outcome.detail}", outcome.detail == wanted)
+
+
 def test_signing(folder):
     """What was signed verifies; one byte more does not. Who asks for the next generation of signers accepts
     that and no older one."""
@@ -423,7 +446,8 @@ def main():
     """Runs all; the last line counts."""
     with tempfile.TemporaryDirectory(prefix="rig-") as folder:
         for name, test in (("judge", test_judgement), ("servers", test_servers),
-                           ("sign", test_signing), ("network", test_network), ("dhcp", test_dhcp_text)):
+                           ("sign", test_signing), ("network", test_network), ("dhcp", test_dhcp_text),
+                           ("gone", test_server_gone)):
             os.makedirs(os.path.join(folder, name))
             test(os.path.join(folder, name))
     test_asker()

@@ -85,6 +85,8 @@ static int find(struct env *env, const char *label, bool mounts, struct err *err
 	if (label) {
 		(void)str_copy(name, sizeof(name), label);
 		TRY(find_root(env, &facts, &wanted, &root, err));
+		TRY(root_check_rival(
+			env, &facts, &(struct role_os){.root = wanted}, root->path, err));
 		(void)printf("found %s\n", root->path);
 		if (mounts)
 			TRY(mount_root(env, &facts, root, err));

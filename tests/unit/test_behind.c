@@ -95,7 +95,7 @@ static void test_look_writes_nothing(void **state)
 	w->disk.partition_count = 2;
 	(void)str_copy(w->parts[1].type, sizeof(w->parts[1].type), "crypto_LUKS");
 	before = sectors_written(w, 0);
-	assert_true(behind_is_known(&w->env, &w->facts));
+	assert_true(behind_is_there(&w->env, &w->facts, true));
 	assert_int_equal(sectors_written(w, 0), before);
 }
 

@@ -11,6 +11,12 @@
 
 #include "formats/boot_menu.h"
 
+/* Every file has the text of the configuration. */
+static bool read_file(const void *text, const char *path, struct buf *ret)
+{
+	return path[0] == '/' && (!ret || buf_add_str(ret, text) == 0);
+}
+
 /* As many of them as a file has room for, behind a variable with a long value. */
 static size_t choose(const char *before, const char *item, const struct strlist *bls)
 {
@@ -24,7 +30,10 @@ static size_t choose(const char *before, const char *item, const struct strlist 
 	buf_add_str(&text, before);
 	while (text.len + strlen(item) < BOOT_MENU_MAX)
 		buf_add_str(&text, item);
-	assert_int_equal(boot_menu_choose(buf_text(&text), "", bls, &entry), 0);
+	const struct boot_source source = {
+		buf_text(&text), "/", bls, true, read_file, buf_text(&text)};
+
+	assert_int_equal(boot_menu_choose(&source, &entry), 0);
 	print_message("%.40s...: %zu bytes, %ld ms\n", item, entry.words.len,
 		(long)((clock() - start) * 1000 / CLOCKS_PER_SEC));
 	return entry.words.len;
@@ -43,6 +52,9 @@ static void test_hostile(void **state)
 	assert_true(choose("\n", "blscfg\n", &bls) < 1U << 20);
 	assert_true(choose("\n", "set y=$x\n", &bls) < 1U << 20);
 	assert_true(choose("\n", "$a", &bls) < 1U << 20);
+	assert_true(choose("\n", "source /a\n", &bls) < 1U << 20);
+	assert_true(choose("\n", "load_env\n", &bls) < 1U << 20);
+	assert_true(choose("\n", "if [ ! -f /a -o $x = b ]; then\n", &bls) < 1U << 20);
 }
 
 int main(void)

@@ -107,6 +107,31 @@ static void test_entry_is_added(void **state)
 	temp_root_close(&root);
 }
 
+/* As after a reset of the firmware's memory. */
+static void test_no_order(void **state)
+{
+	static const char wanted[] = "\x07\0\0\0\x02\0\x00\0\x03\0";
+	struct buf order CLEANUP(buf_done) = BUF_INIT;
+	struct temp_root root;
+
+	(void)state;
+	temp_root_open(&root);
+	PUT(&root, "BootCurrent", "\x06\0\0\0\x02\0");
+	PUT(&root, "Boot0000", ENTRY("\x01", PCI MAC));
+	PUT(&root, "Boot0001", ENTRY("\x01", PCI SHELL));
+	PUT(&root, "Boot0002", ENTRY("\x01", PCI MAC));
+	assert_true(firmware_lacks_entry(&root.env));
+	assert_int_equal(firmware_add_entry(&root.env, &gpt, 1, "/a.efi", NULL), 0);
+	assert_false(firmware_lacks_entry(&root.env));
+	assert_int_equal(
+		fs_read(root.env.run_fd, DIR "BootOrder" GLOBAL, 64, &order, NULL), 0);
+	assert_int_equal(order.len, sizeof(wanted) - 1);
+	assert_memory_equal(order.bytes, wanted, order.len);
+	PUT(&root, "BootOrder", "\x07\0\0\0\x02\0");
+	assert_true(firmware_lacks_entry(&root.env));
+	temp_root_close(&root);
+}
+
 /* The entry of the OS that was destroyed for it is still the first. */
 static void test_installed_os_is_next(void **state)
 {
@@ -134,6 +159,7 @@ int main(void)
 		cmocka_unit_test(test_disk_is_next),
 		cmocka_unit_test(test_no_disk),
 		cmocka_unit_test(test_entry_is_added),
+		cmocka_unit_test(test_no_order),
 		cmocka_unit_test(test_installed_os_is_next),
 	};
 

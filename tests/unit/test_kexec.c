@@ -114,6 +114,66 @@ static int load(int kernel, int initrd, const char *cmdline, unsigned long flags
 	return kernel >= 0 && initrd >= 0 && !flags ? 0 : -1;
 }
 
+static void check_file(int fd, const char *wanted, size_t len)
+{
+	char bytes[64];
+
+	assert_int_equal(read(fd, bytes, sizeof(bytes)), len);
+	assert_memory_equal(bytes, wanted, len);
+}
+
+static int load_parts(int kernel, int initrd, const char *cmdline, unsigned long flags)
+{
+	check_file(kernel, "new kernel", 10);
+	check_file(initrd, "ucode\0\0\0initramfs\0\0\0", 20);
+	assert_true(str_has_prefix(cmdline, "root=UUID=0815 rw quiet audit=0 noresume"));
+	return (int)flags;
+}
+
+/* Sections are added to a PE file, as the makers of unified kernel images do it. */
+static void put_image(struct world *w, const char *name, const char *kernel)
+{
+	char script[1024];
+
+	(void)snprintf(script, sizeof(script),
+		"mkdir -p %s/boot/EFI/Linux && cd %s/boot/EFI/Linux && printf '%s' >linux && "
+		"printf ucode >ucode && printf initramfs >initrd && echo ID=arch >osrel && "
+		"printf 'quiet\\naudit=0\\n' >cmdline && "
+		"objcopy -I binary -O elf64-x86-64 osrel stub && ld -m i386pep -e 0 stub -o stub.exe && "
+		"objcopy $(n=1; for s in osrel cmdline ucode initrd linux; do n=$((n + 1)); "
+		"echo --add-section .$s=$s --change-section-vma .$s=0x140${n}00000; done) stub.exe %s",
+		w->outside, w->outside, kernel, name);
+	TOOL("/bin/sh", "-c", script);
+}
+
+static void test_unified_image(void **state)
+{
+	struct world *w = *state;
+	struct sys_ops sys = *w->env.sys;
+	struct kexec_plan found;
+	struct err err = ERR_INIT;
+
+	open_root(w);
+	put_image(w, "arch-6.9.efi", "old kernel");
+	put_image(w, "arch-6.10+2-1.efi", "new kernel");
+	put_image(w, "arch-6.11+0-3.efi", "bad kernel");
+	put(w, "boot/EFI/Linux/zero.efi", "no image");
+	close_volume(w);
+	must_apply(w);
+	assert_int_equal(find(w, &found, &err), 0);
+	sys.kexec_file_load = load_parts;
+	w->env.sys = &sys;
+	assert_int_equal(kexec_load(&w->context, &found, &err), 0);
+	w->env.sys = sys_real();
+	assert_int_equal(root_unmount(&w->env, &err), 0);
+	open_volume(w, 0, NULL);
+	put(w, "boot/loader/loader.conf", "default *-6.9.efi\n");
+	close_volume(w);
+	must_apply(w);
+	assert_int_equal(find(w, &found, &err), 0);
+	assert_string_equal(found.kernel, "/boot/EFI/Linux/arch-6.9.efi");
+}
+
 /* The boot order of the machine that runs the test stays. */
 static int open_write(int dirfd, const char *path, const struct open_how *how)
 {
@@ -224,11 +284,26 @@ static void test_life_of_note(void **state)
 	assert_int_equal(sectors_written(w, 0), before);
 	change(w, KEXEC_NOTE, "firmware 6.12.0 /boot/vmlinuz-" RELEASE " 6\n");
 	assert_int_equal(boot(w), -E_KERNEL);
-	/* Another kernel by the same name, in an OS that could not take the note away. */
+	/* Another kernel by the same name, in an OS that is mounted read-only. */
 	change(w, "boot/vmlinuz-" RELEASE, "newer kernel");
 	change(w, "etc/fstab", "LABEL=root / ext4 ro 0 1\n");
 	assert_int_equal(boot(w), 0);
-	assert_int_equal(boot(w), 0);
+	assert_int_equal(boot(w), -E_UNSUPPORTED);
+}
+
+/* The OS's own command, on a /boot that it has mounted read-only. */
+static void test_note_on_read_only(void **state)
+{
+	struct world *w = *state;
+	char script[1024];
+
+	make_volume(w, 0, "ext4", "boot");
+	change(w, "promenade-kexec", "kexec 1 /boot/vmlinuz 6\nfor 4c4c\n");
+	(void)snprintf(script, sizeof(script),
+		"mount -r %s /boot && %s && ! test -w /boot && "
+		"test \"$(cat " KEXEC_NOTE ")\" = 'for 4c4c'",
+		w->parts[0].path, KEXEC_NOTE_UP);
+	TOOL("/usr/bin/unshare", "--mount", "/bin/sh", "-c", script);
 }
 
 /* A boot that changes nothing else leaves the root as it is. */
@@ -310,8 +385,10 @@ int main(void)
 		TEST(test_arch_linux),
 		TEST(test_old_words),
 		TEST(test_subvolume),
+		TEST(test_unified_image),
 		TEST(test_did_not_come_up),
 		TEST(test_life_of_note),
+		TEST(test_note_on_read_only),
 		TEST(test_note_opens_boot_alone),
 		TEST(test_refused),
 	};

@@ -88,7 +88,7 @@ static void test_mistakes_name_their_line(void **state UNUSED)
 
 		temp_root_text(&root, POLICY_DIR "/policy.conf", cases[i].conf);
 		assert_int_equal(policy_load(&root.env, &policy, &err), -E_FORMAT);
-		assert_non_null(strstr(err.text, "/promenade/policy/policy.conf"));
+		assert_non_null(strstr(err.text, "/promenade/policy: policy.conf"));
 		if (!strstr(err.text, cases[i].why))
 			fail_msg("'%s' does not say '%s'", err.text, cases[i].why);
 	}

@@ -190,6 +190,20 @@ static void test_predecessor(void **state)
 	assert_int_equal(start.use, 1);
 }
 
+/* A cable has taken too many disks away, and they are back. */
+static void test_dropped_out(void **state)
+{
+	struct raid_member members[3];
+	struct raid_start start;
+	struct err err = ERR_INIT;
+
+	(void)state;
+	assert_int_equal(read_members("raid6-degraded", "abc", members), 3);
+	members[0].events += 5;
+	assert_int_equal(raid_judge(members, 3, RAID_LACK_ANY, &start, &err), -E_ROOT);
+	assert_non_null(strstr(err.text, "--assemble --force"));
+}
+
 static void test_names(void **state)
 {
 	struct raid_member members[2];
@@ -211,6 +225,7 @@ int main(void)
 		cmocka_unit_test(test_copies),
 		cmocka_unit_test(test_usurper),
 		cmocka_unit_test(test_stray_spare),
+		cmocka_unit_test(test_dropped_out),
 		cmocka_unit_test(test_names),
 		cmocka_unit_test(test_predecessor),
 	};

@@ -470,7 +470,7 @@ static void many_keys_are_refused_quickly(void **state)
 	for (unsigned int i = 0; text.len < ROLE_BYTES_MAX - 16; i++)
 		assert_int_equal(buf_printf(&text, " k%u: 1\n", i), 0);
 	is_quick(text.bytes, text.len, "many keys");
-	assert_non_null(strstr(mistakes.items[0].text, "more than 512"));
+	assert_non_null(strstr(mistakes.items[0].text, "more than 1024"));
 }
 
 /* As large as a role may be, and right: one file; brackets in it are text. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* fetch/role_source: the local sources and the policy's judgement of them, with keys and
  * signatures as the openssl command makes them. tests/http has the servers. */
+#include <errno.h>
 #include <arpa/inet.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -229,6 +230,25 @@ static void test_servers_are_refused_without_network(void **state UNUSED)
 	assert_int_equal(get(&urls, NULL, &role, &err), -E_NOT_YET);
 }
 
+/* Else a machine without a serial would wait minutes for a person whenever its server says "not yet". */
+static void test_url_for_other_machines_is_no_fault(void **state UNUSED)
+{
+	struct fetch_config config = {
+		.user_agent = "test", .limits = FETCH_LIMITS_DEFAULT};
+	struct fetch *fetch CLEANUP(fetch_free) = NULL;
+	struct strlist urls CLEANUP(strlist_done) = STRLIST_INIT;
+	struct role_text role;
+	struct err err = ERR_INIT;
+
+	temp_root_text(&root, POLICY_DIR "/policy.conf", "unsigned-http yes\n");
+	assert_int_equal(fetch_new(&root.env, &config, &fetch, &err), 0);
+	assert_int_equal(strlist_add(&urls, "http://127.0.0.1:1/{uuid}"), 0);
+	assert_int_equal(get(&urls, fetch, &role, &err), -ENODATA);
+	assert_int_equal(strlist_add(&urls, "http://127.0.0.1:1/role"), 0);
+	assert_int_equal(strlist_add(&urls, "http://127.0.0.1:1/{serial}"), 0);
+	assert_int_equal(get(&urls, fetch, &role, &err), -E_NET);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -242,6 +262,7 @@ int main(void)
 		TEST(test_credential_and_its_signature),
 		TEST(test_no_answer_is_awaited_beyond_the_end),
 		TEST(test_servers_are_refused_without_network),
+		TEST(test_url_for_other_machines_is_no_fault),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,7 +8,7 @@
 static void find_prepared(struct world *w, struct root_prepared *ret)
 {
 	const struct policy policy = {.require_signature = false};
-	const struct root_search ask = {&w->facts, &policy, NULL, false};
+	const struct root_search ask = {&w->facts, &policy, NULL, false, NULL};
 	struct err err = ERR_INIT;
 
 	if (root_find_prepared(&w->env, &ask, ret, &err) < 0)

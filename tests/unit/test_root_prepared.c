@@ -30,7 +30,7 @@ static struct policy policy;
 static void look(
 	struct world *w, const struct fact_partition *named, struct root_prepared *ret)
 {
-	const struct root_search ask = {&w->facts, &policy, named, false};
+	const struct root_search ask = {&w->facts, &policy, named, false, NULL};
 	struct err err = ERR_INIT;
 
 	if (root_find_prepared(&w->env, &ask, ret, &err) < 0)
@@ -107,7 +107,7 @@ static void test_multipath_is_the_roots(void **state)
 static void test_hidden_os_is_a_rival(void **state)
 {
 	struct world *w = *state;
-	const struct root_search ask = {&w->facts, &policy, NULL, true};
+	const struct root_search ask = {&w->facts, &policy, NULL, true, NULL};
 	struct root_prepared prepared;
 
 	make_volume(w, 0, "ext4", "data");
@@ -458,6 +458,8 @@ static void test_two_paths(void **state)
 	w->facts.disks = disks;
 	w->facts.disk_count = ARRAY_LEN(disks);
 	assert_string_equal(found_on(w), "a");
+	/* A true second path is a device of its own, which the root's mount leaves free. */
+	(void)str_copy(second.path, sizeof(second.path), "/dev/null");
 	fill_root(w, 0, "LABEL=root /data ext4 defaults 0 2\n");
 	must_apply(w);
 	assert_int_equal(mounts(w, w->target), 2);
@@ -487,6 +489,57 @@ static void test_guest_on_lv(void **state)
 	assert_string_equal(found_on(w), "");
 }
 
+/* A data disk with a /boot and LUKS, beside a root that no partition names. */
+static void test_guest_in_luks(void **state)
+{
+	static const struct {
+		struct has root;
+		bool is_noted, is_taken, is_own;
+	} rows[] = {
+		{{"", 0, NOTHING}, false, false, false},
+		{{ROLE_ON("root"), 7, NOTHING}, false, true, false},
+		{{ROLE_ON("root"), 7, OTHER_TPM}, true, false, false},
+		{{SIGNED_ON("root", "7"), 7, SIGNED}, true, false, false},
+		{{ROLE_ON("root"), 7, OWN_TPM}, true, true, false},
+		{{ROLE_ON("root"), 7, NOTHING}, true, true, true},
+	};
+	struct world *w = *state;
+	char note[200];
+	char label[] = "root";
+	const struct role_os os = {.root = {.label = label}};
+	struct fact_partition guest[2] = {
+		[1] = {.path = "/dev/sdb2", .number = 2, .type = "crypto_LUKS"}};
+	struct fact_disk disks[2] = {
+		{.path = "/dev/sdb", .partitions = guest, .partition_count = 2},
+		{.path = "/dev/md0", .partitions = &w->parts[1], .partition_count = 1}};
+
+	(void)str_copy(w->env.target_path, sizeof(w->env.target_path), "/sysroot");
+	(void)str_copy(w->facts.serial, sizeof(w->facts.serial), "ours");
+	(void)str_copy(w->facts.uuid, sizeof(w->facts.uuid), "1234");
+	make_volume(w, 0, "ext4", "boot");
+	guest[0] = w->parts[0];
+	w->facts.disks = disks;
+	w->facts.disk_count = ARRAY_LEN(disks);
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		open_volume(w, 0, NULL);
+		put(w, "vmlinuz", "");
+		put(w, "initrd", "");
+		put(w, "grub/grub.cfg",
+			"menuentry OS {\nlinux /vmlinuz root=/dev/mapper/crypt\ninitrd /initrd\n}\n");
+		(void)snprintf(note, sizeof(note), "for 1234 %s\n",
+			rows[i].is_own ? w->parts[1].path : "/dev/other");
+		put(w, "promenade-kexec", rows[i].is_noted ? note : "");
+		close_volume(w);
+		fill(w, 1, &rows[i].root);
+		assert_int_equal(
+			root_check_rival(&w->env, &w->facts, &os, w->parts[1].path, NULL),
+			rows[i].is_taken ? 0 : -E_ROOT);
+		assert_int_equal(root_check_rival(&w->env, &w->facts, NULL,
+					 w->parts[1].path, NULL),
+			rows[i].is_taken || !rows[i].is_noted ? 0 : -E_ROOT);
+	}
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -498,6 +551,7 @@ int main(void)
 		TEST(test_search_wants_proof),
 		TEST(test_search_with_a_broken_tpm),
 		TEST(test_named_root),
+		TEST(test_guest_in_luks),
 		TEST(test_search_takes_odd_records),
 		TEST(test_search_needs_more_disks),
 		TEST(test_half_of_a_mirror),
@@ -510,5 +564,7 @@ int main(void)
 		return 0;
 	rc = cmocka_run_group_tests(tests, NULL, NULL);
 	policy_done(&policy);
+	(void)rmdir("/sysroot/boot");
+	(void)rmdir("/sysroot");
 	return rc;
 }

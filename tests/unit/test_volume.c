@@ -11,6 +11,7 @@
 #include "boot/boot_machine.h"
 #include "host/module/module.h"
 #include "host/probe/block.h"
+#include "host/volume/btrfs.h"
 #include "host/volume/multipath.h"
 #include "host/volume/volume.h"
 #include "model/storage.h"
@@ -203,6 +204,36 @@ static void test_rounds(void **state UNUSED)
 	temp_root_close(&root);
 }
 
+static unsigned long count_reads(void)
+{
+	FILE *file = fopen("/proc/self/io", "re");
+	unsigned long count;
+
+	if (!file)
+		skip();
+	assert_int_equal(fscanf(file, "rchar: %*u wchar: %*u syscr: %lu", &count), 1);
+	assert_int_equal(fclose(file), 0);
+	return count;
+}
+
+/* Each partition of a hostile disk says that it is a device of one btrfs. */
+static void test_btrfs_of_many_devices(void **state UNUSED)
+{
+	static struct fact_partition parts[128];
+	struct fact_disk disk = {
+		.partitions = parts, .partition_count = ARRAY_LEN(parts)};
+	struct facts facts = {.disks = &disk, .disk_count = 1};
+	struct env env = {.run_fd = open("/dev", O_PATH | O_CLOEXEC)};
+	unsigned long before = count_reads();
+
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+		parts[i] = (struct fact_partition){
+			.path = "/zero", .type = "btrfs", .uuid = "1", .devices = 2};
+	assert_false(btrfs_judge(&env, &facts));
+	assert_in_range(count_reads() - before, ARRAY_LEN(parts), 16 * ARRAY_LEN(parts));
+	assert_int_equal(close(env.run_fd), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -211,6 +242,7 @@ int main(void)
 		cmocka_unit_test(test_no_disk),
 		cmocka_unit_test(test_killed_worker),
 		cmocka_unit_test(test_rounds),
+		cmocka_unit_test(test_btrfs_of_many_devices),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

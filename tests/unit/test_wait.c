@@ -18,7 +18,7 @@ struct heard {
 	char last[1200];
 };
 
-static struct heard console, kernel, told;
+static struct heard console, kernel, told, reported;
 
 static void hear(void *context, enum log_level level UNUSED, const char *line)
 {
@@ -59,6 +59,36 @@ static void check_status(const struct waits *waits, uint64_t now_ms, const char 
 	assert_int_equal(wait_list(waits->run_fd, now_ms, &list), 0);
 	assert_int_equal(list.count % 3, 0);
 	assert_string_equal(list.count ? list.items[list.count - 1] : "", expected);
+}
+
+static void note_report(void *context UNUSED, const struct wait_report *report)
+{
+	reported.lines++;
+	(void)snprintf(reported.last, sizeof(reported.last), "%d %s %s %u",
+		report->is_news, report->wait->code, report->text, report->retry_s);
+}
+
+static void test_held_is_reported_each_minute(void **state UNUSED)
+{
+	struct temp_root root;
+	struct waits waits = begin(&root);
+	const struct wait wait = {.step = "boot",
+		.held = true,
+		.code = "E_ROOT",
+		.seen = "no disk",
+		.machine = "this",
+		.advice = "Add one.",
+		.next = "tries again",
+		.next_ms = 240000};
+
+	waits.report = note_report;
+	wait_show(&waits, &wait, 0);
+	assert_string_equal(reported.last, "1 E_ROOT no disk 240");
+	for (uint64_t now_ms = 1000; now_ms <= 180000; now_ms += 1000)
+		wait_show(&waits, &wait, now_ms);
+	assert_int_equal(reported.lines, 4);
+	assert_string_equal(reported.last, "0 E_ROOT no disk 60");
+	temp_root_close(&root);
 }
 
 static void test_words_and_ages(void **state UNUSED)
@@ -163,6 +193,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_words_and_ages),
+		cmocka_unit_test(test_held_is_reported_each_minute),
 		cmocka_unit_test(test_what_is_news),
 		cmocka_unit_test(test_held_for_a_person),
 	};

@@ -37,7 +37,7 @@ int unpack_ring_start(
 /* Waits for the next chunk, which begins at a page and is valid until the next call; a child that
  * hostile bytes have taken over can change it at any time. Returns its length, which is
  * UNPACK_CHUNK_BYTES for all but the last. Errors: E_ARCHIVE, with a text that follows the name of
- * the stream. */
+ * the stream; E_INSTALL when the child has failed, whatever the stream is. */
 int unpack_ring_next(
 	struct unpack_ring *ring, const unsigned char **ret, struct err *err) MUST_USE;
 

@@ -6,9 +6,11 @@
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "base/fs.h"
@@ -32,6 +34,10 @@
 /* Where a btrfs has its first superblock, and the number of its devices there. */
 #define BTRFS_SUPER (64 << 10)
 #define BTRFS_NUM_DEVICES 136
+
+/* So much of a partition without a UUID stands for its data. Ceph's BlueStore, squashfs and
+ * dm-integrity have what tells one from the next within it. */
+#define HEAD_BYTES (64 << 10)
 
 /* So much at the ends of a blank disk is erased. The second MiB has the superblock of the first
  * partition where only the table was removed. An empty table takes less than TABLE_BYTES at each end. */
@@ -106,9 +112,33 @@ static unsigned int count_devices(int fd, uint64_t start)
 	return count <= UINT32_MAX ? (unsigned int)count : 0;
 }
 
+static int hash_head(int fd, uint64_t start, struct fact_partition *ret)
+{
+	char *head CLEANUP(str_free) = malloc(HEAD_BYTES), hex[65];
+	ssize_t len;
+
+	if (!head)
+		return -ENOMEM;
+	len = pread(fd, head, HEAD_BYTES, (off_t)start);
+	if (len <= 0)
+		return 0;
+	TRY(verify_sha256_of(head, (size_t)len, hex, NULL));
+	(void)str_copy(ret->content, sizeof(ret->content), hex);
+	return 0;
+}
+
 int block_probe_content(int fd, struct fact_partition *ret)
 {
-	return block_probe_range(fd, 0, 0, ret);
+	uint64_t size;
+
+	TRY(block_probe_range(fd, 0, 0, ret));
+	size = ret->size_bytes;
+	if (strcmp(ret->type, "linux_raid_member") != 0 || !md_has_remnant(fd, size))
+		return 0;
+	TRY(block_probe_range(
+		fd, 0, size / 2, ret)); /* libblkid looks at the end first */
+	ret->size_bytes = size;
+	return 0;
 }
 
 int block_probe_range(
@@ -130,6 +160,8 @@ int block_probe_range(
 	if (blkid_do_safeprobe(probe) == 0)
 		copy_content(probe, ret);
 	find_damaged_member(probe, ret);
+	if (!ret->uuid[0])
+		TRY(hash_head(fd, start_bytes, ret));
 	ret->devices =
 		strcmp(ret->type, "btrfs") == 0 ? count_devices(fd, start_bytes) : 0;
 	ret->size_bytes = (uint64_t)blkid_probe_get_size(probe);
@@ -175,6 +207,8 @@ static uint64_t probe_table(int fd, struct fact_disk *disk)
 	if (!probe || blkid_probe_set_device(probe, fd, 0, 0) < 0)
 		return 0;
 	(void)blkid_probe_enable_partitions(probe, 1);
+	if (!disk->partition_count)
+		(void)blkid_probe_set_partitions_flags(probe, BLKID_PARTS_FORCE_GPT);
 	list = blkid_probe_get_partitions(probe);
 	table = list ? blkid_partlist_get_table(list) : NULL;
 	if (table)
@@ -268,6 +302,24 @@ static enum traces find_traces(int fd)
 	return blkid_partlist_numof_partitions(list) ? TRACES_SOME : TRACES_EMPTY_TABLE;
 }
 
+/* Nothing is mounted by these, but any of them may be the one that is in use. A partition with a table
+ * of its own is a virtual machine's disk. */
+static void add_signatures(int fd, bool with_table, struct fact_disk *disk)
+{
+	blkid_probe probe CLEANUP(probe_free) = blkid_new_probe();
+	char type[32];
+
+	if (!disk->kind[0] || !probe || blkid_probe_set_device(probe, fd, 0, 0) < 0)
+		return;
+	(void)blkid_probe_enable_partitions(probe, with_table);
+	while (blkid_do_probe(probe) == 0) {
+		copy_value(probe,
+			blkid_probe_has_value(probe, "PTTYPE") ? "PTTYPE" : "TYPE", type,
+			sizeof(type));
+		str_add_item(disk->signatures, sizeof(disk->signatures), "%s", type);
+	}
+}
+
 /* Flash that was never written reads as zeros or as ones (NVMe, DLFEAT). */
 static bool is_erased(const char *bytes, size_t len)
 {
@@ -275,13 +327,40 @@ static bool is_erased(const char *bytes, size_t len)
 	       memcmp(bytes, bytes + 1, len - 1) == 0;
 }
 
-static bool has_note(int fd)
+/* libblkid reads one table. Entries of another one, such as the second copy of a GPT, still lead to
+ * data. So only the MBR and the two headers may have anything in them, and the MBR no type of a
+ * partition but the protective one (UEFI 2.10, tables 5.1 and 5.2). */
+static bool has_entries(int fd, const char *ends, size_t len)
 {
-	static const char note[SYSFS_SECTOR] = BLOCK_BEGUN;
-	char first[sizeof(note)];
+	int sector = SYSFS_SECTOR;
 
-	return pread(fd, first, sizeof(first), 0) == sizeof(first) &&
-	       memcmp(first, note, sizeof(note)) == 0;
+	for (size_t at = 450; at < 510; at += 16)
+		if (!is_erased(ends + at, 1) && ends[at] != '\xee')
+			return true;
+	(void)ioctl(fd, BLKSSZGET, &sector);
+	for (size_t at = (size_t)sector; at < TABLE_BYTES; at++)
+		if (!is_erased(ends + len - 1 - at, 1) ||
+			(at >= 2 * (size_t)sector && !is_erased(ends + at, 1)))
+			return true;
+	return false;
+}
+
+/* The hash in it does not count for a signature with this UUID unless the note names that. */
+static bool read_note(int fd, const char *uuid, struct fact_disk *disk)
+{
+	char first[SYSFS_SECTOR], note[sizeof(first)] = BLOCK_BEGUN, begin[9];
+	const size_t at = sizeof(BLOCK_BEGUN) - 1, len = sizeof(disk->given_up) - 1;
+
+	if (pread(fd, first, sizeof(first), 0) != sizeof(first))
+		return false;
+	memcpy(note + at, first + at, strnlen(first + at, BLOCK_NOTE_BYTES - at));
+	if (memcmp(first, note, sizeof(note)) != 0)
+		return false;
+	(void)str_copy(begin, sizeof(begin), uuid);
+	disk->given_up[0] = '\0';
+	if (strspn(note + at, "0123456789abcdef") == len && strstr(note + at, begin))
+		memcpy(disk->given_up, note + at, len);
+	return true;
 }
 
 /* Fills in disk->content by both ends of the disk. Whoever uses a disk that has the note writes to its
@@ -293,6 +372,7 @@ static int probe_ends(int fd, struct fact_disk *disk)
 	enum traces traces = find_traces(fd);
 	size_t table = traces == TRACES_EMPTY_TABLE ? TABLE_BYTES : 0;
 	const char *content = hex;
+	bool has_note = read_note(fd, "", disk);
 
 	if (!ends)
 		return -ENOMEM;
@@ -300,19 +380,21 @@ static int probe_ends(int fd, struct fact_disk *disk)
 		pread(fd, ends + FRONT_BYTES, BACK_BYTES,
 			(off_t)disk->size_bytes - BACK_BYTES) != BACK_BYTES)
 		return 0;
-	/* libblkid reads the second copy of a damaged GPT, which the kernel does not. */
-	if (traces == TRACES_SOME)
-		(void)probe_table(fd, disk);
-	if (has_note(fd) &&
+	if (has_note &&
 		(traces != TRACES_SOME ||
 			(is_erased(ends + SYSFS_SECTOR, (1U << 20) - SYSFS_SECTOR) &&
 				is_erased(ends + FRONT_BYTES, BACK_BYTES))))
 		content = FACT_CONTENT_BEGUN;
-	else if (traces != TRACES_SOME && is_erased(ends + table, len - 2 * table))
+	else if (traces != TRACES_SOME && is_erased(ends + table, len - 2 * table) &&
+		 !has_entries(fd, ends, len))
 		content = FACT_CONTENT_BLANK;
 	else
 		TRY(verify_sha256_of(ends, len, hex, NULL));
 	(void)str_copy(disk->content, sizeof(disk->content), content);
+	/* libblkid reads the second copy of a GPT whose first one is damaged or zeroed, which the
+	 * kernel does not. Behind a note, that copy is of an installation that has not ended. */
+	if (content == hex && !has_note)
+		(void)probe_table(fd, disk);
 	return 0;
 }
 
@@ -321,12 +403,15 @@ static int probe_whole(int fd, const struct fact_partition *empty, struct fact_d
 {
 	struct fact_partition whole = *empty;
 
-	if (has_note(fd) && probe_ends(fd, disk) == 0 &&
+	if (read_note(fd, "", disk) && probe_ends(fd, disk) == 0 &&
 		strcmp(disk->content, FACT_CONTENT_BEGUN) == 0)
 		return 0;
 	disk->content[0] = '\0';
-	if (block_probe_content(fd, &whole) < 0 || !whole.type[0])
+	if (block_probe_content(fd, &whole) < 0 || !whole.type[0]) {
+		add_signatures(fd, false, disk);
 		return disk->kind[0] ? probe_ends(fd, disk) : 0;
+	}
+	(void)read_note(fd, whole.uuid, disk);
 	return array_append(
 		&disk->partitions, &disk->partition_count, &whole, sizeof(whole));
 }
@@ -399,8 +484,11 @@ static int probe_disk(struct env *env, const char *name, struct fact_disk *disk)
 
 		if (part_fd < 0 || block_probe_content(part_fd, part) < 0)
 			part->type[0] = '\0'; /* unreadable: nothing can be mounted */
+		else if (!part->type[0])
+			add_signatures(part_fd, true, disk);
 		part->size_bytes = size ? size : part->size_bytes;
 	}
+	add_signatures(fd, false, disk);
 	return probe_member(fd, probe_table(fd, disk), &whole, disk);
 }
 

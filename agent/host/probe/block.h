@@ -11,7 +11,10 @@
 #include "host/env.h"
 #include "model/facts.h"
 
-/* The first sector of a disk while an image is written to it; zeros follow. */
+/* The first sector of a disk while an image is written to it; zeros follow. Until what was on the
+ * disk is cleared, the hash of that stands between the two, with the first 8 characters of each
+ * of its UUIDs. The note ends before the place of an MBR's entries. */
+#define BLOCK_NOTE_BYTES 440U
 #define BLOCK_BEGUN                                                                      \
 	"promenade has begun to write an image to this disk, which holds nothing else.\n"
 
@@ -26,7 +29,7 @@
  * Errors: errno of sys/block, ENOMEM. */
 int block_probe(struct env *env, struct facts *facts, struct err *err) MUST_USE;
 
-/* Fills path-less fields of ret (type, label, uuid, uuid_sub, devices) from the device or
+/* Fills path-less fields of ret (type, label, uuid, uuid_sub, content, devices) from the device or
  * image open at fd, size_bytes too. An unknown content leaves "". Errors: -errno. */
 int block_probe_content(int fd, struct fact_partition *ret) MUST_USE;
 

@@ -150,6 +150,15 @@ uint64_t probe_serial(int target_fd)
 		       : 0;
 }
 
+bool probe_is_recorded(int target_fd, const char *step, const char *guid)
+{
+	char path[64], line[64];
+
+	(void)snprintf(path, sizeof(path), PROBE_INSTALL_DIR "/%s", step);
+	return fs_read_line(target_fd, path, line, sizeof(line)) == 0 &&
+	       strcmp(line, guid) == 0;
+}
+
 /* True on a disk that came from another machine, by the role that was kept there. What that
  * machine had accepted binds this one to nothing. */
 static bool is_of_other_machine(int fd, const struct facts *facts)

@@ -60,8 +60,8 @@ static char *read_text(int fd, uint64_t area)
 static int add_member(struct env *env, const struct facts *facts,
 	struct fact_partition *member, struct copies *ret)
 {
-	/* Behind the label, at the next page of the machine that made it. */
-	static const uint64_t areas[] = {4096, 65536};
+	unsigned char front[LVM_LABEL_BYTES];
+	uint64_t areas[2] = {0, 0};
 	int fd CLEANUP(fd_close) = fs_open(env->run_fd, member->path, O_RDONLY);
 	struct lvm_copy copy = {.member = member};
 
@@ -82,7 +82,9 @@ static int add_member(struct env *env, const struct facts *facts,
 		other->number[0] = other->name[0] = '\0';
 		return 0;
 	}
-	for (size_t i = 0; i < ARRAY_LEN(areas) && !copy.text; i++)
+	if (read_at(fd, 0, front, sizeof(front)))
+		lvm_find_areas(front, areas);
+	for (size_t i = 0; i < ARRAY_LEN(areas) && areas[i] && !copy.text; i++)
 		copy.text = read_text(fd, areas[i]);
 	if (copy.text)
 		lvm_parse(&copy);

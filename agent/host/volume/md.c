@@ -73,7 +73,10 @@ static int run_array(struct env *env, int fd, const struct raid_member *members,
 			disk.minor = (int)minor(st.st_rdev);
 		}
 		if (env->sys->ioctl(fd, ADD_NEW_DISK, &disk) < 0)
-			return err_errno(err, errno, "add '%s'", members[i].part->path);
+			return err_errno(err, errno, "add '%s'%s", members[i].part->path,
+				errno == EINVAL
+					? " (if it was made shorter, give it its old size back)"
+					: "");
 	}
 	if (env->sys->ioctl(fd, RUN_ARRAY, NULL) == 0)
 		return 0;
@@ -112,19 +115,49 @@ static int start_array(struct env *env, const struct raid_member *members,
 	return rc;
 }
 
+/* Reads the superblock that counts. Returns 1, 2 when it has passed over a remnant, 0 when there is none. */
+static int read_super(int fd, uint64_t size_bytes, struct raid_member *ret)
+{
+	char super[RAID_SUPER_SIZE], first[RAID_SUPER_SIZE];
+	uint64_t first_offset = 0;
+	int found = 0;
+
+	for (unsigned int i = 0; i < 4; i++) {
+		struct raid_member here = {.part = ret->part};
+		uint64_t offset = raid_place(i, size_bytes);
+
+		if (pread(fd, super, sizeof(super), (off_t)offset) != sizeof(super) ||
+			!raid_read(super, offset, &here) ||
+			(found && (i < 2 || !first_offset ||
+					  !raid_is_remnant(first, first_offset, super))))
+			continue;
+		memcpy(first, super, sizeof(first));
+		first_offset = i < 2 ? offset : 0;
+		*ret = here;
+		found++;
+	}
+	return found;
+}
+
+bool md_has_remnant(int fd, uint64_t size_bytes)
+{
+	struct raid_member member = {.part = NULL};
+
+	return read_super(fd, size_bytes, &member) > 1;
+}
+
+uint64_t md_data_at(int fd, uint64_t size_bytes)
+{
+	struct raid_member member = {.part = NULL};
+
+	return read_super(fd, size_bytes, &member) ? member.data_at : 0;
+}
+
 static bool read_member(struct env *env, struct raid_member *ret)
 {
 	int fd CLEANUP(fd_close) = fs_open(env->run_fd, ret->part->path, O_RDONLY);
-	char super[RAID_SUPER_SIZE];
 
-	for (unsigned int i = 0; i < 4; i++) {
-		uint64_t offset = raid_place(i, ret->part->size_bytes);
-
-		if (pread(fd, super, sizeof(super), (off_t)offset) == sizeof(super) &&
-			raid_read(super, offset, ret))
-			return true;
-	}
-	return false;
+	return read_super(fd, ret->part->size_bytes, ret) > 0;
 }
 
 /* Reads the members of the array with this uuid, a disk with two paths once. */

@@ -14,6 +14,12 @@
  * were taken back. */
 bool md_assemble(struct env *env, struct facts *facts) MUST_USE;
 
+/* True when the device has the superblock of an older array at its end, and the one that counts at its front. */
+bool md_has_remnant(int fd, uint64_t size_bytes) MUST_USE;
+
+/* Where the data of its array begins on a member, in bytes; 0 also where that is not known. */
+uint64_t md_data_at(int fd, uint64_t size_bytes) MUST_USE;
+
 /* Stops the arrays that nobody uses: the next OS starts them under the names that its
  * mdadm.conf gives. Returns how many are left. */
 size_t md_release(struct env *env);

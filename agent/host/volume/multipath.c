@@ -14,16 +14,43 @@
 #include "host/volume/volume.h"
 #include "model/storage.h"
 
+/* Appends a line as bindings has it for each "multipath { wwid WWID alias NAME }". */
+static void add_aliases(int fd, const char *path, struct buf *ret)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	char wwid[80] = "", alias[80] = "";
+
+	IGNORE_RESULT(fs_read(fd, path, FS_TEXT_MAX, &text, NULL));
+	for (char *rest = text.bytes, *line; rest && (line = strsep(&rest, "\n"));) {
+		line[strcspn(line, "#!")] = '\0';
+		if (sscanf(line, " wwid%*[ \t\"]%79[^ \t\"}]", wwid) != 1)
+			(void)sscanf(line, " alias%*[ \t\"]%79[^ \t\"}]", alias);
+		if (!strchr(line, '}'))
+			continue;
+		if (wwid[0] && alias[0])
+			buf_printf(ret, "\n%s %s\n", alias, wwid);
+		wwid[0] = alias[0] = '\0';
+	}
+}
+
 void multipath_ask(int fd, struct buf *ret)
 {
 	struct buf names CLEANUP(buf_done) = BUF_INIT;
+	struct strlist more CLEANUP(strlist_done) = STRLIST_INIT;
 
 	if (!probe_unit_enabled(fd, "multipathd.service") ||
 		fs_read(fd, "etc/multipath/wwids", FS_TEXT_MAX, ret, NULL) < 0)
 		return;
-	if (!strchr(buf_text(ret), '/'))
+	if (!strchr(buf_text(ret), '/')) {
 		buf_done(ret); /* multipathd runs, and has no disk */
-	else if (fs_read(fd, "etc/multipath/bindings", FS_TEXT_MAX, &names, NULL) == 0)
+		return;
+	}
+	/* The first name of a disk counts here, the last file for multipathd. */
+	IGNORE_RESULT(fs_glob(fd, "etc/multipath/conf.d/*.conf", &more));
+	for (size_t i = more.count; i > 0 && ret->len < FS_TEXT_MAX; i--)
+		add_aliases(fd, more.items[i - 1], ret);
+	add_aliases(fd, "etc/multipath.conf", ret);
+	if (fs_read(fd, "etc/multipath/bindings", FS_TEXT_MAX, &names, NULL) == 0)
 		IGNORE_RESULT(buf_printf(ret, "\n%s", buf_text(&names)));
 }
 

@@ -7,6 +7,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "host/sysfs.h"
+#include "host/volume/btrfs.h"
 #include "host/volume/dm.h"
 #include "host/volume/lvm.h"
 #include "host/volume/md.h"
@@ -18,6 +19,7 @@ static bool (*const kinds[])(struct env *env, struct facts *facts) = {
 	multipath_assemble,
 	md_assemble,
 	lvm_assemble,
+	btrfs_judge,
 };
 
 bool volume_assemble(struct env *env, struct facts *facts)

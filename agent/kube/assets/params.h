@@ -111,6 +111,9 @@ unsigned int params_kubelet_minor(const struct role *role) MUST_USE;
  * has. Errors: E_UNSUPPORTED, E_ROLE. */
 int params_check_role(const struct role *role, struct err *err) MUST_USE;
 
+/* Appends what a member of a cluster needs and its role does not bring, a sentence for each, unless ret has it. */
+void params_list_gaps(const struct role *role, struct strlist *ret);
+
 /* Fills the derived fields; to be called again after a change of the others.
  * advertise_address may be "" where no control-plane machine is meant. Errors: E_ROLE
  * naming the field that is wrong and what it must be. */

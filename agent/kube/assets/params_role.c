@@ -134,3 +134,29 @@ int params_check_role(const struct role *role, struct err *err)
 	(void)snprintf(text, sizeof(text), "1.%u.0", kubelet);
 	return kubelet ? params_init(&params, text, err) : 0;
 }
+
+static void add_gap(struct strlist *ret, bool is_missing, const char *text)
+{
+	if (is_missing && !strlist_has(ret, text))
+		strlist_add(ret, text);
+}
+
+void params_list_gaps(const struct role *role, struct strlist *ret)
+{
+	bool has_kubelet = false, has_etcd = false;
+
+	if (role->cluster.action == ROLE_CLUSTER_NONE)
+		return;
+	for (size_t i = 0; i < role->artifact_count; i++) {
+		has_kubelet |= params_is_kubelet(role, &role->artifacts[i]);
+		has_etcd |= str_has_suffix(role->artifacts[i].path, "/etcd");
+	}
+	add_gap(ret, !has_kubelet, "no kubelet in 'artifacts': the OS must have it");
+	add_gap(ret, !role->cni.plugin_count,
+		"no 'cni.plugins': the OS must have the CNI plugins");
+	if (role->cluster.action == ROLE_CLUSTER_BOOTSTRAP)
+		add_gap(ret, !role->cluster.archive_count && !has_etcd,
+			"no images in 'archives': a cluster cannot be made without those of etcd and kube-apiserver");
+	add_gap(ret, !role->cluster.archive_count,
+		"no images in 'archives': the machine must reach their registries");
+}

@@ -16,7 +16,8 @@ void render_files_done(struct render_files *files)
 	}
 	free(files->items);
 	strlist_done(&files->remarks);
-	*files = (struct render_files){NULL, 0, STRLIST_INIT};
+	strlist_done(&files->gaps);
+	*files = (struct render_files){.count = 0};
 }
 
 /* Reads the files of OUT/pki; *ret_found is how many there are. */
@@ -94,8 +95,26 @@ static int make_params(struct render *render)
 	return params_finish(&render->params, render->err);
 }
 
+static int check_document(const struct cluster_document *document, struct err *err)
+{
+	bool has_first = false;
+
+	for (size_t i = 0; i < document->machine_count; i++)
+		has_first |= document->machines[i].bootstrap;
+	if (!document->endpoint)
+		return err_set(err, E_ROLE,
+			"cluster document: 'endpoint' is missing; only 'promenade serve' finds it out");
+	if (!has_first)
+		return err_set(err, E_ROLE,
+			"cluster document: 'machines': one must have 'bootstrap: true', a control plane; the others join it");
+	return 0;
+}
+
 static int make_files(struct render *render)
 {
+	if (!render->input->document->version)
+		return render_roles(render);
+	TRY(check_document(render->input->document, render->err));
 	TRY(make_params(render));
 	TRY(load_authorities(render));
 	TRY(read_pin(render));
@@ -107,7 +126,7 @@ static int make_files(struct render *render)
 int render_make(
 	const struct render_input *input, struct render_files *ret, struct err *err)
 {
-	struct render_files files CLEANUP(render_files_done) = {NULL, 0, STRLIST_INIT};
+	struct render_files files CLEANUP(render_files_done) = {.count = 0};
 	struct render render = {.input = input, .files = &files, .err = err};
 	int rc = make_files(&render);
 
@@ -115,6 +134,6 @@ int render_make(
 	if (rc < 0)
 		return rc;
 	*ret = files;
-	files = (struct render_files){NULL, 0, STRLIST_INIT};
+	files = (struct render_files){.count = 0};
 	return 0;
 }

@@ -15,6 +15,7 @@
 #ifndef PROMENADE_KUBE_RENDER_RENDER_H
 #define PROMENADE_KUBE_RENDER_RENDER_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -22,8 +23,10 @@
 
 #include "base/compiler.h"
 #include "base/err.h"
+#include "base/fs.h"
 #include "base/str.h"
 #include "crypto/key.h"
+#include "kube/assets/params.h"
 #include "role/cluster_document.h"
 
 /* A file of the output. */
@@ -39,6 +42,7 @@ struct render_files {
 	size_t count;
 	/* For the operator: credentials that were kept although they are no good. */
 	struct strlist remarks;
+	struct strlist gaps; /* params_list_gaps() of all roles, each text once */
 };
 
 struct render_input {
@@ -47,6 +51,12 @@ struct render_input {
 	const struct key *signing_key; /* NULL: roles are not signed */
 	int64_t now;
 	bool renew; /* credentials and admin.conf anew although they are good */
+	/* Those anew that are of no use, or of which less than half the time is left; signed roles only then. */
+	bool refresh;
+	/* Adds to a machine's role, before that is checked. params is NULL without a cluster. May be NULL. */
+	int (*complete)(void *context, const struct cluster_params *params, json_t *role,
+		struct err *err);
+	void *context;
 };
 
 /* Makes the files that are missing or must change. Reads out_fd, writes nothing. RSA keys
@@ -55,6 +65,15 @@ struct render_input {
  * incomplete), E_UNSUPPORTED (signing key), E_BUG, errno of reading, -ENOMEM. */
 int render_make(const struct render_input *input, struct render_files *ret,
 	struct err *err) MUST_USE;
+
+/* Writes the files that differ from what is beneath out_fd, and appends a line for people about each to ret_done.
+ * Blocks on fsync. Errors: errno. */
+int render_write(const struct sys_ops *sys, int out_fd, const struct render_files *files,
+	struct strlist *ret_done, struct err *err) MUST_USE;
+
+/* True when the file beneath out_fd has these bytes and this mode. */
+bool render_is_written(
+	int out_fd, const char *path, const struct fs_content *content) MUST_USE;
 
 /* Wipes and frees; takes one that is all zero. */
 void render_files_done(struct render_files *files);

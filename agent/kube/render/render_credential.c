@@ -36,6 +36,11 @@ static const char *why_useless(
 		return "is for another name";
 	if (render->input->now >= info.not_after)
 		return "has expired";
+	if (render->input->refresh &&
+		info.not_after - render->input->now <
+			(int64_t)render->input->document->credential_hours * HOUR_S / 2 &&
+		info.not_after - render->input->now < PKI_VALID_S / 2)
+		return "ends soon";
 	return certificate_check_chain(&leaf, &authority, render->input->now, NULL) < 0
 		       ? "is not by this cluster's CA"
 		       : NULL;
@@ -53,7 +58,9 @@ static int is_wanted(
 	TRY(render_read(render, path, &pem));
 	*ret = !pem.len || render->input->renew;
 	why = *ret || !common_name ? NULL : why_useless(render, &pem, common_name);
-	if (why)
+	if (why && render->input->refresh)
+		*ret = true;
+	else if (why)
 		strlist_printf(&render->files->remarks,
 			"'%s' %s and was kept: --renew makes it anew", path, why);
 	return 0;
@@ -101,13 +108,26 @@ static int add_control_plane(struct render *render, const char *path)
 	bool wanted;
 
 	TRY(is_wanted(render, path, NULL, &wanted));
-	if (!wanted)
+	if (!wanted && !render->input->refresh) /* the same CAs give the same bytes */
 		return 0;
 	TRY(kubeadm_certs_write(&render->authorities, &secret, render->err));
 	text = json_dumps(secret, JSON_INDENT(2));
 	bytes.failed = !text || secret_add_str(&bytes, text) < 0 ||
 		       secret_add_str(&bytes, "\n") < 0;
 	return render_add(render, path, 0600, &bytes);
+}
+
+/* True when admin.conf is for another endpoint, or its certificate is of no use. */
+static bool is_admin_stale(const struct render *render)
+{
+	struct buf text CLEANUP(secret_done) = BUF_INIT;
+	struct kubeconfig config CLEANUP(kubeconfig_done) = {.document = NULL};
+
+	return render_read(render, "admin.conf", &text) < 0 ||
+	       kubeconfig_read(buf_text(&text), text.len, "admin.conf", &config, NULL) <
+		       0 ||
+	       strcmp(config.server, render->input->document->endpoint) != 0 ||
+	       why_useless(render, &config.certificate_pem, ADMIN_NAME);
 }
 
 static int add_admin(struct render *render)
@@ -120,7 +140,7 @@ static int add_admin(struct render *render)
 	bool wanted;
 
 	TRY(is_wanted(render, "admin.conf", NULL, &wanted));
-	if (!wanted)
+	if (!wanted && !(render->input->refresh && is_admin_stale(render)))
 		return 0;
 	TRY(issue_client(render, ADMIN_NAME, PKI_ADMIN_GROUP, PKI_VALID_S, &pair));
 	text.failed = kubeconfig_write_user(&cluster, ADMIN_NAME, &pair, &text) < 0;

@@ -85,18 +85,17 @@ static int fill_cluster(const struct render *render,
 }
 
 /* A signed role must have notAfter and a serial (design.md#trust). */
-static int put_times(const struct render *render, json_t *role)
+static int put_times(const struct render *render, int64_t made, json_t *role)
 {
 	const struct cluster_document *document = render->input->document;
 	bool is_signed = render->input->signing_key != NULL;
-	time_t until =
-		(time_t)(render->input->now + (int64_t)document->role_days * DAY_S);
+	time_t until = (time_t)(made + (int64_t)document->role_days * DAY_S);
 	uint64_t serial = document->serial;
 	struct tm utc;
 	char text[32];
 
 	if (!serial && is_signed)
-		serial = (uint64_t)render->input->now;
+		serial = (uint64_t)made;
 	if (serial)
 		TRY(json_object_set_new(
 			role, "serial", json_integer((json_int_t)serial)));
@@ -124,7 +123,8 @@ static int fill_role(const struct render *render, const struct cluster_machine *
 	TRY(json_object_update_new(
 		role, json_pack("{s:s, s:s, s:s}", "apiVersion", "promenade/v1", "kind",
 			      "Role", "name", machine->name)));
-	TRY(put_times(render, role));
+	if (!render->input->document->version)
+		return 0;
 	cluster = json_object();
 	TRY(json_object_set_new(role, "cluster", cluster));
 	return fill_cluster(render, machine, node, cluster);
@@ -138,8 +138,10 @@ static int check_role(const struct render *render, const struct cluster_machine 
 	struct role role CLEANUP(role_done) = {.name = NULL};
 	struct role_mistakes mistakes = {.count = 0};
 
-	if (role_parse(buf_text(text), text->len, &role, &mistakes, render->err) == 0)
+	if (role_parse(buf_text(text), text->len, &role, &mistakes, render->err) == 0) {
+		params_list_gaps(&role, &render->files->gaps);
 		return 0;
+	}
 	return err_set(render->err, E_ROLE,
 		"cluster document: line %u: machine '%s': its role, made of 'defaults' and the machine's own keys, is refused: %s",
 		node->place.line, machine->name,
@@ -160,11 +162,48 @@ static int add_signature(struct render *render, const char *path, const struct b
 	return render_add(render, name, 0644, &signature);
 }
 
+/* When the signed role in text was made; 0 where it is none, or half of its time is over. */
+static int64_t find_time(const struct render_input *input, const struct buf *text)
+{
+	const int64_t valid_s = (int64_t)input->document->role_days * DAY_S;
+	struct role role CLEANUP(role_done) = {.name = NULL};
+	struct role_mistakes mistakes = {.count = 0};
+	struct err err = ERR_INIT;
+
+	if (role_parse(buf_text(text), text->len, &role, &mistakes, &err) < 0 ||
+		role.not_after < input->now + valid_s / 2 ||
+		role.not_after > input->now + valid_s)
+		return 0;
+	return role.not_after - valid_s;
+}
+
+/* A new serial costs a machine a write, or a reboot. So a role that is refreshed keeps its times while all else is the
+ * same. */
+static int write_role(
+	const struct render *render, json_t *role, const char *path, struct buf *ret)
+{
+	const struct render_input *input = render->input;
+	struct buf old CLEANUP(buf_done) = BUF_INIT;
+	int64_t made;
+
+	if (input->refresh && input->signing_key &&
+		render_read(render, path, &old) == 0 && (made = find_time(input, &old))) {
+		TRY(put_times(render, made, role));
+		TRY(yaml_write(role, ret));
+		if (strcmp(buf_text(ret), buf_text(&old)) == 0)
+			return 0;
+		buf_done(ret);
+	}
+	TRY(put_times(render, input->now, role));
+	return yaml_write(role, ret);
+}
+
 static int add_role(struct render *render, const struct cluster_machine *machine,
 	const struct tree_node *node)
 {
+	const struct render_input *input = render->input;
 	const struct tree_node *defaults =
-		tree_child(render->input->document->tree.root, "defaults");
+		tree_child(input->document->tree.root, "defaults");
 	json_t *role CLEANUP(json_done) =
 		defaults ? yaml_of_node(defaults) : json_object();
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
@@ -174,7 +213,13 @@ static int add_role(struct render *render, const struct cluster_machine *machine
 	if (os && tree_child(os, "root") && !tree_child(os, "install"))
 		(void)json_object_del(json_object_get(role, "os"), "install");
 	(void)snprintf(path, sizeof(path), "roles/%s.yaml", machine->name);
-	if (fill_role(render, machine, node, role) < 0 || yaml_write(role, &text) < 0)
+	if (fill_role(render, machine, node, role) < 0)
+		return err_errno(render->err, ENOMEM, "render '%s'", path);
+	if (input->complete)
+		TRY(input->complete(input->context,
+			input->document->version ? &render->params : NULL, role,
+			render->err));
+	if (write_role(render, role, path, &text) < 0)
 		return err_errno(render->err, ENOMEM, "render '%s'", path);
 	TRY(check_role(render, machine, node, &text));
 	TRY(add_signature(render, path, &text));

@@ -52,6 +52,18 @@ bool seal_is_control_plane(const struct seal_folders *folders, const char *name)
 	return false;
 }
 
+bool seal_was_compared(int from_fd, const char *name)
+{
+	struct path path = path_of("released/", name, "");
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	uint8_t key[HPKE_PUBLIC_LEN];
+
+	if (fs_read(from_fd, path.text, RECORD_MAX, &text, NULL) < 0 ||
+		!machine_key_parse(buf_text(&text), key))
+		return fs_exists(from_fd, path.text);
+	return strstr(buf_text(&text), COMPARED) != NULL;
+}
+
 /* True when the file that was made at the first time is older than the second one. */
 static bool is_before(const struct timespec *one, const struct timespec *two)
 {

@@ -50,6 +50,9 @@ enum seal_state {
 enum seal_state seal_look(
 	const struct seal_folders *folders, struct seal_ask *ask) MUST_USE;
 
+/* True when the name is released for a key whose code a person has compared, or its record cannot be read. */
+bool seal_was_compared(int from_fd, const char *name) MUST_USE;
+
 /* True when a secret of this name leads to the cluster's CA keys. */
 bool seal_is_control_plane(const struct seal_folders *folders, const char *name) MUST_USE;
 

@@ -65,6 +65,31 @@ static int look_into(
 	return mount_remove(env, LOOK_DIR, err);
 }
 
+static bool is_esp(const struct fact_partition *part)
+{
+	return strcmp(part->part_type, TYPE_OF_ESP) == 0 &&
+	       strcmp(part->type, "vfat") == 0;
+}
+
+static bool is_missing(struct env *env, const struct fact_disk *disk)
+{
+	for (size_t i = 0; i < disk->partition_count; i++)
+		if (is_esp(&disk->partitions[i]))
+			return firmware_lacks_entry(env);
+	return false;
+}
+
+/* The record is on the disk, and outlasts a reset of the firmware's memory. */
+static int boot_entry_check(struct step_context *context, const struct step *step,
+	struct step_report *ret, struct err *err)
+{
+	if (context->put_off.code ||
+		!is_missing(context->env, context->plan->install.disk))
+		return install_check_once(context, step, ret, err);
+	strlist_add(&ret->changes, step->reason);
+	return 0;
+}
+
 static int add_entry(struct env *env, const struct fact_disk *disk, const struct gpt *gpt,
 	struct err *err)
 {
@@ -73,8 +98,7 @@ static int add_entry(struct env *env, const struct fact_disk *disk, const struct
 	for (size_t i = 0; i < disk->partition_count; i++) {
 		const struct fact_partition *part = &disk->partitions[i];
 
-		if (strcmp(part->part_type, TYPE_OF_ESP) != 0 ||
-			strcmp(part->type, "vfat") != 0)
+		if (!is_esp(part))
 			continue;
 		TRY(look_into(env, part, loader, err));
 		if (loader[0])
@@ -95,11 +119,13 @@ static int boot_entry_apply(
 
 	if (rc == 0)
 		rc = add_entry(context->env, disk, &gpt, &why);
+	if (rc == 0 && is_missing(context->env, disk))
+		rc = err_set(&why, E_UNSUPPORTED, "the firmware has no entry for the OS");
 	free(gpt.head);
 	return install_record(context, step, rc < 0 ? &why : NULL, err);
 }
 
 const struct step_ops step_boot_entry_ops = {.name = "boot-entry",
 	.writes_target = true,
-	.check = install_check_once,
+	.check = boot_entry_check,
 	.apply = boot_entry_apply};

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/btrfs.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statfs.h>
@@ -30,13 +31,19 @@ struct xfs_growth {
 /* Returns what ioctl(2) does. */
 static int resize(const struct sys_ops *sys, int fd, const struct fact_partition *part)
 {
-	struct btrfs_ioctl_vol_args all = {.name = "max"};
+	struct btrfs_ioctl_vol_args all = {.fd = 0};
+	struct btrfs_ioctl_fs_info_args info = {.flags = 0};
 	struct xfs_geometry geometry;
 	struct statfs st;
 	uint64_t blocks;
 
-	if (strcmp(part->type, "btrfs") == 0)
+	if (strcmp(part->type, "btrfs") == 0) {
+		/* The only device has another ID than 1 where it has followed an earlier one. */
+		TRY(sys->ioctl(fd, BTRFS_IOC_FS_INFO, &info));
+		(void)snprintf(all.name, sizeof(all.name), "%llu:max",
+			info.num_devices == 1 ? (unsigned long long)info.max_id : 1);
 		return sys->ioctl(fd, BTRFS_IOC_RESIZE, &all);
+	}
 	TRY(fstatfs(fd, &st));
 	blocks = part->size_bytes / (uint64_t)st.f_bsize;
 	if (strcmp(part->type, "xfs") != 0)

@@ -4,11 +4,13 @@
  * first sector, and a sector is what a disk writes whole or not at all. So that sector is written
  * first, with a note that makes the disk count as blank, and last, with the image's MBR.
  */
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/blkpg.h>
 #include <linux/fs.h>
 #include <linux/openat2.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -25,7 +27,8 @@
 /* So much is cleared at each end. It has the second header of LUKS2, at up to 4 MiB, and what md
  * and ZFS have left at the end of an old partition that ended where the grown one will. */
 #define CLEAR_BYTES (8U << 20)
-/* The superblocks of all that can be a root lie within so much of a partition; that of btrfs is last. */
+/* The superblocks of all that can be a root lie within so much of a partition; that of btrfs is last.
+ * Those of md 0.90 and 1.0 lie within so much of its end. */
 #define SAMPLE_BYTES (128U << 10)
 /* A run of zeros counts from this length on. */
 #define RUN_BYTES (64U << 10)
@@ -34,8 +37,9 @@
 enum { HEAD = 0, SPARE = GPT_HEAD_BYTES, ZEROS = 2 * GPT_HEAD_BYTES };
 #define MEMORY_BYTES (ZEROS + CLEAR_BYTES)
 
-/* The Discoverable Partitions Specification: the root of x86-64. */
+/* The Discoverable Partitions Specification: the roots of x86-64 and of arm64. */
 #define TYPE_OF_ROOT "4f68bce3-e8cd-4db1-96e7-fbcaf984b709"
+#define TYPE_OF_ARM_ROOT "b921b045-1df0-41c3-af44-4c6f280d3fae"
 
 static uint64_t least(uint64_t a, uint64_t b)
 {
@@ -189,33 +193,54 @@ static int check_fit(const struct install_disk *disk, struct err *err)
 	return check_twins(disk, err);
 }
 
+static int write_note(struct install_disk *disk, const char *hash, struct err *err)
+{
+	const struct fact_disk *old = disk->choice->disk;
+	char *note = (char *)disk->memory + SPARE;
+
+	memset(note, 0, disk->gpt.sector_bytes);
+	(void)snprintf(note, BLOCK_NOTE_BYTES, BLOCK_BEGUN "%s", hash);
+	for (size_t i = 0; i < old->partition_count && hash[0]; i++)
+		str_add_item(note, BLOCK_NOTE_BYTES, "%.8s", old->partitions[i].uuid);
+	TRY(write_at(disk, disk->memory + SPARE, disk->gpt.sector_bytes, 0, err));
+	return flush(disk, err);
+}
+
+/* Old signatures show until the zeros are written, and the role's hash must count that long. It must
+ * not for what anybody puts onto the disk later. */
 static int make_blank(struct install_disk *disk, struct err *err)
 {
 	size_t sector = disk->gpt.sector_bytes;
 	size_t len = least(CLEAR_BYTES, disk->size_bytes - sector);
+	const char *hash = disk->choice->action == INSTALL_DESTROY && disk->role->destroy
+				   ? disk->role->destroy
+				   : "";
 
-	memcpy(disk->memory + SPARE, BLOCK_BEGUN, sizeof(BLOCK_BEGUN));
-	TRY(write_at(disk, disk->memory + SPARE, sector, 0, err));
-	TRY(flush(disk, err));
+	TRY(write_note(disk, hash, err));
 	tell_kernel(disk, NULL);
-	TRY(write_at(disk, disk->memory + ZEROS, len, disk->size_bytes - len, err));
+	/* The end goes last: a mirror's superblock there hides the file system at the front. */
 	TRY(write_at(disk, disk->memory + ZEROS, len, sector, err));
-	return flush(disk, err);
+	TRY(write_at(disk, disk->memory + ZEROS, len, disk->size_bytes - len, err));
+	TRY(flush(disk, err));
+	return hash[0] ? write_note(disk, "", err) : 0;
 }
 
-/* A rehearsal keeps the beginning of each partition, in a sparse file in memory. */
+/* A rehearsal keeps both ends of each partition, in a sparse file in memory. */
 static int keep_samples(struct install_disk *disk, const unsigned char *bytes, size_t len,
 	uint64_t offset, struct err *err)
 {
 	struct gpt_partition part;
 
-	for (unsigned int number = 1; number <= GPT_NUMBER_MAX; number++) {
+	for (unsigned int end = 0; end < 2 * GPT_NUMBER_MAX; end++) {
 		uint64_t from, to;
 
-		if (!gpt_partition(&disk->gpt, number, &part))
+		if (!gpt_partition(&disk->gpt, end / 2 + 1, &part))
 			continue;
-		from = part.start_bytes > offset ? part.start_bytes : offset;
-		to = least(part.start_bytes + SAMPLE_BYTES, offset + len);
+		from = part.start_bytes;
+		if (end % 2)
+			from += part.size_bytes - least(part.size_bytes, SAMPLE_BYTES);
+		to = least(from + SAMPLE_BYTES, offset + len);
+		from = from > offset ? from : offset;
 		if (from < to && pwrite(disk->fd, bytes + (from - offset), to - from,
 					 (off_t)from) < 0)
 			return err_errno(err, errno, "make room to verify the image");
@@ -274,10 +299,11 @@ int install_disk_write(struct install_disk *disk, const unsigned char *bytes, si
 /* What the partitions turn out to hold. */
 struct layout {
 	struct fact_disk disk;
-	/* By its type, else by its label, else the last one that can be a root; 0: none. */
+	/* The one that weigh_root() puts first; 0: the root is within that one, or of no use. */
 	unsigned int root;
-	bool may_grow; /* the last one */
-	bool has_lvm;
+	const char *member; /* what that is, for people; NULL for LVM */
+	bool may_grow;      /* the last one */
+	bool has_lvm, is_for_arm;
 };
 
 static void layout_done(struct layout *layout)
@@ -285,11 +311,90 @@ static void layout_done(struct layout *layout)
 	free(layout->disk.partitions);
 }
 
+/* What a file system says of itself without being mounted. */
+enum use { USE_UNKNOWN, USE_NO_BOOT, USE_NO_ROOT, USE_ROOT };
+
+/* 0 where it cannot be read. */
+static uint64_t read_le(int fd, uint64_t offset, size_t len)
+{
+	uint64_t value = 0;
+
+	IGNORE_RESULT(pread(fd, &value, len, (off_t)offset));
+	return le64toh(value);
+}
+
+/* The top folder is inode 2, and has the length and the type of each name before it (kernel
+ * fs/ext4/ext4.h). The samples of a rehearsal lack it, but have s_last_mounted. */
+static enum use find_ext_use(int fd, uint64_t start)
+{
+	uint64_t super = start + 1024, size = 1024ULL << read_le(fd, super + 24, 1) % 8;
+	uint64_t group = start + size * (read_le(fd, super + 20, 4) + 1);
+	uint64_t inode =
+		start + size * read_le(fd, group + 8, 4) + read_le(fd, super + 88, 2);
+	bool has_extents = read_le(fd, inode + 40, 2) == 0xf30a;
+	uint64_t top = start + size * read_le(fd, inode + (has_extents ? 60 : 40), 4);
+	char names[1024] = "", mount[65] = "";
+
+	IGNORE_RESULT(pread(fd, names, sizeof(names), (off_t)top));
+	if (memcmp(names + 6, "\1\2.", 3) == 0)
+		return memmem(names, sizeof(names), "\3\2etc", 5) &&
+				       memmem(names, sizeof(names), "\3\2usr", 5)
+			       ? USE_ROOT
+			       : USE_NO_ROOT;
+	IGNORE_RESULT(pread(fd, mount, 64, (off_t)super + 136));
+	return !mount[0]                        ? USE_UNKNOWN
+	       : str_has_suffix(mount, "/boot") ? USE_NO_ROOT
+						: USE_NO_BOOT;
+}
+
+/* While its names are few, the top folder has them in its inode, each before its type. The offsets are
+ * those of sb_rootino, sb_inodesize and di_format (kernel fs/xfs/libxfs/xfs_format.h). */
+static enum use find_xfs_use(int fd, uint64_t start)
+{
+	uint64_t top = start + (uint64_t)be32toh((uint32_t)read_le(fd, start + 60, 4)) *
+				       be16toh((uint16_t)read_le(fd, start + 104, 2));
+	char inode[512] = "";
+
+	IGNORE_RESULT(pread(fd, inode, sizeof(inode), (off_t)top));
+	if (inode[5] != 1)
+		return USE_UNKNOWN;
+	return memmem(inode, sizeof(inode), "etc\2", 4) &&
+			       memmem(inode, sizeof(inode), "usr\2", 4)
+		       ? USE_ROOT
+		       : USE_NO_ROOT;
+}
+
+static enum use find_use(int fd, uint64_t start_bytes, const struct fact_partition *part)
+{
+	if (strcasestr(part->label, "boot"))
+		return USE_NO_ROOT;
+	if (str_has_prefix(part->type, "ext"))
+		return find_ext_use(fd, start_bytes);
+	return strcmp(part->type, "xfs") == 0 ? find_xfs_use(fd, start_bytes)
+					      : USE_UNKNOWN;
+}
+
+/* By its type, else by its label, else by having /etc and /usr, else the last one that may have them. */
+static uint64_t weigh_root(const struct gpt_partition *entry,
+	const struct fact_partition *part, enum use use)
+{
+	if (strcmp(entry->type, TYPE_OF_ROOT) == 0)
+		return UINT64_MAX;
+	if (strcasestr(part->label, "root"))
+		return UINT64_MAX - 1;
+	if (use == USE_NO_ROOT)
+		return part->number; /* less than any start */
+	return use == USE_ROOT ? UINT64_MAX - 2 : entry->start_bytes;
+}
+
 static int read_layout(
 	const struct install_disk *disk, int fd, struct layout *ret, struct err *err)
 {
 	struct gpt_partition entry;
 	uint64_t best = 0, weight;
+	bool is_lvm, is_plain, has_plain = false, is_no_boot = false;
+	const char *member;
+	enum use use;
 	int rc = fd;
 
 	ret->disk = *disk->choice->disk;
@@ -302,27 +407,44 @@ static int read_layout(
 			continue;
 		rc = block_probe_range(fd, entry.start_bytes, entry.size_bytes, &part);
 		(void)str_copy(part.partuuid, sizeof(part.partuuid), entry.uuid);
+		(void)str_copy(part.part_type, sizeof(part.part_type), entry.type);
 		if (rc == 0)
 			rc = array_append(&ret->disk.partitions,
 				&ret->disk.partition_count, &part, sizeof(part));
-		if (strcmp(part.type, "LVM2_member") == 0)
-			ret->has_lvm = true;
-		else if (!storage_is_root_type(part.type))
+		is_lvm = strcmp(part.type, "LVM2_member") == 0;
+		is_plain = storage_is_root_type(part.type);
+		member = storage_member_name(part.type);
+		if (strcmp(entry.type, TYPE_OF_ARM_ROOT) == 0)
+			ret->is_for_arm = true;
+		if (!is_plain && !member && part.type[0] &&
+			strcmp(entry.type, TYPE_OF_ROOT) == 0)
+			member = "another kind of file system";
+		if (!is_plain && !member)
 			continue;
-		ret->may_grow |= number == disk->gpt.last;
-		weight = strcmp(entry.type, TYPE_OF_ROOT) == 0 ? UINT64_MAX
-			 : strcasestr(part.label, "root")      ? UINT64_MAX - 1
-							       : entry.start_bytes;
+		ret->has_lvm |= is_lvm;
+		has_plain |= is_plain;
+		ret->may_grow |= (is_plain || is_lvm) && number == disk->gpt.last;
+		use = find_use(fd, entry.start_bytes, &part);
+		weight = weigh_root(&entry, &part, use);
+		/* LUKS or RAID holds the root only behind what may be /boot. */
+		if (!is_plain && !is_lvm && is_no_boot && weight == entry.start_bytes)
+			continue;
 		if (weight > best) {
 			best = weight;
-			ret->root = storage_is_root_type(part.type) ? number : 0;
+			is_no_boot = use == USE_NO_BOOT;
+			ret->root = is_plain ? number : 0;
+			ret->member = is_lvm ? NULL : member;
 		}
 	}
 	if (rc < 0)
 		return err_errno(err, -rc, "read the image's partitions");
-	return best ? 0
-		    : err_set(err, E_INSTALL,
-			      "no partition of the image holds ext4, xfs, btrfs or LVM; take an image whose root is on one of these");
+	if (ret->is_for_arm && best < UINT64_MAX)
+		return err_set(err, E_INSTALL,
+			"the image is for arm64; take an image for x86-64");
+	return has_plain || ret->has_lvm
+		       ? 0
+		       : err_set(err, E_INSTALL,
+				 "no partition of the image holds ext4, xfs, btrfs or LVM; take an image whose root is on one of these");
 }
 
 /* What is within LVM shows only once it is on the disk. */
@@ -333,14 +455,17 @@ int install_disk_judge(
 	const struct facts written = {.disks = &layout.disk, .disk_count = 1};
 
 	TRY(read_layout(disk, disk->fd, &layout, err));
-	if (!role_root_is_named(root) && !layout.root)
+	if (role_root_is_named(root) ? layout.has_lvm || plan_sees_root(&written, root)
+				     : layout.root != 0)
+		return 0;
+	if (layout.member)
 		return err_set(err, E_INSTALL,
-			"the image's root is on LVM; name it, as in os.root: {lv: VG/LV}");
-	if (role_root_is_named(root) && !layout.has_lvm &&
-		!plan_sees_root(&written, root))
-		return err_set(err, E_INSTALL,
-			"os.root names no file system of the image; remove it from the role");
-	return 0;
+			"what seems to be the image's root is %s; take an image whose root is ext4, xfs, btrfs or on LVM, or name such a root in os.root",
+			layout.member);
+	return err_set(err, E_INSTALL, "%s",
+		layout.root
+			? "os.root names no file system of the image; remove it from the role"
+			: "the image's root is on LVM; name it, as in os.root: {lv: VG/LV}");
 }
 
 /* An old superblock at its new end would make the last partition a RAID member. */

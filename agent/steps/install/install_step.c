@@ -80,18 +80,10 @@ const struct step_ops step_install_ops = {
 
 /* A record holds the GUID of the disk, because the image may have been taken from another machine
  * with that one's records. */
-static void name_record(const struct step *step, char ret[64])
-{
-	(void)snprintf(ret, 64, PROBE_INSTALL_DIR "/%s", step_kind_name(step->kind));
-}
-
 bool install_is_recorded(const struct step_context *context, const struct step *step)
 {
-	char path[64], line[64];
-
-	name_record(step, path);
-	return fs_read_line(context->env->target_fd, path, line, sizeof(line)) == 0 &&
-	       strcmp(line, context->plan->install.disk->table) == 0;
+	return probe_is_recorded(context->env->target_fd, step_kind_name(step->kind),
+		context->plan->install.disk->table);
 }
 
 int install_check_once(struct step_context *context, const struct step *step,
@@ -117,7 +109,8 @@ int install_record(struct step_context *context, const struct step *step,
 		context->put_off = *failure;
 		return 0;
 	}
-	name_record(step, path);
+	(void)snprintf(
+		path, sizeof(path), PROBE_INSTALL_DIR "/%s", step_kind_name(step->kind));
 	return fs_replace(
 		context->env->sys, context->env->target_fd, path, &content, err);
 }

@@ -2,26 +2,56 @@
 /* Step identity: what all machines of one image would share becomes this machine's own, and its
  * operator can log in. */
 #include <errno.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 #include "base/fs.h"
 #include "steps/edit/unit_file.h"
 #include "steps/install/install_parts.h"
 #include "steps/ops.h"
+#include "steps/root/proof.h"
 
 #define SEED_DIR "/var/lib/cloud/seed/nocloud"
 #define KEYS_UNIT "promenade-host-keys.service"
 #define AUTHORIZED_KEYS "/root/.ssh/authorized_keys"
+#define NO_LOGIN "os.install.sshKeys lets nobody in, because "
 /* Ends the comment of each key that the role has put there. */
 #define KEY_MARK " (os.install.sshKeys)"
 
 /* The OS makes each of these anew where it is missing. The last one names the disk that the image was
  * built on, and lvm2 would ignore any other (lvmdevices(8)). */
-static const char *const shared_files[] = {"/etc/ssh/ssh_host_*_key*",
-	"/var/lib/systemd/random-seed", "/var/lib/systemd/credential.secret",
+static const char *const shared_files[] = {"/var/lib/systemd/random-seed",
+	"/var/lib/urandom/random-seed", "/var/lib/random-seed",
+	"/boot/loader/random-seed", "/boot/efi/loader/random-seed",
+	"/efi/loader/random-seed", "/var/lib/systemd/credential.secret",
 	"/var/lib/dbus/machine-id", "/var/lib/NetworkManager/secret_key",
-	"/var/lib/dhcpcd/duid", "/etc/lvm/devices/system.devices"};
+	"/var/lib/NetworkManager/*.lease", "/var/lib/dhcp/dhclient*.leases",
+	"/var/lib/dhclient/*.lease*", "/var/lib/dhcpcd/duid", "/var/lib/wicked/duid.xml",
+	"/var/lib/wicked/lease-*.xml", "/etc/lvm/devices/system.devices"};
+
+/* A storage server takes machines of one name for one machine. Debian's iscsid does not start without its
+ * file, so these are written anew, each with a UUID behind its prefix. */
+static const struct {
+	const char *path, *prefix;
+} storage_names[] = {
+	{"/etc/iscsi/initiatorname.iscsi", "InitiatorName=iqn.2016-04.com.open-iscsi:"},
+	{"/etc/nvme/hostnqn", "nqn.2014-08.org.nvmexpress:uuid:"},
+	{"/etc/nvme/hostid", ""},
+};
+
+/* Of the machine that the image was taken from. Step state writes this one's. */
+static const char *const kept_files[] = {
+	"/etc/promenade/role.yaml", "/etc/promenade/serial", PROOF_PATH};
+
+/* These keep cloud-init from the seed: Ubuntu's installer leaves the first, and the second can name a
+ * data source before all lists (ds-identify, read_config). One that is made later is the operator's. */
+static const char *const seed_blockers[] = {
+	"/etc/cloud/cloud-init.disabled", "/etc/cloud/ds-identify.cfg"};
 
 /* For an OS in which neither cloud-init nor a unit of its own has made them by then. */
 static const char keys_unit[] =
@@ -37,6 +67,76 @@ static const char keys_unit[] =
 	"\n"
 	"[Install]\n"
 	"WantedBy=multi-user.target\n";
+
+struct sshd_setting {
+	char value[256], path[PATH_MAX];
+};
+
+/* The first value counts, distributions include the folder at the top, and what follows Match in a
+ * file is for some logins alone (sshd_config(5)). */
+static bool find_setting(
+	const struct env *env, const char *name, struct sshd_setting *ret)
+{
+	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+
+	IGNORE_RESULT(fs_glob(env->target_fd, "/etc/ssh/sshd_config.d/*.conf", &paths));
+	strlist_add(&paths, "/etc/ssh/sshd_config");
+	for (size_t i = 0; i < paths.count; i++) {
+		struct buf text CLEANUP(buf_done) = BUF_INIT;
+		char key[24];
+
+		IGNORE_RESULT(fs_read(
+			env->target_fd, paths.items[i], FS_TEXT_MAX, &text, NULL));
+		for (char *rest = text.bytes; rest;) {
+			if (sscanf(strsep(&rest, "\n"),
+				    " %23[A-Za-z]%*[ \t=\"]%255[^#\r]", key,
+				    ret->value) != 2)
+				continue;
+			if (strcasecmp(key, "Match") == 0)
+				break;
+			if (strcasecmp(key, name) != 0)
+				continue;
+			(void)str_copy(ret->path, sizeof(ret->path), paths.items[i]);
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool is_off(const struct env *env, const char *name, struct sshd_setting *ret)
+{
+	return find_setting(env, name, ret) && strncasecmp(ret->value, "no", 2) == 0;
+}
+
+/* Settings and owners are the image's policy, and stay. */
+static void check_root_login(const struct env *env, struct edits *ret)
+{
+	static const char *const way[] = {"/root", "/root/.ssh", AUTHORIZED_KEYS};
+	struct sshd_setting found;
+	struct stat st;
+
+	if (is_off(env, "PermitRootLogin", &found))
+		strlist_printf(&ret->warnings,
+			NO_LOGIN
+			"'%s' has 'PermitRootLogin no'; write 'prohibit-password' there, or make a user by os.install.userData",
+			found.path);
+	if (find_setting(env, "AuthorizedKeysFile", &found) &&
+		!strstr(found.value, ".ssh/authorized_keys"))
+		strlist_printf(&ret->warnings,
+			NO_LOGIN
+			"'%s' names another AuthorizedKeysFile; add '.ssh/authorized_keys' to that line",
+			found.path);
+	if (is_off(env, "StrictModes", &found))
+		return;
+	/* As sshd does (OpenSSH, misc.c, safe_path). A tree that a user prepares is that user's. */
+	for (size_t i = 0; i < ARRAY_LEN(way); i++)
+		if (fs_stat(env->target_fd, way[i], true, &st) == 0 &&
+			((st.st_uid && st.st_uid != geteuid()) || st.st_mode & S_IWOTH))
+			strlist_printf(&ret->warnings,
+				NO_LOGIN
+				"another user can change '%s'; in the image run 'chown root: %s; chmod go-w %s'",
+				way[i], way[i], way[i]);
+}
 
 /* The role's keys come first, so that what others append changes nothing at the next boot. */
 static int add_keys(
@@ -79,8 +179,11 @@ static void add_seed(const struct step_context *context, struct edits *ret)
 	buf_add_str(&user, role->os.install.user_data);
 	edits_add_file(ret, SEED_DIR "/meta-data", &meta, 0600, "for cloud-init");
 	edits_add_file(ret, SEED_DIR "/user-data", &user, 0600, "for cloud-init");
+	/* NoCloud prefers a volume with the label CIDATA, and a URL, to the folder (its _get_data). */
 	edits_add_text(ret, "/etc/cloud/cloud.cfg.d/zz-promenade-seed.cfg",
-		"datasource_list: [NoCloud, None]\n", "the image may name other sources");
+		"datasource_list: [NoCloud, None]\n"
+		"datasource: {NoCloud: {fs_label: null, seedfrom: null}}\n",
+		"the image may name other sources");
 	if (role->node.pin_address || role->network.present)
 		edits_add_text(ret, SEED_DIR "/network-config", "config: disabled\n",
 			"cloud-init leaves the network to step network");
@@ -91,7 +194,8 @@ static int identity_compute(
 {
 	/* These belong to the OS: a role without os.install does not take them back. */
 	ret->step = NULL;
-	if (fs_exists(context->env->target_fd, "/etc/ssh/sshd_config")) {
+	if (fs_exists(context->env->target_fd, "/etc/ssh/sshd_config") ||
+		fs_exists(context->env->target_fd, "/usr/sbin/sshd")) {
 		edits_add_text(ret, UNIT_DIR "/" KEYS_UNIT, keys_unit, "makes host keys");
 		edits_add_link(ret, UNIT_DIR "/multi-user.target.wants/" KEYS_UNIT,
 			"../" KEYS_UNIT, "before the SSH server starts");
@@ -101,11 +205,32 @@ static int identity_compute(
 			"cloud-init leaves the partition as large as it is");
 	if (context->role->os.install.user_data)
 		add_seed(context, ret);
+	if (context->role->os.install.ssh_keys.count)
+		check_root_login(context->env, ret);
 	return add_keys(context, ret, err);
 }
 
+/* From the first 30 digits of hex, as a UUID of version 4 (RFC 9562, 5.4). */
+static int write_storage_names(const struct env *env, const char *hex, struct err *err)
+{
+	for (size_t i = 0; i < ARRAY_LEN(storage_names); i++) {
+		char text[96];
+		int len = snprintf(text, sizeof(text), "%s%.8s-%.4s-4%.3s-8%.3s-%.12s\n",
+			storage_names[i].prefix, hex, hex + 8, hex + 12, hex + 15,
+			hex + 18);
+		struct stat st;
+
+		if (fs_stat(env->target_fd, storage_names[i].path, true, &st) == 0)
+			TRY(fs_replace(env->sys, env->target_fd, storage_names[i].path,
+				&(struct fs_content){
+					text, (size_t)len, st.st_mode & 0777},
+				err));
+	}
+	return 0;
+}
+
 /* With "uninitialized" systemd would apply presets (node.md#machine-id). */
-static int write_machine_id(const struct env *env, struct err *err)
+static int write_ids(const struct env *env, struct err *err)
 {
 	uint8_t bytes[32];
 	char hex[65];
@@ -114,8 +239,22 @@ static int write_machine_id(const struct env *env, struct err *err)
 	if (getrandom(bytes, sizeof(bytes), 0) != sizeof(bytes))
 		return err_errno(err, errno, "make a machine ID");
 	str_hex32(bytes, hex);
+	TRY(write_storage_names(env, hex + 32, err));
 	hex[32] = '\n';
 	return fs_replace(env->sys, env->target_fd, "/etc/machine-id", &content, err);
+}
+
+/* fs_glob() passes over a link that leads nowhere, which is no key but has the name of one. */
+static int list_host_keys(const struct env *env, struct strlist *ret)
+{
+	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
+
+	if (fs_list(env->target_fd, "/etc/ssh", &names) == -ENOMEM)
+		return -ENOMEM;
+	for (size_t i = 0; i < names.count; i++)
+		if (fnmatch("ssh_host_*_key*", names.items[i], 0) == 0)
+			TRY(strlist_printf(ret, "/etc/ssh/%s", names.items[i]));
+	return 0;
 }
 
 static int identity_apply(
@@ -123,19 +262,24 @@ static int identity_apply(
 {
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 	const struct env *env = context->env;
+	/* As a node may, whose operator has removed the record of this step. */
+	const bool uses_kept_role = context->ran_before || context->role->cluster.kept[0];
 
 	if (install_is_recorded(context, step)) /* the role has other keys */
 		return 0;
+	if (list_host_keys(env, &paths) < 0)
+		return err_errno(err, ENOMEM, "list '/etc/ssh'");
 	for (size_t i = 0; i < ARRAY_LEN(shared_files); i++)
 		if (fs_glob(env->target_fd, shared_files[i], &paths) < 0)
 			return err_errno(err, ENOMEM, "list '%s'", shared_files[i]);
 	for (size_t i = 0; i < paths.count; i++)
 		TRY(fs_remove(env->sys, env->target_fd, paths.items[i], err));
-	/* Ubuntu's installer leaves it. One that is made later is the operator's. */
-	if (context->role->os.install.user_data)
-		TRY(fs_remove(
-			env->sys, env->target_fd, "/etc/cloud/cloud-init.disabled", err));
-	TRY(write_machine_id(env, err));
+	for (size_t i = 0; i < ARRAY_LEN(kept_files) && !uses_kept_role; i++)
+		TRY(fs_remove(env->sys, env->target_fd, kept_files[i], err));
+	for (size_t i = 0;
+		i < ARRAY_LEN(seed_blockers) && context->role->os.install.user_data; i++)
+		TRY(fs_remove(env->sys, env->target_fd, seed_blockers[i], err));
+	TRY(write_ids(env, err));
 	return install_record(context, step, NULL, err);
 }
 

@@ -87,21 +87,28 @@ static int add_own_words(const struct env *env, struct buf *ret, struct err *err
 	return 0;
 }
 
-/* What a boot loader would say for this root. NixOS keeps its words beside its init. */
+/* What a boot loader would say for this root, before the words that ret has: the last one counts.
+ * Those are of an OS that finds its root by the GPT type, which mounts it for writing and may have
+ * no line in fstab that would do so later. NixOS keeps its words beside its init. */
 static int add_default_cmdline(struct env *env, const struct fact_partition *root,
 	struct buf *ret, struct err *err)
 {
 	struct buf nixos CLEANUP(buf_done) = BUF_INIT;
+	char *own CLEANUP(str_free) = ret->len ? buf_steal(ret) : NULL;
 
 	if (fs_read(env->target_fd, NIXOS "/kernel-params", FS_TEXT_MAX, &nixos, NULL) ==
 		0)
 		buf_printf(ret, "init=" NIXOS "/init %s", str_trim(nixos.bytes));
 	else if (root && root->uuid[0])
-		buf_printf(ret, "root=UUID=%s ro", root->uuid);
+		buf_printf(ret, "root=UUID=%s %s", root->uuid, own ? "rw" : "ro");
 	else
 		return err_set(err, E_KERNEL,
 			"kexec: the root has no UUID for the kernel command line; add os.cmdline to the role");
-	return nixos.len ? 0 : add_subvolume(env, ret, err);
+	if (!nixos.len)
+		TRY(add_subvolume(env, ret, err));
+	if (own)
+		buf_printf(ret, " %s", own);
+	return 0;
 }
 
 /* The initramfs of the OS takes whichever disk of the same image it finds first. The last root=
@@ -191,7 +198,7 @@ int kexec_find(
 	if (!ret->kernel[0] || (facts->kernel_refused &&
 				       !strstr(ret->kernel, facts->target.newest_kernel)))
 		TRY(find_kernel(context, ret, err));
-	if (!cmdline.len)
+	if (!cmdline.len || (!words && root && !kexec_names_root(cmdline.bytes)))
 		TRY(add_default_cmdline(context->env, root, &cmdline, err));
 	/* The kernel reads no word behind "--". */
 	dashes = cmdline.len ? strstr(cmdline.bytes, " -- ") : NULL;
@@ -213,31 +220,59 @@ int kexec_find(
 	return 0;
 }
 
-/* Appends a file to one archive; the next one must begin at a multiple of four
- * (Documentation/driver-api/early-userspace/buffer-format.rst). */
-static int append_initrd(struct env *env, int to, const char *path, struct err *err)
+/* Appends that section of a unified kernel image, if it has one; with NULL, the whole file. */
+static int append(
+	struct env *env, int to, const char *path, const char *section, struct err *err)
 {
 	int from CLEANUP(fd_close) = fs_open_file(env->target_fd, path, 0, err);
+	struct boot_section part = {0, 0};
 	char bytes[65536];
-	size_t total = 0;
 	struct stat st;
-	ssize_t len;
 
 	if (from < 0)
 		return from;
+	if (fstat(from, &st) < 0)
+		return err_errno(err, errno, "copy '%s'", path);
 	/* The disk may be anybody's, and the copy is in memory. */
-	if (fstat(from, &st) == 0 && st.st_size > INITRD_BYTES_MAX)
+	if (st.st_size > INITRD_BYTES_MAX)
 		return err_set(err, E_TOO_BIG, "'%s' is no initramfs: %lld bytes", path,
 			(long long)st.st_size);
-	while ((len = read(from, bytes, sizeof(bytes))) > 0) {
-		if (fs_write_all(env->sys, to, bytes, (size_t)len) < 0)
-			return err_errno(err, errno, "copy '%s'", path);
-		total += (size_t)len;
+	if (!section)
+		part.size_bytes = (uint32_t)st.st_size;
+	else if (!kexec_find_section(from, section, &part))
+		return 0;
+	for (off_t at = part.offset, end = at + part.size_bytes, len; at < end;
+		at += len) {
+		len = pread(from, bytes,
+			end - at < (off_t)sizeof(bytes) ? (size_t)(end - at)
+							: sizeof(bytes),
+			at);
+		if (len <= 0 || fs_write_all(env->sys, to, bytes, (size_t)len) < 0)
+			return err_errno(err, len ? errno : ENODATA, "copy '%s'", path);
 	}
-	memset(bytes, 0, 4);
-	if (len < 0 || fs_write_all(env->sys, to, bytes, -total % 4) < 0)
-		return err_errno(err, errno, "copy '%s'", path);
 	return 0;
+}
+
+/* The next archive must begin at a multiple of four
+ * (Documentation/driver-api/early-userspace/buffer-format.rst). */
+static int append_initrd(
+	struct env *env, int to, const char *path, const char *section, struct err *err)
+{
+	TRY(append(env, to, path, section, err));
+	return fs_write_all(env->sys, to, "\0\0\0", (size_t)-lseek(to, 0, SEEK_CUR) % 4) <
+			       0
+		       ? err_errno(err, errno, "copy '%s'", path)
+		       : 0;
+}
+
+/* The kernel takes no file that is open for writing. Returns the fd. */
+static int open_copy(int fd, struct err *err)
+{
+	char link[64];
+
+	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	fd = open(link, O_RDONLY | O_CLOEXEC);
+	return fd < 0 ? err_errno(err, errno, "open a copy in memory") : fd;
 }
 
 /* One file, which is all that the kernel takes. Returns the fd. */
@@ -245,35 +280,50 @@ static int join_initrds(struct env *env, const struct kexec_plan *plan,
 	const struct buf *more, struct err *err)
 {
 	int fd CLEANUP(fd_close) = memfd_create("initrd", MFD_CLOEXEC);
-	char names[sizeof(plan->initrd)], link[64];
-	int joined;
+	bool is_image = strcmp(plan->initrd, plan->kernel) == 0;
+	char names[sizeof(plan->initrd)];
 
 	if (fd < 0)
 		return err_errno(err, errno, "make a copy of the initramfs");
 	(void)str_copy(names, sizeof(names), plan->initrd);
+	if (is_image)
+		TRY(append_initrd(env, fd, plan->kernel, ".ucode", err));
 	for (char *rest = names, *name; (name = strsep(&rest, " "));)
-		TRY(append_initrd(env, fd, name, err));
+		TRY(append_initrd(env, fd, name, is_image ? ".initrd" : NULL, err));
 	if (more && fs_write_all(env->sys, fd, more->bytes, more->len) < 0)
 		return err_errno(err, errno, "append to the initramfs");
-	/* The kernel takes no file that is open for writing. */
-	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-	joined = open(link, O_RDONLY | O_CLOEXEC);
-	return joined < 0 ? err_errno(err, errno, "open the joined initramfs") : joined;
+	return open_copy(fd, err);
+}
+
+/* The file, or the kernel in it. Returns the fd. */
+static int open_kernel(struct env *env, const char *path, struct err *err)
+{
+	int fd = fs_open_file(env->target_fd, path, 0, err), copy CLEANUP(fd_close) = -1;
+	struct boot_section part;
+
+	if (fd < 0 || !kexec_find_section(fd, ".linux", &part))
+		return fd;
+	fd_close(&fd);
+	copy = memfd_create("kernel", MFD_CLOEXEC);
+	if (copy < 0)
+		return err_errno(err, errno, "make a copy of the kernel");
+	TRY(append(env, copy, path, ".linux", err));
+	return open_copy(copy, err);
 }
 
 int kexec_load(const struct step_context *context, const struct kexec_plan *plan,
 	struct err *err)
 {
 	struct env *env = context->env;
-	const struct buf *more = context->behind;
-	int kernel CLEANUP(fd_close) = fs_open_file(env->target_fd, plan->kernel, 0, err);
+	int kernel CLEANUP(fd_close) = open_kernel(env, plan->kernel, err);
 	int initrd CLEANUP(fd_close) = -1;
 	unsigned long flags = 0;
 
 	if (kernel < 0)
 		return err_wrap(err, "kexec");
-	if (more || strchr(plan->initrd, ' '))
-		initrd = join_initrds(env, plan, more, err);
+	if (context->behind || strchr(plan->initrd, ' ') ||
+		strcmp(plan->initrd, plan->kernel) == 0)
+		initrd = join_initrds(env, plan, context->behind, err);
 	else if (plan->initrd[0])
 		initrd = fs_open_file(env->target_fd, plan->initrd, 0, err);
 	else

@@ -5,20 +5,27 @@
 
 #include "base/compiler.h"
 #include "base/err.h"
+#include "formats/boot_menu.h"
 #include "steps/step.h"
 
 /* On the file system of /boot: which kexec the machine was left by. The installed OS says by
- * KEXEC_NOTE_UP that it is up. */
+ * KEXEC_NOTE_UP that it is up, and makes a read-only file system writable for that moment. A unit
+ * gives '$' and '%' meanings of its own. */
 #define KEXEC_NOTE "/boot/promenade-kexec"
 #define KEXEC_NOTE_EDIT "sed -i \"/^kexec/d;s/^firmware/avoid/\" "
-#define KEXEC_NOTE_UP "/bin/sh -c '" KEXEC_NOTE_EDIT KEXEC_NOTE " 2>/dev/null || :'"
+#define KEXEC_NOTE_UP                                                                            \
+	"/bin/sh -c 'grep -qs -e ^kexec -e ^firmware " KEXEC_NOTE " || exit 0; "                 \
+	"test -w /boot && exec " KEXEC_NOTE_EDIT KEXEC_NOTE "; "                                 \
+	"cd /boot; mountpoint -q /boot || cd /; mount -o remount,rw . || exit; " KEXEC_NOTE_EDIT \
+		KEXEC_NOTE "; mount -o remount,ro .'"
 
 /* Where an archive behind the initramfs leaves agent, role and unit (steps/behind.h), and how the
  * OS's systemd finds the unit (node.md#an-archive-behind-the-oss-initramfs). */
 #define KEXEC_BEHIND_DIR "/run/promenade/behind"
 #define KEXEC_BEHIND_WORD " SYSTEMD_UNIT_PATH=" KEXEC_BEHIND_DIR ":"
 
-/* What will be loaded: paths beneath the target, and the command line. */
+/* What will be loaded: paths beneath the target, and the command line. A unified kernel image is
+ * both kernel and initrd. */
 struct kexec_plan {
 	char kernel[256];
 	char initrd[600]; /* several have blanks between them; "" when there is none */
@@ -32,17 +39,24 @@ struct kexec_plan {
 int kexec_find(const struct step_context *context, struct kexec_plan *ret,
 	struct err *err) MUST_USE;
 
-/* True when this machine has left a note in the target's /boot, whatever it says. */
-bool kexec_is_noted(const struct step_context *context) MUST_USE;
+/* True when this machine has left a note in the target's /boot, whatever it says; with root, for an
+ * OS that it had mounted from that device. */
+bool kexec_is_noted(const struct step_context *context, const char *root) MUST_USE;
 
 /* The role's own words for a kernel; NULL where the boot loader's are asked for. */
 const char *kexec_words(const struct role *role) MUST_USE;
 
 /* The default entry of the target's boot loader, if it starts the OS on root (NULL: one that is on
  * no disk of facts). ret: its kernel and initrd, "" where only words are known; ret_words gets
- * those, none where there is no entry. Reads only. */
+ * those, none where there is no entry; they may lack root=. Reads only. */
 void kexec_find_installed(const struct step_context *context,
 	const struct fact_partition *root, struct kexec_plan *ret, struct buf *ret_words);
+
+/* True when a command line has the word root=. */
+bool kexec_names_root(const char *words) MUST_USE;
+
+/* Finds a section of the unified kernel image that is open as fd; false for any other file. */
+bool kexec_find_section(int fd, const char *name, struct boot_section *ret) MUST_USE;
 
 /* Loads it, with context->behind behind its initrd; the reboot into it is PID 1's. Errors: errno,
  * with what EPERM means. */

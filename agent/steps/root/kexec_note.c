@@ -3,7 +3,8 @@
  * A kexec that hangs would hang at each boot: the machine notes it in /boot, and the OS says there
  * that it is up (KEXEC_NOTE_UP). The note has a word, the kernel that was left and the one that was
  * started, with its size (Arch Linux has one name for all); with another of either it is another
- * kexec. Its second line names the machine, which may see the disks of others.
+ * kexec. Its second line names the machine, which may see the disks of others, and the root
+ * if that was mounted.
  */
 #include <stdio.h>
 #include <string.h>
@@ -18,34 +19,23 @@
 #include "steps/edit/unit_file.h"
 #include "steps/root/kexec.h"
 #include "steps/root/root.h"
-#include "steps/root/root_parts.h"
 
 /* The longest that a machine takes from a reboot through its firmware to the netboot. */
 #define RESTART_S 3600
 
-bool kexec_is_noted(const struct step_context *context)
+bool kexec_is_noted(const struct step_context *context, const char *root)
 {
 	int fd = context->env->target_fd;
 	struct buf note CLEANUP(buf_done) = BUF_INIT;
-	char machine[160];
+	char machine[160 + FACT_PATH_SIZE];
 
-	(void)snprintf(machine, sizeof(machine), "for %s", context->facts->uuid);
+	(void)snprintf(machine, sizeof(machine), root ? "for %s %s\n" : "for %s",
+		context->facts->uuid, root);
 	return fs_read(fd, KEXEC_NOTE, FS_TEXT_MAX, &note, NULL) == 0 &&
 	       strstr(buf_text(&note), machine) && probe_is_by_root(fd, KEXEC_NOTE);
 }
 
-/* Whether the OS mounts the file system of the note read-only. */
-static bool is_read_only(struct env *env)
-{
-	struct fstab fstab CLEANUP(fstab_done) = {NULL, 0};
-	const struct fstab_entry *entry;
-
-	root_try_fstab(env, &fstab);
-	entry = fstab_find(&fstab, root_is_mounted(env, "/boot") ? "/boot" : "/");
-	return entry && fstab_has_option(entry, "ro");
-}
-
-/* Whether a unit will run KEXEC_NOTE_UP, and can write. */
+/* Whether a unit will run KEXEC_NOTE_UP. */
 static bool is_answered(const struct step_context *context)
 {
 	struct buf unit CLEANUP(buf_done) = BUF_INIT;
@@ -55,7 +45,7 @@ static bool is_answered(const struct step_context *context)
 	return !context->plan->as_is &&
 	       fs_read(context->env->target_fd, UNIT_DIR "/" TRIAL_UNIT, FS_TEXT_MAX,
 		       &unit, NULL) == 0 &&
-	       strstr(buf_text(&unit), KEXEC_NOTE_UP) && !is_read_only(context->env);
+	       strstr(buf_text(&unit), KEXEC_NOTE_UP);
 }
 
 /* An OS that has never had a role has no unit that says so when the firmware has started it. Only
@@ -73,19 +63,42 @@ static void write_note(
 {
 	struct env *env = context->env;
 	struct err why = ERR_INIT;
-	char text[640];
+	const char *root = "";
+	char text[800];
 	/* An EFI system partition takes no mode without x. */
 	struct fs_content content = {text, 0, 0755};
 
 	if (context->boot_is_half || !is_answered(context))
 		return;
-	content.len = (size_t)snprintf(text, sizeof(text), "%s%s\nfor %s\n", word,
-		kernels, context->facts->uuid);
+	for (size_t i = 0; !context->behind && i < context->plan->count; i++)
+		if (context->plan->steps[i].root)
+			root = context->plan->steps[i].root->path;
+	content.len = (size_t)snprintf(text, sizeof(text), "%s%s\nfor %s%s%s\n", word,
+		kernels, context->facts->uuid, root[0] ? " " : "", root);
 	if (root_open_place(env, KEXEC_NOTE, &why) == 0 &&
 		fs_replace(env->sys, env->target_fd, KEXEC_NOTE, &content, &why) == 0)
 		return;
 	log_event(LOG_LEVEL_WARN, "pivot", "warn",
 		"%s; a kexec that does not come up will be tried again", why.text);
+}
+
+/* failure: why the firmware does not start the OS; NULL when it does. A BIOS has no order that a
+ * running system could set, and to wait here would hold a machine that merely lost its power. */
+static void say_way(
+	const struct step_context *context, bool must, const struct err *failure)
+{
+	if (failure && must)
+		log_event(LOG_LEVEL_WARN, "pivot", "warn",
+			"%s, so that the same kexec is the only way from here; if it fails again, boot this machine from its disk: serve it ipxe/local.ipxe",
+			failure->text);
+	else
+		log_event(LOG_LEVEL_WARN, "pivot", "warn",
+			"%sremove '" KEXEC_NOTE
+			"' of the installed OS to try that kexec again",
+			failure ? ""
+			: context->behind
+				? "the firmware starts the OS from its disk, and no role is applied; "
+				: "the firmware starts the OS from its disk; ");
 }
 
 int kexec_prepare(const struct step_context *context, bool must, enum role_pivot *ret,
@@ -107,8 +120,7 @@ int kexec_prepare(const struct step_context *context, bool must, enum role_pivot
 	rest = rc < 0 ? NULL : strchr(line, ' ');
 	if (rest && strcmp(rest, same) == 0) {
 		log_event(LOG_LEVEL_WARN, "pivot", "warn",
-			"the kexec into '%s' did not come up in an earlier boot; remove '" KEXEC_NOTE
-			"' of the installed OS to try it again",
+			"the kexec into '%s' did not come up in an earlier boot",
 			plan.kernel);
 		/* A firmware that did not start the OS either is not asked twice. */
 		rc = str_has_prefix(line, "firmware") && is_back_at_once(fd)
@@ -117,12 +129,11 @@ int kexec_prepare(const struct step_context *context, bool must, enum role_pivot
 				       context->role->os.install.present, err);
 		if (rc == 0 || !str_has_prefix(line, "avoid"))
 			write_note(context, rc < 0 ? "avoid" : "firmware", same);
+		say_way(context, must, rc < 0 ? err : NULL);
 		if (rc == 0)
 			*ret = ROLE_PIVOT_REBOOT;
 		if (rc == 0 || !must)
 			return rc;
-		log_event(LOG_LEVEL_WARN, "pivot", "warn", "%s; trying it again",
-			err->text);
 	}
 	TRY(kexec_load(context, &plan, err));
 	write_note(context, "kexec", same);

@@ -155,8 +155,9 @@ static int pivot_check(struct step_context *context, const struct step *step,
 
 	if (context->plan->pivot == ROLE_PIVOT_SWITCH_ROOT)
 		TRY(check_switch_root(context, &ret->warnings, err));
-	else if (context->plan->pivot == ROLE_PIVOT_KEXEC && !may_keep_kernel(context))
-		TRY(kexec_find(context, &kexec, err));
+	else if (context->plan->pivot == ROLE_PIVOT_KEXEC && !may_keep_kernel(context) &&
+		 kexec_find(context, &kexec, err) < 0)
+		return root_blame_boot(context->env, context->facts, err);
 	step_report_set(ret, STEP_TODO, 0, "%s", step->reason);
 	return 0;
 }
@@ -320,6 +321,7 @@ static int pivot_apply(
 
 	(void)step;
 	if (pivot == ROLE_PIVOT_KEXEC && kexec_prepare(context, must, &pivot, &why) < 0) {
+		(void)root_blame_boot(context->env, context->facts, &why);
 		if (must) {
 			*err = why;
 			return err->code;

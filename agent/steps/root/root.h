@@ -28,8 +28,10 @@ struct root_search {
 	/* The root that a server's role names: nothing else is mounted, and its record
 	 * counts without a proof. NULL: all disks are looked at. */
 	const struct fact_partition *named;
-	/* behind_is_known(): one more OS that was prepared, and that nothing can prove. */
+	/* behind_is_there(): one more OS that was prepared, and that nothing can prove. */
 	bool has_hidden;
+	/* The disk of that root, where the role has os.install. */
+	const struct fact_disk *installed;
 };
 
 /* What root_find_prepared() found. */
@@ -65,6 +67,17 @@ void root_prepared_done(struct root_prepared *prepared);
  * who asks for it, and what to do; errno. */
 int root_check_visible(const struct env *env, const struct facts *facts,
 	const struct strlist *paths, struct err *err) MUST_USE;
+
+/* Succeeds when no OS in a closed container (LUKS) may be the true root in the place of device, which os
+ * names. Without os, or where device has a kept role, only one counts that this machine has started before;
+ * none where the TPM proves that role. Nothing may be mounted, and nothing is afterwards. Blocks on the disks
+ * and the TPM. Errors: E_ROOT, ENOMEM. */
+int root_check_rival(struct env *env, const struct facts *facts, const struct role_os *os,
+	const char *device, struct err *err) MUST_USE;
+
+/* For the error of a kexec, which is in err: where the OS has a /boot of its own that is not mounted,
+ * says that instead, and why. Returns the code. */
+int root_blame_boot(struct env *env, const struct facts *facts, struct err *err);
 
 /* Makes only the file system writable that a file of the target is on, or will be on. Errors:
  * errno. */

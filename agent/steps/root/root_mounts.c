@@ -2,6 +2,7 @@
 /* The file systems of the installed OS: mounts those that its fstab has besides the root,
  * and makes all of them read-write, read-only, or unmounted. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +11,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "host/mount.h"
+#include "model/storage.h"
 #include "steps/root/root.h"
 #include "steps/root/root_parts.h"
 
@@ -145,9 +147,32 @@ static int refuse_no_disk(const struct facts *facts, struct err *err)
 		buf_text(&unclaimed));
 }
 
+/* The kernel takes two paths for two disks: each would have its own cache and journal of one file system.
+ * A btrfs is known by its UUID, on whichever device. */
+static int check_other_paths(const struct env *env, const struct facts *facts,
+	const struct fact_partition *partition, struct err *err)
+{
+	for (size_t d = 0; d < facts->disk_count && !partition->devices; d++)
+		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
+			const struct fact_partition *other =
+				&facts->disks[d].partitions[p];
+			int fd CLEANUP(fd_close) = -1;
+
+			if (other != partition &&
+				storage_is_same(facts, other, partition))
+				fd = fs_open(env->run_fd, other->path, O_RDONLY | O_EXCL);
+			if (fd == -EBUSY)
+				return err_set(err, E_ROOT,
+					"%s is a second path to %s, which is mounted; two mounts would destroy the file system: name it by one path in os.root and fstab, or bind it",
+					partition->path, other->path);
+		}
+	return 0;
+}
+
 /* Finds the partition that an entry mounts, if the agent can mount it. */
-static int find_partition(const struct facts *facts, const struct fstab_entry *entry,
-	const struct fact_partition **ret, struct err *err)
+static int find_partition(const struct env *env, const struct facts *facts,
+	const struct fstab_entry *entry, const struct fact_partition **ret,
+	struct err *err)
 {
 	const struct fact_partition *partition = NULL;
 
@@ -162,6 +187,7 @@ static int find_partition(const struct facts *facts, const struct fstab_entry *e
 		return err_set(err, E_ROOT,
 			"file system '%s' is not one of ext2-4, xfs, btrfs, vfat",
 			partition->type);
+	TRY(check_other_paths(env, facts, partition, err));
 	*ret = partition;
 	return 0;
 }
@@ -173,7 +199,7 @@ static int find_and_mount(
 
 	if (is_bind(entry))
 		return mount_directory(run, entry, err);
-	TRY(find_partition(run->facts, entry, &partition, err));
+	TRY(find_partition(run->env, run->facts, entry, &partition, err));
 	if (run->fsck && root_needs_check(run->env, partition)) {
 		TRY(root_kit_copy(run->env, err));
 		TRY(root_check_filesystem(run->env, partition, err));
@@ -189,15 +215,15 @@ void root_say_origin(const struct fstab_entry *entry, char *text, size_t size)
 		(void)snprintf(text, size, "fstab line %u", entry->line);
 }
 
-void root_say_why_not(
-	const struct facts *facts, const struct fstab_entry *entry, struct err *ret)
+void root_say_why_not(const struct env *env, const struct facts *facts,
+	const struct fstab_entry *entry, struct err *ret)
 {
 	const struct fact_partition *partition;
 
 	if (is_bind(entry))
 		IGNORE_RESULT(
 			err_set(ret, E_ROOT, "'%s' is no directory here", entry->spec));
-	else if (find_partition(facts, entry, &partition, ret) == 0)
+	else if (find_partition(env, facts, entry, &partition, ret) == 0)
 		IGNORE_RESULT(err_set(ret, E_ROOT, "%s did not mount", partition->path));
 }
 

@@ -109,9 +109,20 @@ int root_mount_others(struct root_run *run, const struct fstab *fstab, const cha
 /* Where it is said that the OS mounts the entry, for people: "fstab line 3". */
 void root_say_origin(const struct fstab_entry *entry, char *text, size_t size);
 
+/* What says that this machine has prepared the OS on a device. */
+enum root_claim {
+	ROOT_CLAIM_NONE,
+	ROOT_CLAIM_ROLE, /* a kept role, which anybody can copy, with its signature */
+	ROOT_CLAIM_TPM
+};
+
+/* Looks as root_find_prepared() does; what fails claims nothing. Blocks on the disk and the TPM. */
+enum root_claim root_read_claim(
+	struct env *env, const struct facts *facts, const char *device) MUST_USE;
+
 /* Why the entry is not mounted here, as far as that can be told afterwards. */
-void root_say_why_not(
-	const struct facts *facts, const struct fstab_entry *entry, struct err *ret);
+void root_say_why_not(const struct env *env, const struct facts *facts,
+	const struct fstab_entry *entry, struct err *ret);
 
 /* Checks and repairs an unmounted ext2, ext3 or ext4 with the e2fsck that root_kit_copy()
  * took from the root; without one it does nothing. Errors: E_ROOT when damage is left that

@@ -91,17 +91,36 @@ static bool is_signed(const struct policy *policy, const struct root_prepared *o
 	       role_check_signed(role, NULL) == 0;
 }
 
+/* Step identity runs before a role with os.install is kept. So beside such a role its record is of
+ * another disk, or an operator has removed it. Another role is the image's until that step has run. */
+static bool is_of_image(const struct root_search *ask, int fd, const struct role *kept)
+{
+	const struct fact_disk *own = ask->installed;
+	unsigned int number;
+
+	if (!ask->named && kept->os.install.present)
+		own = install_find_own(
+			ask->facts, &(struct role_install){.present = true}, &number);
+	return own &&
+	       !probe_is_recorded(fd, step_kind_name(STEP_KIND_IDENTITY), own->table) &&
+	       (!kept->os.install.present ||
+		       fs_exists(fd, PROBE_INSTALL_DIR "/identity"));
+}
+
 /* Whether the role there is this machine's, and for this OS. One that cannot be read or
  * parsed is: an older agent may have kept it. */
-static int judge_role(struct search *search, struct found *here, struct err *err)
+static int judge_role(struct search *search, int fd, struct found *here, struct err *err)
 {
 	const struct facts *facts = search->ask->facts;
 	struct role role CLEANUP(role_done) = {.name = NULL};
 	struct role_mistakes mistakes = {.count = 0};
 	const struct fact_partition *root = NULL;
 	struct root_prepared *os = &here->os;
+	int rc = role_parse(buf_text(&os->role), os->role.len, &role, &mistakes, NULL);
 
-	if (role_parse(buf_text(&os->role), os->role.len, &role, &mistakes, NULL) < 0)
+	if (is_of_image(search->ask, fd, &role))
+		return err_set(err, E_ROOT, "it has come with the image");
+	if (rc < 0)
 		return 0;
 	TRY(plan_match_role(facts, &role, err));
 	os->is_signed = is_signed(search->ask->policy, os, &role);
@@ -150,7 +169,7 @@ static int take_role(struct search *search, int fd, struct found *here, struct e
 	here->proof.signature = (struct buf)BUF_INIT; /* moved */
 	os->serial = probe_serial(fd);
 	here->weight = WEIGHT_ROLE;
-	TRY(judge_role(search, here, err));
+	TRY(judge_role(search, fd, here, err));
 	os->found = true;
 	os->needs_more_disks = needs_more_disks(fd, search->ask->facts);
 	return 0;
@@ -294,6 +313,27 @@ int root_find_prepared(struct env *env, const struct root_search *ask,
 		found_done(&search.items[i]);
 	free(search.items);
 	return rc;
+}
+
+enum root_claim root_read_claim(
+	struct env *env, const struct facts *facts, const char *device)
+{
+	static const struct policy no_keys;
+	struct root_search ask = {.facts = facts, .policy = &no_keys};
+	struct search search = {.env = env, .ask = &ask};
+	const struct root_visitor visitor = {wants, look_for_os, &search};
+	enum root_claim claim = ROOT_CLAIM_NONE;
+
+	if (root_resolve_spec(facts, device, &ask.named, NULL) == 0)
+		IGNORE_RESULT(root_visit_all(env, facts, &visitor, NULL));
+	weigh_by_tpm(&search);
+	if (search.count && search.items->os.found)
+		claim = search.items->weight == WEIGHT_TPM ? ROOT_CLAIM_TPM
+							   : ROOT_CLAIM_ROLE;
+	if (search.count)
+		found_done(search.items);
+	free(search.items);
+	return claim;
 }
 
 void root_prepared_done(struct root_prepared *prepared)

@@ -137,10 +137,27 @@ static int refuse_hidden(const struct env *env, const struct facts *facts,
 		return err_set(err, E_ROOT,
 			"'%s' would be lost: the installed OS mounts '%s' over '%s' (%s), which is not mounted now: mount it first",
 			path, entry->spec, entry->file, origin);
-	root_say_why_not(facts, entry, &why);
+	root_say_why_not(env, facts, entry, &why);
 	return err_set(err, E_ROOT,
 		"'%s' would be lost: the installed OS mounts '%s' over '%s' (%s), which is not mounted here: %s; boot this machine without promenade (ipxe/local.ipxe), and prepare the OS while it runs (promenade apply), or put '%s' on a plain partition",
 		path, entry->spec, entry->file, origin, why.text, entry->file);
+}
+
+int root_blame_boot(struct env *env, const struct facts *facts, struct err *err)
+{
+	struct fstab fstab CLEANUP(fstab_done) = {NULL, 0};
+	const struct fstab_entry *entry;
+	struct err why = ERR_INIT;
+
+	if (err->code != -E_KERNEL || root_is_mounted(env, "/boot") ||
+		root_read_fstab(env, &fstab, NULL) < 0 ||
+		!(entry = fstab_find(&fstab, "/boot")))
+		return err->code;
+	if (fstab_is_mounted_by_os(entry))
+		root_say_why_not(env, facts, entry, &why);
+	return err_set(err, E_KERNEL,
+		"kexec: /boot of the installed OS is not mounted: %s",
+		why.code ? why.text : "take `noauto` out of its line in fstab");
 }
 
 int root_check_visible(const struct env *env, const struct facts *facts,

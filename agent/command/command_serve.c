@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: MIT */
+/* `promenade serve`, and `promenade validate` of a cluster document: on the operator's machine (serve.md). */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/fs.h"
+#include "command/command.h"
+#include "command/command_parts.h"
+#include "command/command_role.h"
+#include "crypto/secret.h"
+#include "serve/page.h"
+#include "serve/watch.h"
+
+#define KEY_BYTES_MAX (64U * 1024U)
+
+struct work {
+	struct env env;
+	struct screen screen;
+	struct command_http http;
+	struct key *signing_key;
+	struct site site;
+	struct servers servers;
+	int lock;
+};
+
+#define WORK_INIT                                                                        \
+	{                                                                                \
+		.env = {.run_fd = -1, .target_fd = -1}, .site.fd = -1, .lock = -1        \
+	}
+
+static void work_done(struct work *work)
+{
+	servers_done(&work->servers);
+	fd_close(&work->lock);
+	site_done(&work->site);
+	key_free(&work->signing_key);
+	command_http_done(&work->http);
+	screen_done(&work->screen);
+	env_done(&work->env);
+}
+
+static int read_document_as(
+	struct site *site, const char *name, bool is_dry, struct err *err)
+{
+	struct cluster_document document CLEANUP(cluster_document_done) = {.tree = {0}};
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct role_mistakes mistakes = {.count = 0};
+	struct stat status;
+
+	if (stat(site->path, &status) == 0)
+		site->changed = status.st_ctim;
+	TRY(command_read_path(name, ROLE_BYTES_MAX, &text, err));
+	if (cluster_document_parse(
+		    buf_text(&text), text.len, &document, &mistakes, err) == 0)
+		return site_set_document(site, &document, is_dry, err);
+	if (name != site->path)
+		command_print_mistakes(name, &mistakes, err);
+	return err->code;
+}
+
+/* While the machines are shown, the first mistake is in the error. */
+static int read_document(struct site *site, struct err *err)
+{
+	return read_document_as(site, site->path, false, err);
+}
+
+static const char *get_variable(const char *name, const char *other)
+{
+	const char *value = getenv(name) ? getenv(name) : getenv(other);
+
+	return value && *value ? value : NULL;
+}
+
+static int open_site(
+	struct work *work, const struct options *options, bool is_dry, struct err *err)
+{
+	struct buf pem CLEANUP(secret_done) = BUF_INIT;
+
+	TRY(env_init(&work->env, err));
+	work->site.env = &work->env;
+	work->site.screen = &work->screen;
+	if (options->key) {
+		TRY(command_read_path(options->key, KEY_BYTES_MAX, &pem, err));
+		TRY(key_parse(pem.bytes, pem.len, options->key, &work->signing_key, err));
+		work->site.signing_key = work->signing_key;
+	}
+	TRY(site_open(&work->site, options->role, err));
+	return read_document_as(&work->site, options->role, is_dry, err);
+}
+
+int command_validate_cluster(const struct options *options)
+{
+	struct work work CLEANUP(work_done) = WORK_INIT;
+	struct err err = ERR_INIT;
+	int rc = open_site(&work, options, true, &err);
+
+	/* Its CAs may be root's alone, and no role depends on which they are. */
+	fd_close(&work.site.fd);
+	if (rc < 0 || site_check_roles(&work.site, &err) < 0)
+		return command_fail(&err);
+	screen_say(&work.screen, "%s: the document of %zu machine(s) is good%s",
+		options->role, work.site.document.machine_count,
+		work.site.document.version
+			? ""
+			: ", but makes no cluster: that needs 'version'");
+	return command_flush();
+}
+
+static void introduce(const struct site *site)
+{
+	const struct cluster_document *document = &site->document;
+	const char *maker = site->first.joins ? "" : site->first.name;
+	char why[128] = "";
+
+	if (!document->version)
+		screen_say(site->screen,
+			"%s: %zu machine(s), and no cluster: that needs 'version'",
+			site->folder, document->machine_count);
+	else
+		screen_say(site->screen, "%s: Kubernetes %s, %zu machine(s)%s%s",
+			site->folder, document->version, document->machine_count,
+			*maker ? "; the cluster is made by " : "", maker);
+	if (site->link.why)
+		(void)snprintf(why, sizeof(why), " (%s; serve.link names another one)",
+			site->link.why);
+	screen_say(site->screen, "link %s%s, address %s; addresses come from %s%s",
+		site->link.name, why, site->host,
+		document->serve.range ? "here: " : "the site's DHCP server",
+		document->serve.range ? document->serve.range : "");
+}
+
+/* Returns 1 when another process serves the folder. Children, which outlive a kill for a moment, do not inherit this
+ * kind of lock; but it ends when this process closes any descriptor of the file. */
+static int lock_folder(struct work *work, struct err *err)
+{
+	TRY(site_make_folder(&work->site, err));
+	work->lock = fs_open_append(work->env.sys, work->site.fd, SITE_LOCK, 0600, err);
+	if (work->lock < 0)
+		return work->lock;
+	if (fcntl(work->lock, F_SETLK, &(struct flock){.l_type = F_WRLCK}) == 0)
+		return 0;
+	return errno == EWOULDBLOCK ? 1
+				    : err_errno(err, errno, "lock '%s/" SITE_LOCK "'",
+					      work->site.folder);
+}
+
+static int write_folder(struct work *work, const struct options *options, struct err *err)
+{
+	struct options trusting = *options;
+
+	trusting.system_cas = true;
+	TRY(command_http_open(&work->env, &trusting, &work->http, err));
+	work->site.fetch = work->http.fetch;
+	work->site.ca_path = options->ca;
+	introduce(&work->site);
+	TRY(servers_find_path(&work->site, !options->write && !options->watch, err));
+	return site_write(&work->site, err);
+}
+
+static int install(struct work *work, const struct options *options, struct err *err)
+{
+	const char *const words[][2] = {{"--key", options->key}, {"--ca", options->ca}};
+	struct buf more CLEANUP(buf_done) = BUF_INIT;
+	char path[PATH_MAX], unit[320];
+
+	for (size_t i = 0; i < ARRAY_LEN(words); i++)
+		if (words[i][1] &&
+			(!realpath(words[i][1], path) ||
+				buf_printf(&more, " %s %s", words[i][0], path) < 0))
+			return err_errno(err, errno, "find '%s'", words[i][1]);
+	servers_done(&work->servers);
+	fd_close(&work->lock);
+	TRY(servers_install(&work->site, buf_text(&more), unit, sizeof(unit), err));
+	screen_say(&work->screen,
+		"%s serves the machines from now on. To see them, and to type a control plane's code: promenade serve %s",
+		unit, work->site.path);
+	return 0;
+}
+
+static void name_page(const struct site *site)
+{
+	screen_say(site->screen,
+		"the page is %s/rack/, for the user '" PAGE_USER
+		"' with the password in '%s/" PAGE_PASSWORD "'",
+		site->https, site->folder);
+}
+
+static int serve(struct work *work, const struct options *options, struct err *err)
+{
+	struct site *site = &work->site;
+	int is_served;
+
+	TRY(open_site(work, options, false, err));
+	if (!options->write && !options->watch && geteuid() != 0)
+		return err_set(err, E_USAGE,
+			"DHCP and TFTP need root: run this by sudo, or with --write for the files alone");
+	work->env.proxy = get_variable("https_proxy", "HTTPS_PROXY");
+	work->env.no_proxy = get_variable("no_proxy", "NO_PROXY");
+	is_served = lock_folder(work, err);
+	if (is_served < 0)
+		return is_served;
+	if (is_served && options->write)
+		return err_set(err, E_CONFLICT,
+			"another 'promenade serve' runs for '%s', and keeps the folder up to date: end that first",
+			site->path);
+	if (!is_served)
+		TRY(write_folder(work, options, err));
+	/* systemctl says nothing of a unit that fails after its start, as for a port that is in use. */
+	if (!is_served && !options->write && !options->watch)
+		TRY(servers_start(&work->servers, site, err));
+	if (options->install)
+		return install(work, options, err);
+	if (options->write) {
+		screen_say(site->screen,
+			"wrote '%s/serve': nginx-site.conf and dnsmasq.conf are for your servers",
+			site->folder);
+		if (*site->first.name)
+			screen_say(site->screen,
+				"machines get their credentials%s while this runs: promenade serve --watch %s",
+				site->first.is_learned && !site->first.is_final
+					? " and roles"
+					: "",
+				site->path);
+		return 0;
+	}
+	if (is_served) {
+		screen_say(site->screen,
+			"another process serves '%s'; this one shows its machines, and takes codes",
+			site->path);
+		name_page(site);
+		return watch_run(site, NULL, false, read_document, err);
+	}
+	site->must_restart = false;
+	name_page(site);
+	screen_say(site->screen, "%s: switch the machines on. Ctrl-C ends this",
+		options->watch ? "watching what your servers serve" : "serving");
+	return watch_run(
+		site, options->watch ? NULL : &work->servers, true, read_document, err);
+}
+
+/* The document only helps to find the link. On another host than the server it may fit none. */
+static int ask(struct work *work, const struct options *options, struct err *err)
+{
+	struct site *site = &work->site;
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct role_mistakes mistakes = {.count = 0};
+
+	if (geteuid() != 0)
+		return err_set(err, E_USAGE, "asking DHCP needs root: run this by sudo");
+	TRY(env_init(&work->env, err));
+	if (options->role)
+		TRY(command_read_path(options->role, ROLE_BYTES_MAX, &text, err));
+	if (options->role && cluster_document_parse(buf_text(&text), text.len,
+				     &site->document, &mistakes, err) < 0) {
+		command_print_mistakes(options->role, &mistakes, err);
+		return err->code;
+	}
+	if (site_find_link(&work->env, &site->document, &site->link, NULL) < 0)
+		TRY(site_find_link(&work->env, &(struct cluster_document){.tree = {0}},
+			&site->link, err));
+	TRY(command_http_open(&work->env, options, &work->http, err));
+	site->env = &work->env;
+	site->screen = &work->screen;
+	site->fetch = work->http.fetch;
+	return ask_explain(site, err);
+}
+
+int command_serve(const struct options *options)
+{
+	struct work work CLEANUP(work_done) = WORK_INIT;
+	struct err err = ERR_INIT;
+
+	(void)umask(022); /* the servers read the folder as another user */
+	(void)signal(
+		SIGCHLD, SIG_DFL); /* where it is ignored, no child is heard to end */
+	if (options->write + options->watch + options->install + options->ask > 1)
+		IGNORE_RESULT(err_set(&err, E_USAGE,
+			"--write, --watch, --install and --ask exclude each other"));
+	else if ((options->ask ? ask : serve)(&work, options, &err) == 0)
+		return command_flush();
+	return command_fail(&err);
+}

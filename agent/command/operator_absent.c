@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: MIT */
+/* The netboot image has no room for the commands of the operator's machine: build/init is linked with this file in
+ * their place. */
+#include "command/command.h"
+#include "command/command_parts.h"
+
+int command_serve(const struct options *options UNUSED)
+{
+	struct err err = ERR_INIT;
+
+	IGNORE_RESULT(err_set(&err, E_USAGE,
+		"this copy of the program came with a netboot image, and takes no cluster document: run the one of the package, or build/promenade"));
+	return command_fail(&err);
+}
+
+int command_validate_cluster(const struct options *options)
+{
+	return command_serve(options);
+}
+
+int command_render(const struct options *options)
+{
+	return command_serve(options);
+}
+
+int command_seal(const struct options *options)
+{
+	return command_serve(options);
+}

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: MIT */
+/* Puts what was rendered into the output directory. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "crypto/secret.h"
+#include "kube/render/render.h"
+
+#define PKI_DIR "pki"
+#define PKI_STAGE "pki.new"
+
+struct writer {
+	const struct sys_ops *sys;
+	int out_fd;
+	const struct render_files *files;
+	struct strlist *done;
+};
+
+bool render_is_written(int out_fd, const char *path, const struct fs_content *content)
+{
+	struct buf old CLEANUP(secret_done) = BUF_INIT;
+	struct stat status;
+
+	return fs_read(out_fd, path, content->len + 1, &old, NULL) == 0 &&
+	       old.len == content->len &&
+	       (!old.len || memcmp(old.bytes, content->bytes, old.len) == 0) &&
+	       fs_stat(out_fd, path, true, &status) == 0 &&
+	       (status.st_mode & 07777) == content->mode;
+}
+
+static int write_file(const struct writer *work, const struct render_file *file,
+	const char *path, struct err *err)
+{
+	struct fs_content content = {file->bytes.bytes, file->bytes.len, file->mode};
+
+	return fs_replace(work->sys, work->out_fd, path, &content, err);
+}
+
+static bool is_pki(const struct render_file *file)
+{
+	return str_has_prefix(file->path, PKI_DIR "/");
+}
+
+/* Writes new CAs, if there are any. They appear all at once, by a rename that fails where a
+ * directory is: half a set would be refused ever after, and none is ever overwritten. */
+static int write_pki(const struct writer *work, struct err *err)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < work->files->count; i++) {
+		const struct render_file *file = &work->files->items[i];
+		char path[96];
+
+		if (!is_pki(file))
+			continue;
+		if (!count++)
+			TRY(fs_remove_tree(work->sys, work->out_fd, PKI_STAGE, err));
+		(void)snprintf(
+			path, sizeof(path), PKI_STAGE "%s", file->path + strlen(PKI_DIR));
+		TRY(write_file(work, file, path, err));
+	}
+	if (!count)
+		return 0;
+	if (fchmodat(work->out_fd, PKI_STAGE, 0700, 0) < 0 ||
+		renameat(work->out_fd, PKI_STAGE, work->out_fd, PKI_DIR) < 0 ||
+		fsync(work->out_fd) < 0)
+		return err_errno(err, errno, "put the new CAs in place as '" PKI_DIR "'");
+	strlist_add(
+		work->done, "made the CAs: " PKI_DIR "/ (keep it safe and backed up)");
+	return 0;
+}
+
+int render_write(const struct sys_ops *sys, int out_fd, const struct render_files *files,
+	struct strlist *ret_done, struct err *err)
+{
+	const struct writer *work = &(struct writer){sys, out_fd, files, ret_done};
+
+	TRY(write_pki(work, err));
+	for (size_t i = 0; i < work->files->count; i++) {
+		const struct render_file *file = &work->files->items[i];
+
+		if (is_pki(file) || render_is_written(out_fd, file->path,
+					    &(struct fs_content){file->bytes.bytes,
+						    file->bytes.len, file->mode}))
+			continue;
+		TRY(write_file(work, file, file->path, err));
+		strlist_printf(work->done, "wrote %s", file->path);
+	}
+	return 0;
+}

@@ -1,0 +1,13 @@
+# SPDX-License-Identifier: MIT
+# What is given to others: packages.md.
+PACKAGE = PYTHONDONTWRITEBYTECODE=1 $(PYTHON) agent/package/package.py --build $(BUILD)
+
+deb: initramfs $(BUILD)/musl/sources ## make the Debian package, build/promenade_VERSION_amd64.deb, with its kernel's source beside it
+	$(Q)$(PACKAGE) deb
+release: initramfs $(BUILD)/musl/sources ## make build/release: package, archive, sources, SHA256SUMS and its signature: KEY=file
+	@agent/deps/need.sh release
+	$(Q)$(PACKAGE) release $(call option,--key,KEY)
+$(BUILD)/musl/sources: $(DEPS_STAMP_musl) always
+	+@$(DEPS_DRY) $(MAKE) --no-print-directory -f $(DEPS_DIR)/build.mk sources VARIANT=musl \
+		DEPS_DIR=$(DEPS_DIR) CACHE=$(DEPS_CACHE) CC='$(DEPS_CC_musl)' OUT=$(@D)
+.PHONY: deb release

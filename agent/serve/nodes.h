@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/* What the cluster itself says of its nodes. A child asks, so that a slow API server holds nothing up. */
+#ifndef PROMENADE_SERVE_NODES_H
+#define PROMENADE_SERVE_NODES_H
+
+#include <sys/types.h>
+
+#include "serve/rack.h"
+#include "serve/site.h"
+
+/* Zeroed it is ready. */
+struct nodes {
+	pid_t child;
+	int answer; /* while there is a child */
+	uint64_t next_ms;
+	unsigned int failures; /* in a row */
+};
+
+/* Takes a child's answer into the rack, or starts a child when the last answer is some seconds old, by the site's
+ * admin.conf. Does not block. */
+void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack);
+
+/* Ends the child. */
+void nodes_done(struct nodes *nodes);
+
+#endif

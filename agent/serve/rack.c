@@ -1,0 +1,447 @@
+/* SPDX-License-Identifier: MIT */
+#include "serve/rack.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "formats/json.h"
+
+#define STRANGERS_MAX 256U
+
+/* What one request tells of its sender. */
+struct sender {
+	char ids[RACK_KEYS][RACK_ID_SIZE];
+	const char *address, *uri;
+	json_int_t status;
+};
+
+enum rack_key rack_key_of(const struct role_match *match, const char **ret_value)
+{
+	*ret_value = match->uuid ? match->uuid : match->mac ? match->mac : match->serial;
+	return match->uuid ? RACK_UUID : match->mac ? RACK_MAC : RACK_SERIAL;
+}
+
+const char *rack_key_name(enum rack_key key)
+{
+	return key == RACK_UUID ? "uuid" : key == RACK_MAC ? "mac" : "serial";
+}
+
+struct rack_machine *rack_find(const struct rack *rack, const char *name)
+{
+	for (size_t i = 0; i < rack->named_count; i++)
+		if (strcmp(rack->machines[i].name, name) == 0)
+			return &rack->machines[i];
+	return NULL;
+}
+
+int rack_set_document(struct rack *rack, const struct cluster_document *document)
+{
+	const size_t count = document->machine_count;
+	struct rack_machine *all = calloc(count + STRANGERS_MAX, sizeof(*all));
+
+	if (!all)
+		return -ENOMEM;
+	for (size_t i = 0; i < count; i++) {
+		const char *value;
+		enum rack_key key = rack_key_of(&document->machines[i].match, &value);
+
+		for (size_t old = 0; old < rack->count; old++)
+			if (strcmp(rack->machines[old].ids[key], value) == 0)
+				all[i] = rack->machines[old];
+		all[i].key = key;
+		(void)str_copy(all[i].ids[key], RACK_ID_SIZE, value);
+		(void)str_copy(
+			all[i].name, sizeof(all[i].name), document->machines[i].name);
+	}
+	free(rack->machines);
+	*rack = (struct rack){all, count, count};
+	return 0;
+}
+
+/* The file of a role or of a boot script is named after a UUID, or after a MAC address with hyphens. */
+static void read_file_name(struct sender *sender)
+{
+	char id[40] = "";
+
+	if (sscanf(sender->uri, "/host/%39[0-9a-f-].", id) != 1 &&
+		sscanf(sender->uri, "/roles/uuid/%39[0-9a-f-].", id) != 1)
+		(void)sscanf(sender->uri, "/roles/mac/%39[0-9a-f-].", id);
+	for (size_t i = 2; strlen(id) == 17 && i < 17; i += 3)
+		id[i] = ':';
+	if (strlen(id) == 17 || strlen(id) == 36)
+		(void)str_copy(sender->ids[id[2] == ':' ? RACK_MAC : RACK_UUID],
+			RACK_ID_SIZE, id);
+}
+
+static void read_sender(const json_t *request, const json_t *node, struct sender *ret)
+{
+	const char *mac =
+		strchr(json_text_at(request, "mac"), ' '); /* "eth0 52:54:..." */
+
+	*ret = (struct sender){.address = json_text_at(request, "from"),
+		.uri = json_text_at(request, "uri"),
+		.status = json_integer_value(json_object_get(request, "status"))};
+	for (enum rack_key key = 0; key < RACK_KEYS; key++)
+		(void)str_copy(ret->ids[key], RACK_ID_SIZE,
+			json_text_at(node, rack_key_name(key)));
+	if (mac)
+		(void)str_copy(ret->ids[RACK_MAC], RACK_ID_SIZE, mac + 1);
+	if (*json_text_at(request, "serial"))
+		(void)str_copy(ret->ids[RACK_SERIAL], RACK_ID_SIZE,
+			json_text_at(request, "serial"));
+	read_file_name(ret);
+}
+
+static bool contradicts(const struct rack_machine *machine, const struct sender *sender)
+{
+	for (enum rack_key key = 0; key < RACK_KEYS; key++)
+		if (machine->ids[key][0] && sender->ids[key][0] &&
+			strcmp(machine->ids[key], sender->ids[key]) != 0)
+			return true;
+	return false;
+}
+
+/* By the key under which its role is served. Else it is who had the address last. */
+static struct rack_machine *find_sender(
+	const struct rack *rack, const struct sender *sender)
+{
+	struct rack_machine *found = NULL;
+
+	for (size_t i = 0; i < rack->named_count; i++) {
+		struct rack_machine *machine = &rack->machines[i];
+
+		if (strcmp(machine->ids[machine->key], sender->ids[machine->key]) == 0 &&
+			(!found || machine->key < found->key))
+			found = machine;
+	}
+	for (size_t i = 0; i < rack->count && !found; i++) {
+		struct rack_machine *machine = &rack->machines[i];
+		bool has_mac = sender->ids[RACK_MAC][0] &&
+			       strcmp(machine->ids[RACK_MAC], sender->ids[RACK_MAC]) == 0;
+
+		if ((has_mac || strcmp(machine->address, sender->address) == 0) &&
+			!contradicts(machine, sender))
+			found = machine;
+	}
+	return found;
+}
+
+/* Where there is no room, the one that was silent for longest gives way. */
+static struct rack_machine *add_stranger(struct rack *rack)
+{
+	struct rack_machine *place = &rack->machines[rack->named_count];
+
+	if (rack->count < rack->named_count + STRANGERS_MAX)
+		place = &rack->machines[rack->count++];
+	else
+		for (size_t i = rack->named_count; i < rack->count; i++)
+			if (rack->machines[i].heard < place->heard)
+				place = &rack->machines[i];
+	*place = (struct rack_machine){.state = RACK_UNSEEN};
+	return place;
+}
+
+static void PRINTF(3, 4) set_state(
+	struct rack_machine *machine, enum rack_state state, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	(void)str_show_args(machine->text, sizeof(machine->text), fmt, args);
+	va_end(args);
+	if (machine->state != state)
+		machine->since = machine->heard;
+	if (state == RACK_HELD && !machine->held_since)
+		machine->held_since = machine->heard;
+	if (state == RACK_HELD) /* its tries in between do not count */
+		machine->since = machine->held_since;
+	if (state == RACK_PREPARED)
+		machine->held_since = 0;
+	machine->state = state;
+	machine->code[0] = machine->remedy[0] = machine->evidence[0] = '\0';
+	machine->percent = 0;
+	machine->retry = 0;
+}
+
+static void begin_boot(struct rack_machine *machine)
+{
+	machine->lacks_role = machine->lacks_code = false;
+	machine->warning[0] = '\0';
+	machine->timeline = (struct timeline){.count = 0};
+	machine->since = machine->heard;
+	machine->held_since = 0;
+}
+
+static int number_at(const json_t *object, const char *key, int max)
+{
+	json_int_t number = json_integer_value(json_object_get(object, key));
+
+	return number > 0 && number <= max ? (int)number : 0;
+}
+
+/* A step that fails is told by the step and by the attempt, and then with code and remedy by the wait that follows. */
+static void take_wait(
+	struct rack_machine *machine, const json_t *event, enum rack_state state)
+{
+	const char *code = json_text_at(event, "code");
+	const json_t *evidence = json_object_get(event, "evidence");
+	const int retry_s = number_at(event, "retry", 86400);
+	struct buf lines CLEANUP(buf_done) = BUF_INIT;
+	char suffix[sizeof(machine->code) + 4];
+
+	set_state(machine, state, "%s", json_text_at(event, "description"));
+	if (!code[strspn(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-")])
+		(void)str_copy(machine->code, sizeof(machine->code), code);
+	(void)snprintf(suffix, sizeof(suffix), " (%s)", machine->code);
+	if (str_has_suffix(machine->text, suffix))
+		machine->text[strlen(machine->text) - strlen(suffix)] = '\0';
+	(void)str_show(
+		machine->remedy, sizeof(machine->remedy), json_text_at(event, "remedy"));
+	for (size_t i = 0; i < json_array_size(evidence); i++)
+		if (json_is_string(json_array_get(evidence, i)))
+			buf_printf(&lines, "%s%s", lines.len ? " | " : "",
+				json_string_value(json_array_get(evidence, i)));
+	(void)str_show(machine->evidence, sizeof(machine->evidence), buf_text(&lines));
+	machine->retry = retry_s ? machine->heard + retry_s : 0;
+}
+
+static void take_nics(struct rack_machine *machine, const json_t *nics)
+{
+	machine->nic_count = 0;
+	for (size_t i = 0; i < json_array_size(nics) && i < ARRAY_LEN(machine->nics);
+		i++) {
+		const json_t *from = json_array_get(nics, i);
+		struct rack_nic *nic = &machine->nics[machine->nic_count++];
+
+		(void)str_show(nic->name, sizeof(nic->name), json_text_at(from, "name"));
+		(void)str_show(
+			nic->model, sizeof(nic->model), json_text_at(from, "model"));
+		(void)str_show(nic->firmware, sizeof(nic->firmware),
+			json_text_at(from, "firmware"));
+		(void)str_show(
+			nic->codes, sizeof(nic->codes), json_text_at(from, "codes"));
+	}
+}
+
+/* Whether a failure says that the machine goes on without what its role asks for (boot/boot_fallback.c,
+ * command/command_network.c). That stays its warning until it takes a role again: all that follows sounds well. */
+static bool is_fallback(const char *text)
+{
+	return str_has_prefix(text, "this machine could not be prepared, so ") ||
+	       str_has_prefix(text, "nothing answered with the network configuration ");
+}
+
+/* The agent has a step "network", too, but that follows others. */
+static bool is_from_os(const struct rack_machine *machine, const char *step)
+{
+	return machine->state == RACK_PREPARED || strcmp(step, "kubelet-up") == 0 ||
+	       (strcmp(step, "network") == 0 &&
+		       (!machine->timeline.count || (machine->state == RACK_HELD &&
+							    is_fallback(machine->text))));
+}
+
+/* What the installed OS says (command/command_network.c), and the agent behind its last step. Returns the stage. */
+static const char *take_last_words(
+	struct rack_machine *machine, const char *step, const json_t *event)
+{
+	const char *result = json_text_at(event, "result");
+
+	if (strcmp(step, "kubelet-up") == 0 && strcmp(result, "SUCCESS") == 0)
+		set_state(machine, RACK_PREPARED, "prepared, and kubelet is up");
+	else if (strcmp(step, "kubelet-up") == 0)
+		set_state(machine, RACK_PREPARED, "prepared; %s",
+			json_text_at(event, "description"));
+	else if (strcmp(step, "network") == 0 && *result)
+		set_state(machine, RACK_PREPARED, "prepared, and its OS runs");
+	else
+		return NULL;
+	/* Without a cluster nothing follows, and the stage stays empty. */
+	return "kubelet";
+}
+
+/* Returns the stage that the event tells of, or NULL. */
+static const char *take_event(struct rack_machine *machine, const json_t *event)
+{
+	const char *step = json_text_at(event, "name"),
+		   *result = json_text_at(event, "result");
+	const char *text = json_text_at(event, "description"),
+		   *state = json_text_at(event, "state");
+
+	if (!str_has_prefix(step, "promenade/"))
+		return NULL;
+	step += strlen("promenade/");
+	if (strcmp(step, "role") == 0 && strcmp(result, "SUCCESS") == 0 &&
+		is_fallback(machine->warning))
+		machine->warning[0] = '\0';
+	if (is_fallback(text) ||
+		(strcmp(result, "WARN") == 0 && !is_fallback(machine->warning))) {
+		(void)str_show(machine->warning, sizeof(machine->warning), text);
+		machine->has_new_warning = true;
+	}
+	if (strcmp(step, "nics") == 0) {
+		take_nics(machine, json_object_get(event, "nics"));
+	} else if (strcmp(step, "network") == 0 && is_fallback(text)) {
+		return take_last_words(machine, step, event);
+	} else if (strcmp(result, "FAIL") == 0 || strcmp(state, "held") == 0) {
+		take_wait(machine, event, RACK_HELD);
+	} else if (strcmp(step, "prepare") == 0) {
+		set_state(machine, RACK_PREPARED, "prepared, and starts its OS");
+		return "installed OS";
+	} else if (is_from_os(machine, step)) {
+		return take_last_words(machine, step, event);
+	} else if (*state) {
+		take_wait(machine, event, RACK_WAITING);
+	} else if (!*result && !(machine->state == RACK_HELD &&
+				       strcmp(step, "network") == 0)) { /* LLDP */
+		set_state(machine, RACK_WORKING, "%s: %s", step, text);
+		machine->percent = number_at(event, "percent", 100);
+	}
+	/* A check that passes has no event. */
+	if (strcmp(step, "role") == 0 && strcmp(result, "SUCCESS") == 0)
+		return "checks";
+	return timeline_stage_of(step);
+}
+
+/* Whether the last stage is this one, and nothing was heard of it for long. */
+static bool has_ended_in(const struct rack_machine *machine, const char *stage)
+{
+	const struct timeline *boot = &machine->timeline;
+
+	return boot->count && strcmp(boot->stages[boot->count - 1].name, stage) == 0 &&
+	       (double)machine->heard - boot->end_s > RACK_SILENT_S;
+}
+
+/* Likewise of a request for a file. Without iPXE a boot begins with the request for the role. */
+static const char *take_fetch(struct rack_machine *machine, const struct sender *sender)
+{
+	const bool is_there = sender->status >= 200 && sender->status < 300;
+
+	if (str_has_prefix(sender->uri, "/host/")) {
+		if (machine->timeline.count != 1 || has_ended_in(machine, "iPXE"))
+			begin_boot(machine);
+		set_state(machine, RACK_WORKING, "iPXE runs");
+		return "iPXE";
+	}
+	if (strcmp(sender->uri, "/initramfs.cpio.zst") == 0) {
+		if (machine->timeline.count > 1 || has_ended_in(machine, "kernel"))
+			begin_boot(machine);
+		set_state(machine, RACK_WORKING, "has loaded kernel and initramfs");
+		return "kernel";
+	}
+	if (str_has_prefix(sender->uri, "/sealed/"))
+		machine->lacks_code = !is_there && str_has_suffix(sender->uri, ".json");
+	if (!str_has_prefix(sender->uri, "/roles/") ||
+		!str_has_suffix(sender->uri, ".yaml"))
+		return NULL;
+	if (machine->state == RACK_PREPARED) {
+		begin_boot(machine);
+		machine->state = RACK_WORKING;
+	}
+	machine->lacks_role = !is_there;
+	/* One that waits for its role asks more often than it says so. */
+	if (is_there || machine->state == RACK_WORKING)
+		set_state(machine, RACK_WORKING,
+			is_there ? "has its role" : "asks for its role");
+	return "role";
+}
+
+struct rack_machine *rack_take(struct rack *rack, const json_t *request)
+{
+	json_t *event CLEANUP(json_done) =
+		json_loads(json_text_at(request, "event"), 0, NULL);
+	const double time = json_number_value(json_object_get(request, "time"));
+	const char *stage,
+		*product = json_text_at(json_object_get(event, "node"), "product");
+	struct rack_machine *machine;
+	struct sender sender;
+
+	read_sender(request, json_object_get(event, "node"), &sender);
+	machine = *sender.address ? find_sender(rack, &sender) : NULL;
+	if (!machine && *sender.address && sender.ids[RACK_MAC][0] &&
+		str_has_prefix(sender.uri, "/roles/"))
+		machine = add_stranger(rack);
+	for (size_t i = 0; i < rack->count; i++)
+		if (strcmp(rack->machines[i].address, sender.address) == 0)
+			rack->machines[i].address[0] = '\0';
+	if (!machine)
+		return NULL;
+	(void)str_show(machine->address, sizeof(machine->address), sender.address);
+	for (enum rack_key key = 0; key < RACK_KEYS; key++)
+		if (sender.ids[key][0] && (key != machine->key || !machine->name[0]))
+			(void)str_copy(machine->ids[key], RACK_ID_SIZE, sender.ids[key]);
+	machine->heard = time > 0 && time < 1e12 ? (int64_t)time : 0;
+	if (machine->state == RACK_UNSEEN) /* its boot began in an earlier log */
+		set_state(machine, RACK_WORKING, "runs");
+	if (*product)
+		(void)str_show(machine->product, sizeof(machine->product), product);
+	stage = event ? take_event(machine, event) : take_fetch(machine, &sender);
+	if (machine->state == RACK_PREPARED && is_fallback(machine->warning))
+		(void)str_copy(machine->code, sizeof(machine->code), "FALLBACK");
+	/* What an OS says days later, as after a start from its disk, is no part of that boot. */
+	if (machine->state != RACK_PREPARED || !has_ended_in(machine, "kubelet"))
+		timeline_enter(&machine->timeline, stage, machine->heard ? time : 0);
+	return machine;
+}
+
+static void describe_stranger(const struct rack_machine *machine, char *text, size_t size)
+{
+	char line[4 * RACK_ID_SIZE];
+
+	(void)snprintf(line, sizeof(line),
+		"is in no document: match: {mac: \"%s\"}%s%s%s%s", machine->ids[RACK_MAC],
+		machine->ids[RACK_SERIAL][0] ? ", serial " : "",
+		machine->ids[RACK_SERIAL], machine->ids[RACK_UUID][0] ? ", uuid " : "",
+		machine->ids[RACK_UUID]);
+	(void)str_show(text, size, line);
+}
+
+static void describe_state(const struct rack_machine *machine, char *text, size_t size)
+{
+	if (machine->state == RACK_HELD)
+		(void)snprintf(text, size, "HELD: %s%s%s", machine->text,
+			machine->remedy[0] ? ". " : "", machine->remedy);
+	else if (machine->percent)
+		(void)snprintf(text, size, "%s, %d %%", machine->text, machine->percent);
+	else
+		(void)str_copy(text, size, machine->text);
+}
+
+bool rack_describe(const struct rack_machine *machine, const char *awaited, int64_t now,
+	char *text, size_t size)
+{
+	const bool is_silent = now - machine->heard > RACK_SILENT_S;
+
+	if (!machine->name[0]) {
+		describe_stranger(machine, text, size);
+		return true;
+	}
+	/* The cluster takes a while to notice that a node boots again. */
+	if (machine->node[0] && (is_silent || machine->state == RACK_PREPARED))
+		return !str_copy(text, size, machine->node);
+	if (machine->state == RACK_UNSEEN)
+		(void)str_copy(text, size, "never seen");
+	else if (is_silent && machine->state != RACK_PREPARED)
+		(void)snprintf(text, size,
+			"silent for more than %d minutes; before that: %s",
+			RACK_SILENT_S / 60, machine->text);
+	else if (machine->lacks_code)
+		(void)str_copy(text, size,
+			"asks for the cluster's keys: type the code that its console shows");
+	else if (machine->lacks_role && awaited && strcmp(awaited, machine->name) != 0)
+		(void)snprintf(text, size,
+			"waits for %s, which makes the cluster: switch that on", awaited);
+	else
+		describe_state(machine, text, size);
+	return machine->state == RACK_HELD || machine->lacks_code ||
+	       (is_silent && machine->state != RACK_PREPARED &&
+		       machine->state != RACK_UNSEEN);
+}
+
+void rack_done(struct rack *rack)
+{
+	free(rack->machines);
+	*rack = (struct rack){NULL, 0, 0};
+}

@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: MIT
+// Draws rack.json (page.md). Anybody on the boot network can write most of its texts, so that they become text nodes
+// and nothing else. The page's Content-Security-Policy lets no string become markup.
+"use strict";
+
+const PAUSE_MS = 2000, STALE_MS = 15000;
+const NAMES_SHOWN = 8;
+const FEW = 12; // so many machines get a line each
+const WORDS = {
+  ready: "ready", working: "working", waiting: "waiting", held: "held for a person", silent: "silent", unseen: "never seen",
+};
+
+const byId = id => document.getElementById(id);
+let rack, renewedAt = Date.now(), asked, stop; // stop: the machine at which the Tab key enters them
+
+function make(tag, attributes, ...children) {
+  const element = document.createElement(tag);
+  for (const [name, value] of Object.entries(attributes)) {
+    if (name === "style")
+      Object.entries(value).forEach(pair => element.style.setProperty(...pair));
+    else if (value !== false)
+      element.setAttribute(name, value);
+  }
+  element.append(...children.flat().filter(child => child || child === 0));
+  return element;
+}
+
+// Changes only what differs, so that focus, selection and what a screen reader reads stay where they are.
+function update(parent, fresh) {
+  fresh.forEach((node, i) => {
+    const old = parent.childNodes[i];
+    if (!old) {
+      parent.append(node);
+    } else if (old.nodeName !== node.nodeName || node.nodeType === Node.TEXT_NODE) {
+      if (!old.isEqualNode(node))
+        old.replaceWith(node);
+    } else if (!old.isEqualNode(node)) {
+      for (const name of new Set([...old.getAttributeNames(), ...node.getAttributeNames()])) {
+        if (name === "style")
+          old.style.cssText = node.style.cssText;
+        else if (node.hasAttribute(name))
+          old.setAttribute(name, node.getAttribute(name));
+        else if (name !== "open")
+          old.removeAttribute(name);
+      }
+      update(old, [...node.childNodes]);
+    }
+  });
+  while (parent.childNodes.length > fresh.length)
+    parent.lastChild.remove();
+}
+
+function show(id, ...children) {
+  const element = byId(id), fresh = [...make("div", {}, ...children).childNodes];
+  update(element, fresh);
+  if (element.parentNode.nodeName === "SECTION")
+    element.parentNode.hidden = !fresh.length;
+}
+
+function duration(seconds) {
+  const [size, unit] = [[86400, "d"], [3600, "h"], [60, "min"]].find(([size]) => seconds >= 2 * size) ?? [1, "s"];
+  return `${seconds < 10 && seconds % 1 ? seconds.toFixed(1) : Math.max(0, Math.round(seconds / size))} ${unit}`;
+}
+
+function names(list) {
+  const link = name => make("a", { class: "name", href: `#${name}` }, name), rest = list.slice(NAMES_SHOWN);
+  return make("div", {}, list.slice(0, NAMES_SHOWN).map(link),
+    rest.length > 0 && make("details", {}, make("summary", {}, `${rest.length} more`), rest.map(link)));
+}
+
+function causes(states) {
+  const rank = cause => cause.code === "RELEASE" ? -1 : states.indexOf(cause.state);
+  return rack.causes.filter(cause => states.includes(cause.state))
+    .sort((a, b) => rank(a) - rank(b) || b.machines.length - a.machines.length)
+    .map(cause => make("li", { class: `cause ${cause.state}` },
+      make("b", { class: "count" }, cause.machines.length, make("span", { class: "unseen-text" }, ` ${WORDS[cause.state]}: `)),
+      make("div", {}, make("p", {}, make("b", {}, cause.text), " ", make("code", { class: "dim" }, cause.code)),
+        !cause.text.endsWith(cause.remedy) && make("p", {}, cause.remedy), names(cause.machines)),
+      make("span", { class: "dim" }, cause.since > 0 && `for ${duration(rack.now - cause.since)}`)));
+}
+
+function square(state, percent) {
+  return make("span", { class: `cell ${state}`, "aria-hidden": true, style: percent ? { "--full": `${percent}%` } : {} });
+}
+
+const saying = machine => machine.text + (machine.percent ? `, ${machine.percent} %` : "");
+
+// Names that differ in their last number alone are one rack.
+function racks(chosen) {
+  const isFew = rack.machines.length <= FEW, groups = new Map();
+  const entry = rack.machines.some(machine => machine.name === stop) ? stop : chosen?.name;
+  for (const machine of rack.machines) {
+    const label = `${machine.name}: ${WORDS[machine.state]}. ${saying(machine)}`;
+    const key = isFew ? "" : machine.name.match(/^(.*)[-.][a-z]*\d+$/)?.[1] ?? machine.name.match(/^(.*\D)\d+$/)?.[1] ?? "others";
+    if (!groups.has(key))
+      groups.set(key, []);
+    groups.get(key).push(make("li", {}, make("a", {
+      href: `#${machine.name}`, title: label, "aria-label": label,
+      tabindex: machine.name === entry ? 0 : -1, "aria-current": machine === chosen,
+    }, square(machine.state, machine.percent),
+    isFew ? [make("b", {}, machine.name), make("span", { class: "dim" }, saying(machine))] : [])));
+  }
+  return [...groups].map(([name, items]) => make("div", { class: "card" },
+    name && make("h3", { class: "dim" }, name), make("ul", { class: isFew && "few" }, items)));
+}
+
+function timeline(machine) {
+  const stages = machine.timeline.filter(([, from, to]) => to > from || machine.state !== "ready");
+  const all = stages.at(-1)?.[2];
+  return stages.length > 0 && make("table", { class: "stages" }, make("caption", {}, `Its last boot: ${duration(all)}`),
+    make("tbody", {}, stages.map(([name, from, to], i) => make("tr", {}, make("th", { scope: "row" }, name),
+      make("td", { class: "span", "aria-hidden": true }, make("i", {
+        class: i === stages.length - 1 ? machine.state : name === "failed tries" ? "held" : "ready",
+        style: { "margin-left": `${99 * from / (all || 1)}%`, width: `${99 * (to - from) / (all || 1)}%` },
+      })), make("td", {}, duration(to - from))))));
+}
+
+function detail(machine) {
+  const rows = [
+    ["state", WORDS[machine.state] + (machine.since ? `, for ${duration(rack.now - machine.since)}` : "")],
+    ["now", saying(machine) + (machine.code ? ` (${machine.code})` : "")], ["evidence", machine.evidence],
+    ["what to do", machine.remedy], ["next try", machine.retry > rack.now && `in ${duration(machine.retry - rack.now)}`],
+    ["last words", machine.last], ["warning", machine.warning],
+    ["heard", machine.heard && `${duration(rack.now - machine.heard)} ago`], ["product", machine.product],
+    ["serial", machine.serial], ["UUID", machine.uuid], ["address", [machine.address, machine.mac].filter(Boolean).join(", ")],
+    ...machine.nics.map(([name, ...rest]) => [name, rest.filter(Boolean).join(", ")]),
+  ];
+  return [make("h3", {}, square(machine.state, machine.percent), machine.name),
+    make("dl", {}, rows.filter(row => row[1]).flatMap(([name, value]) => [make("dt", {}, name), make("dd", {}, value)])),
+    timeline(machine)];
+}
+
+function nics() {
+  const head = ["driver and PCI ID", "firmware", "cards", "not healthy"].map(name => make("th", { scope: "col" }, name));
+  const rows = [...rack.nics].sort((a, b) => b.unhealthy / b.count - a.unhealthy / a.count || b.count - a.count);
+  return rows.length > 0 && make("table", {}, make("thead", {}, make("tr", {}, head)), make("tbody", {}, rows.map(row =>
+    make("tr", {}, make("td", {}, row.model), make("td", {}, make("code", {}, row.firmware || "unknown")), make("td", {}, row.count),
+      make("td", {}, row.unhealthy ? [make("b", {}, row.unhealthy), ` ${Object.keys(row.codes).join("; ")}`, names(row.machines)]
+        : make("span", { class: "dim" }, "none"))))));
+}
+
+function draw() {
+  const { machines, counts } = rack, states = Object.keys(WORDS).filter(state => counts[state]);
+  const chosen = machines.find(machine => `#${machine.name}` === location.hash) ??
+    ["held", "silent", "working"].map(state => machines.find(machine => machine.state === state)).find(Boolean) ?? machines[0];
+  const needy = counts.held + counts.silent;
+  document.title = `${needy ? `(${needy}) ` : ""}${counts.ready}/${machines.length} ready: ${rack.name}`;
+  show("done", machines.length ? `${counts.ready} of ${machines.length} machines are ready` : "The document has no machine yet");
+  show("site", rack.name, rack.version && `, Kubernetes ${rack.version}`);
+  show("bar", states.map(state => make("i", { class: state, style: { "flex-grow": counts[state] } })));
+  show("legend", states.map(state => make("li", {}, square(state), make("b", {}, counts[state]), ` ${WORDS[state]}`)));
+  show("needs", causes(["held", "silent"]));
+  show("waits", causes(["waiting", "unseen"]));
+  show("racks", racks(chosen));
+  show("detail", chosen ? detail(chosen) : []);
+  show("nics", nics());
+  show("strangers", rack.strangers.length ? [make("p", {}, "Copy these lines below ", make("code", {}, "machines:"),
+    ", and choose the names. Anybody on the network can appear here."), make("pre", { tabindex: 0 }, rack.strangers.join("\n"))] : []);
+  if (asked && rack.answer?.request === asked)
+    show("answer", rack.answer.text);
+  byId("release").hidden = !asked && !rack.causes.some(cause => cause.code === "RELEASE");
+}
+
+// The ages are those of the server's clock, which need not be the browser's. fetch() refuses a URL with a password.
+const urlOf = name => location.origin + location.pathname.replace(/[^/]*$/, name);
+
+async function refresh() {
+  let problem = "'promenade serve' does not run, or is busy with a download";
+  try {
+    const answer = await fetch(urlOf("rack.json"), { signal: AbortSignal.timeout(STALE_MS) });
+    if (answer.status === 401)
+      problem = "The password has changed: load the page again";
+    else if (answer.status !== 404 && !answer.ok)
+      throw new Error(`HTTP status ${answer.status}`);
+    const fresh = answer.ok ? await answer.json() : rack;
+    if (fresh)
+      renewedAt = Date.now() - Math.max(0, Date.parse(answer.headers.get("Date")) - 1000 * fresh.now);
+    rack = fresh;
+  } catch (error) {
+    problem = `The boot server does not answer (${error.message})`;
+  }
+  setTimeout(refresh, PAUSE_MS);
+  if (rack)
+    draw();
+  byId("stale").hidden = Date.now() - renewedAt < STALE_MS;
+  show("stale", `${problem}. This page is out of date.`);
+  if (!byId("stale").hidden)
+    document.title = "Out of date";
+}
+
+byId("release").addEventListener("submit", async event => {
+  event.preventDefault();
+  asked = crypto.randomUUID();
+  show("answer", "The code is being checked.");
+  const headers = { "X-Promenade-Code": byId("code").value.replace(/\s/g, ""), "X-Promenade-Request": asked };
+  const answer = await fetch(urlOf("release"), { method: "POST", headers }).catch(() => null);
+  if (answer?.ok)
+    byId("code").value = "";
+  else
+    show("answer", `The code was not taken: ${answer ? `HTTP status ${answer.status}` : "the boot server does not answer"}.`);
+});
+
+byId("racks").addEventListener("keydown", event => {
+  const links = [...byId("racks").querySelectorAll("a")], at = links.indexOf(event.target);
+  const column = links.filter(link => link.offsetLeft === event.target.offsetLeft), row = column.indexOf(event.target);
+  const next = {
+    ArrowLeft: links[at - 1], ArrowRight: links[at + 1], ArrowUp: column[row - 1], ArrowDown: column[row + 1],
+    Home: links[0], End: links.at(-1),
+  }[event.key];
+  if (!next || event.altKey)
+    return;
+  event.preventDefault();
+  stop = next.hash.slice(1);
+  links[at].tabIndex = -1;
+  next.tabIndex = 0;
+  next.focus();
+});
+
+byId("one").addEventListener("keydown", event => {
+  if (event.key === "Escape")
+    byId("racks").querySelector("[aria-current]").focus();
+});
+
+function choose() {
+  stop = location.hash.slice(1);
+  if (!rack)
+    return;
+  draw();
+  byId("one").focus();
+}
+
+addEventListener("hashchange", choose);
+// A link to the machine that is chosen already changes no hash.
+addEventListener("click", event => {
+  if (event.target.closest("a")?.hash === location.hash)
+    choose();
+});
+
+refresh();

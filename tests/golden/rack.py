@@ -1,0 +1,39 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Logs of a boot server, and the lines that `promenade serve` shows for them.
+
+    rack.py RACK_LINES [--update]
+
+RACK_LINES is the built rack_lines.c. Each rack/NAME.jsonl is a log for rack/lab.yaml, and NAME.txt what it must print.
+--update writes that: read the diff. real-boot.jsonl is the log of `make demo`."""
+import difflib
+import pathlib
+import re
+import subprocess
+import sys
+
+CASES = pathlib.Path(__file__).resolve().parent / "rack"
+
+
+def spread(said):
+    """With a line for each cause and machine of the page's data."""
+    return re.sub(r'(?=\{"(name|state|model)": )|(?="(causes|nics|strangers|machines)": \[\{)', "\n  ", said).replace(" \n", "\n")
+
+
+def main():
+    logs, failed = sorted(CASES.glob("*.jsonl")), 0
+    for log in logs:
+        said = subprocess.run([sys.argv[1], CASES / "lab.yaml"], input=log.read_bytes(), stdout=subprocess.PIPE, check=True).stdout.decode()
+        said = spread(said)
+        if "--update" in sys.argv:
+            log.with_suffix(".txt").write_text(said)
+        differences = "".join(difflib.unified_diff(log.with_suffix(".txt").read_text().splitlines(True), said.splitlines(True)))
+        if differences:
+            failed += 1
+            print(f"FAIL {log.stem}\n{differences}")
+    print(f"{len(logs) - failed} passed, {failed} failed, 0 skipped")
+    return 1 if failed or not logs else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,256 @@
+# SPDX-License-Identifier: MIT
+"""The rack's page in Chromium, behind the real nginx. PICTURES=FOLDER keeps pictures of it."""
+import base64
+import datetime
+import http.server
+import json
+import os
+import pathlib
+import ssl
+import subprocess
+import threading
+import time
+
+from browser import Browser
+from stage import DOCUMENT, LAB, TOP, WORK, Machine, Serve, has, pair, promenade, sh, until, write
+
+MARKUP = "<img src=x onerror=document.title='owned'>"
+SIZES = {"phone": (390, 1500), "tablet": (820, 1400), "desk": (1280, 2500)}
+TX_HANG = ("nic: eno1 14e4:16d7: NIC-TX-HANG: {} transmit time-outs; update the card's firmware and the kernel (E_NIC)",
+           "E_NIC", "Do what the message says; promenade-check(7) explains its code.")
+NO_ROOT = ("root label 'root' is on no disk; there are sda, sd{} (E_ROOT)", "E_ROOT",
+           "Correct the role, the disk, the OS's fstab, or the image, as the message says.")
+
+
+def password(word=None):
+    word = word or (LAB / "page-password").read_text().strip()
+    return {"Authorization": "Basic " + base64.b64encode(f"operator:{word}".encode()).decode()}
+
+
+def check_looks(browser, name):
+    """Nothing is wider than the screen, and text has the contrast that WCAG 2 asks for."""
+    for size, scheme in [(size, scheme) for size in SIZES for scheme in ("light", "dark")]:
+        browser.size(*SIZES[size], scheme)
+        assert browser.value("document.documentElement.scrollWidth") <= SIZES[size][0], size
+        least = browser.value("""(() => {
+            const light = colour => colour.match(/[\\d.]+/g).slice(0, 3).map(v => v / 255)
+              .map(v => v <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4)
+              .reduce((sum, v, i) => sum + v * [0.2126, 0.7152, 0.0722][i], 0.05);
+            const ground = e => (c => c === "rgba(0, 0, 0, 0)" ? ground(e.parentNode) : c)(getComputedStyle(e).backgroundColor);
+            return Math.min(...[...document.querySelectorAll("main *")]
+              .filter(e => e.matches(".cell.held, .cell.silent, .cell.waiting") || [...e.childNodes].some(n => n.data?.trim()))
+              .map(e => light(getComputedStyle(e).color) / light(ground(e))).map(ratio => Math.max(ratio, 1 / ratio)));
+            })()""")
+        assert least >= 4.5, (scheme, least)
+        if "PICTURES" in os.environ:
+            pathlib.Path(os.environ["PICTURES"], f"{name}-{size}-{scheme}.png").write_bytes(browser.picture())
+    browser.size(1280, 900)
+
+
+class History:
+    """Lines of the log as nginx writes them, of a time before the command was started."""
+
+    def __init__(self):
+        self.lines = []
+
+    def add(self, machine, at, uri, event=None, status=200):
+        node = {"uuid": machine.uuid, "serial": machine.serial, "mac": machine.mac, "product": "PowerEdge R640"}
+        self.lines.append({"time": at, "from": machine.address, "method": "POST" if event else "GET", "uri": uri,
+                           "status": status, "serial": machine.serial, "mac": f"eth0 {machine.mac}", "agent": "",
+                           "event": json.dumps({**event, "node": node}) if event else ""})
+
+    def tell(self, machine, at, step, text="", **more):
+        self.add(machine, at, "/events", {"name": f"promenade/{step}", "description": text, **more}, 204)
+
+    def boot(self, machine, number, fate):
+        at = time.time() - {"silent": 900, "ready": 1500, "not ready": 1500}.get(fate, 100)
+        name = machine.mac.replace(":", "-")
+        self.add(machine, at, f"/host/{name}.ipxe", status=404)
+        self.add(machine, at + 5, "/initramfs.cpio.zst")
+        if fate == "silent":
+            return
+        self.add(machine, at + 19, f"/roles/mac/{name}.yaml")
+        firmware = "214.0.286" if 80 <= number < 160 else "218.0.219"
+        self.tell(machine, at + 21, "nic", "checks")
+        self.tell(machine, at + 22, "nics", nics=[
+            {"name": "eno1", "model": "bnxt_en 14e4:16d7", "firmware": firmware, "codes": "NIC-TX-HANG" * (fate == "nic")},
+            {"name": "eno3", "model": "tg3 14e4:165f", "firmware": "FFV21.80.9", "codes": ""}])
+        if fate in ("nic", "root"):
+            text, code, remedy = TX_HANG if fate == "nic" else NO_ROOT
+            self.tell(machine, at + 25, "boot", text.format(number if fate == "nic" else "bcd"[number % 3]), result="FAIL",
+                      state="held", code=code, remedy=remedy, retry=240)
+            return
+        self.tell(machine, at + 24, "install", "the image")
+        if fate == "working":
+            self.tell(machine, at + 40, "install", "writing the image", percent=number * 7 % 95 + 3)
+            return
+        for after, step in ((52, "root"), (54, "swap"), (57, "artifacts"), (76, "kubelet"), (77, "cluster")):
+            self.tell(machine, at + after, step, "begins")
+        if fate == "waiting":
+            self.tell(machine, at + 90, "cluster", f"waiting for the API server at 10.9.0.11, {number % 50} s so far: no connection",
+                      state="waiting", retry=20)
+            return
+        for after, step in ((84, "prepare"), (101, "network"), (118, "kubelet-up")):
+            self.tell(machine, at + after, step, result="SUCCESS")
+
+    def save(self):
+        (LAB / "serve/machines.jsonl").write_text("".join(json.dumps(line) + "\n" for line in self.lines))
+
+
+def serve_nodes(states):
+    """Stands in for the API server of 500 nodes, with a certificate of the cluster's CA."""
+    since = datetime.datetime.fromtimestamp(time.time() - 1365, datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+    body = json.dumps({"apiVersion": "v1", "kind": "NodeList", "metadata": {}, "items": [{"metadata": {"name": name}, "status": {"conditions": [
+        {"type": "Ready", "status": str(is_ready), "reason": "KubeletNotReady", "lastTransitionTime": since}]}}
+        for name, is_ready in states.items()]}).encode()
+
+    class Nodes(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(200)
+            self.send_header("Content-Type", "application/json")
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def log_message(self, *_):
+            pass
+    sh("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=api -keyout api.key -out api.pem "
+       "-CA lab/pki/ca.crt -CAkey lab/pki/ca.key -addext subjectAltName=IP:10.9.0.11 -addext basicConstraints=CA:FALSE")
+    server, context = http.server.ThreadingHTTPServer(("10.9.0.11", 6443), Nodes), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("api.pem", "api.key")
+    server.socket = context.wrap_socket(server.socket, server_side=True)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+
+
+def fate_of(number):
+    for fate, numbers in (("nic", range(82, 154, 6)), ("root", (205, 260, 333)), ("silent", (301, 342)), ("not ready", (77,)),
+                          ("working", range(400, 428)), ("waiting", range(441, 448)), ("unseen", range(495, 500))):
+        if number in numbers:
+            return fate
+    return "ready"
+
+
+def case_five_hundred_machines():
+    machines = [Machine(f"r{i // 40 + 1:02}-n{i % 40 + 1:02}", 1000 + i) for i in range(500)]
+    first, history = machines[0], History()
+    first.entry.update(role="control-plane", advertiseAddress="10.9.0.11")
+    write(*machines)
+    promenade("serve", "--write", DOCUMENT)
+    for i, machine in enumerate(machines):
+        machine.address = f"10.9.{i // 250}.{i % 250 + 11}" if i < 240 else f"10.8.{i // 250}.{i % 250 + 1}"
+        if fate_of(i) != "unseen":
+            history.boot(machine, i, fate_of(i))
+    history.save()
+    serve_nodes({machine.name: fate_of(i) == "ready" for i, machine in enumerate(machines) if "ready" in fate_of(i)})
+    with Serve() as serve, Browser() as browser:
+        first.is_released(serve)
+        first.tells("prepare", "", "SUCCESS")
+        Machine("stranger", 254).role()
+        browser.shows("442 of 500 machines are ready")
+        assert browser.value("document.title") == "(18) 442/500 ready: lab"
+        metrics = first.request("/rack/metrics", headers=password())[1].decode()
+        has(metrics, 'promenade_machines{state="ready"} 442\n', 'promenade_held{machine="r03-n03",code="E_NIC"} 1\n')
+        needs = browser.value("[...document.querySelectorAll('#needs > li')].map(cause => cause.innerText)")
+        assert len(needs) == 4, needs
+        for line, pattern in zip(needs, (r"(?s)^12\b.*NIC-TX-HANG.*E_NIC.*Do what the message.*r03-n03.*4 more", r"(?s)^3\b.*on no disk",
+                                         r"(?s)^1\b.*KubeletNotReady.*kubectl describe", r"(?s)^2\b.*stage 'kernel'.*driver")):
+            has(line, pattern)
+        has(browser.text("#waits"), r"(?s)^7\b.*waiting for the API server.*\n5\b.*Never seen")
+        has(browser.text("#nics tbody"), r"^bnxt_en 14e4:16d7\s+214.0.286\s+80\s+12 NIC-TX-HANG")
+        browser.shows('- {name: node-ab00fe, match: {mac: "52:54:00:ab:00:fe"}}')
+        check_looks(browser, "500")
+        browser.value("location.hash = 'r02-n38'")
+        browser.shows("r02-n38", "#detail h3")
+        until(lambda: browser.value("document.activeElement.id") == "one")
+        browser.press("Escape")
+        assert browser.value("document.querySelectorAll('#racks a[tabindex=\"0\"]').length") == 1
+        browser.press("ArrowRight")
+        now = browser.value("rack.now")
+        until(lambda: browser.value("rack.now") > now)
+        browser.press("Enter")  # the focus has outlasted a new drawing
+        browser.shows("r02-n39", "#detail h3")
+        has(browser.text("#detail .stages"), r"(?s)iPXE\s+5 s\s+kernel\s+14 s\s+role.*checks.*install\s+28 s",
+            r"installed OS\s+17 s\s+kubelet\s+17 s\s+until Ready\s+\d+ s")
+        heard = {(node["role"]["value"], node.get("name", {}).get("value", ""))
+                 for node in browser.call("Accessibility.getFullAXTree")["nodes"] if not node["ignored"]}
+        assert ("link", "r13-n20: never seen. Never seen") in heard and ("link", "") not in heard
+
+
+def case_real_boots():
+    """The log is that of real machines: tests/golden/rack.py has its origin."""
+    write({"name": "demo-node", "match": {"uuid": "4c4c4544-0050-524f-4d45-4e4144450001"}}, version=None, archives=None)
+    promenade("serve", "--write", DOCUMENT)
+    (LAB / "serve/machines.jsonl").write_bytes((TOP / "tests/golden/rack/real-boot.jsonl").read_bytes())
+    with Serve(), Browser() as browser:
+        browser.shows("1 of 1 machines are ready")
+        has(browser.text("#detail"), r"product\s+Rig", r"eth0\s+virtio", r"(?s)iPXE.*kernel.*role.*checks.*root.*downloads.*installed OS")
+
+
+def case_release_and_markup():
+    first, worker = pair()
+    odd, stranger = Machine("w2", 22, serial=MARKUP), Machine("stranger", 99, serial=MARKUP)
+    write(first, worker, odd)
+    with Serve() as serve, Browser() as browser:
+        browser.shows("0 of 3 machines")
+        odd.tells("root", MARKUP, "FAIL")
+        stranger.role()
+        worker.role()
+        first.secret(".json")
+        browser.shows(f"serial {MARKUP}", "#strangers")
+        browser.value("location.hash = 'w2'")
+        browser.shows(f"serial\n{MARKUP}", "#detail")
+        browser.shows("Asks for the cluster's keys", "#needs")
+        assert browser.value("document.images.length") == 0 and first.code() not in browser.text()
+        assert browser.value("try { document.body.innerHTML = '<b>'; false } catch { true }")
+        check_looks(browser, "3")
+        code = {"X-Promenade-Code": first.code()}
+        for path, headers, status in (("/rack/release", code, 401), ("/rack/release", {**code, **password("a guess")}, 401),
+                                      ("/rack/release", password(), 403), ("/events", code, 204)):
+            assert first.request(path, b'{"code": "%s"}' % first.code().encode(), headers=headers)[0] == status, (path, headers)
+        for name in ("", "rack.json", "metrics", "rack.js", "../rack/rack.json"):
+            assert first.request(f"/rack/{name}")[0] == 401 and first.request(f"/rack/{name}", port=8480)[0] == 404, name
+        serve.settle()
+        assert "sealed to" not in serve.said()
+        for typed, answer in (("0000 0000", "REFUSED the code 0000 0000"), (first.code(), "cp: sealed to the key")):
+            browser.value("document.getElementById('code').focus()")
+            browser.call("Input.insertText", text=typed)
+            browser.press("Enter")
+            browser.shows(answer, "#answer")
+        assert first.secret(".json") and (LAB / "page-password").stat().st_mode & 0o77 == 0
+        assert (LAB / "page-password").read_text().strip() not in serve.said() + (LAB / "serve/machines.jsonl").read_text()
+    with Serve() as serve:
+        serve.settle()
+        assert "code" not in serve.said().replace("type a code", ""), "a code of the log was taken again"
+
+
+def case_a_short_password_closes_the_page_alone():
+    first, worker = pair()
+    write(first, worker)
+    promenade("serve", "--write", DOCUMENT)
+    old = password()
+    (LAB / "page-password").write_text("short\n")
+    with Serve() as serve:
+        has(serve.said(), "warning: the page lets nobody in")
+        assert worker.role() and [worker.request("/rack/", headers=one)[0] for one in (old, password())] == [401, 401]
+        (LAB / "page-password").unlink()
+        serve.takes(first, worker)
+        assert worker.request("/rack/", headers=password())[0] == 200
+
+
+def case_beside_an_nginx_that_is_there():
+    first, worker = Machine("cp", 11), Machine("w1", 21)
+    write(first, worker)
+    has(promenade("serve", "--write", DOCUMENT), "promenade serve --watch")
+    (WORK / "own.conf").write_text(f"daemon off; pid {WORK}/pid; events {{}} http {{ access_log off; "
+                                   + "".join(f"{kind}_temp_path {WORK}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+                                   + f"include {LAB}/serve/nginx-site.conf; }}")
+    subprocess.Popen(["nginx", "-e", "stderr", "-c", WORK / "own.conf"])
+    until((WORK / "pid").exists)
+    with Browser() as browser:
+        with Serve("--watch", first="watching") as serve:
+            assert first.awaits_role()["cluster"]["advertiseAddress"] == "10.9.0.11"
+            first.is_released(serve)
+            until(lambda: worker.secret(".pem"))
+            worker.tells("root", "no disk", "FAIL")
+            browser.shows("no disk", "#needs")
+        browser.shows("'promenade serve' does not run")
