@@ -11,7 +11,7 @@ import sys
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PASSED = re.compile(r"^\[  PASSED  \] (\d+) test", re.M)
 FAILED = re.compile(r"^\[  FAILED  \] (\d+) test", re.M)
-WHERE = re.compile(r"\[  (?: ERROR|  LINE) ")
+WHERE = re.compile(r"^\[ +(?:ERROR|LINE) |^SUMMARY: |runtime error: |^ +#[0-4] 0x")
 SKIPPED = re.compile(r"^\[  SKIPPED \] (\d+) test", re.M)
 
 
@@ -37,7 +37,10 @@ def main():
         if bad:
             lines = text.splitlines()
             print("\n".join("    | " + line for line in lines[-40:]))
-            print("\n".join(f"FAIL {os.path.basename(program)}: {line}" for line in lines if WHERE.match(line)))
+            began = [line for line in done.stdout.decode(errors="replace").splitlines() if "[ RUN " in line]
+            causes = [f"exit status {done.returncode} after {began[-1] if began else 'no test'}",
+                      *filter(WHERE.search, lines)]
+            print("\n".join(f"FAIL {os.path.basename(program)}: {line}" for line in causes))
     print(f"{passed} passed, {failed} failed, {skipped} skipped")
     sys.exit(1 if failed or not passed else 0)
 
