@@ -159,7 +159,7 @@ void boot_say_fallback(const struct boot_role *asked, const char *state,
 		last->code ? last->text : "the agent crashed; see `promenade status`");
 	log_event(LOG_LEVEL_ERROR, "boot", state, "%s", text);
 	journal_add(asked->network->journal, "boot", state, text);
-	report_finish(asked->report, "prepare", REPORT_FAIL, text);
+	report_fallback(asked->report, "prepare", text);
 	if (asked->client->fetch && url)
 		phone_home(machine->env, &asked->client->config, url,
 			&(struct phone_home){&machine->facts, asked->role.name, text});

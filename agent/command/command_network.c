@@ -266,11 +266,11 @@ static void tell(struct watch *watch, bool refused)
 		report_new(&node->env, &report, NULL) < 0)
 		return;
 	report_set_facts(report, &node->facts, node->role.name);
-	report_finish(report, "network",
-		refused ? REPORT_FAIL
-		: good  ? REPORT_SUCCESS
-			: REPORT_WARN,
-		text);
+	if (refused)
+		report_fallback(report, "network", text);
+	else
+		report_finish(
+			report, "network", good ? REPORT_SUCCESS : REPORT_WARN, text);
 	if (report_open(report, &node->http.config, url, false, NULL) < 0)
 		return;
 	if (node->http.fetch && fs_exists(node->env.target_fd, JOIN_KUBELET_CONF))

@@ -280,6 +280,12 @@ void report_add(struct report *report, enum report_kind kind, const char *step,
 	add_event(report, step, description, types[kind], more);
 }
 
+void report_fallback(struct report *report, const char *step, const char *description)
+{
+	report_add(report, REPORT_KIND_FAIL, step, description,
+		json_pack("{s:s}", "code", REPORT_FALLBACK));
+}
+
 void report_percent(struct report *report, const char *step, const char *description,
 	uint64_t done, uint64_t total)
 {

@@ -22,6 +22,9 @@ enum report_result { REPORT_SUCCESS, REPORT_WARN, REPORT_FAIL };
 
 enum report_kind { REPORT_KIND_START, REPORT_KIND_PROGRESS, REPORT_KIND_FAIL };
 
+/* The "code" of report_fallback(). */
+#define REPORT_FALLBACK "FALLBACK"
+
 struct report;
 
 /* A reporter that keeps events until report_open(). Borrows env. Caller report_free()s.
@@ -51,6 +54,9 @@ void report_finish(struct report *report, const char *step, enum report_result r
  * Progress is not kept for a URL that is not known yet. NULL report: nothing. */
 void report_add(struct report *report, enum report_kind kind, const char *step,
 	const char *description, json_t *more);
+
+/* A failure after which the machine goes on without what its role asks for. NULL report: nothing. */
+void report_fallback(struct report *report, const char *step, const char *description);
 
 /* Progress with "percent", unless total is 0, which is unknown. NULL report: nothing. */
 void report_percent(struct report *report, const char *step, const char *description,

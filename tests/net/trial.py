@@ -321,6 +321,7 @@ def play(name, machine, before, role, back):
         return "it is refused" if machine.state("refused") else "it is not refused"
     if not until(lambda: [event for event in Site.events if event["name"] == "promenade/network" and
                           event["result"] == ("FAIL" if back else "SUCCESS") and
+                          event.get("code") == ("FALLBACK" if back else None) and
                           f"server {SITE} answers" in event["description"]]):
         return f"no event says so: {Site.events}"
     if name == "second-role":

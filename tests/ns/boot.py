@@ -459,8 +459,10 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
     def test_new_role_that_fails_holds_no_prepared_machine(self):
         self.prepare()
         self.servers.role(serial=8, tool="0" * 64)
-        boot = self.boot().finish()
+        boot = self.boot(f"promenade.report={self.servers.base}/kept-events").finish()
         self.check_prepared(boot)
+        with open(os.path.join(self.servers.folder, "events.log"), encoding="utf-8") as log:
+            self.assertEqual({json.loads(line).get("code") for line in log if "could not be prepared" in line}, {"FALLBACK"})
         self.assertEqual(boot.console.count("agent: step=artifacts state=failed"), 3)
         self.assertRegex(boot.console, r"step=boot state=last-good .*last good role.*tool' \(36000 bytes\) has SHA")
         self.assertEqual(boot.verdict["motd"], ["prepared 7"])
