@@ -221,11 +221,16 @@ static int serve(struct work *work, const struct options *options, struct err *e
 			site->folder);
 		if (*site->first.name)
 			screen_say(site->screen,
-				"machines get their credentials%s while this runs: promenade serve --watch %s",
+				"machines get their credentials%s, and the page its data, while this runs: promenade serve --watch %s",
 				site->first.is_learned && !site->first.is_final
 					? " and roles"
 					: "",
 				site->path);
+		else
+			screen_say(site->screen,
+				"the page gets its data while this runs: promenade serve --watch %s",
+				site->path);
+		name_page(site);
 		return 0;
 	}
 	if (is_served) {

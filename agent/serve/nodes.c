@@ -58,6 +58,14 @@ static void print_node(int fd, const json_t *node)
 	}
 }
 
+void nodes_print(int fd, const json_t *list)
+{
+	const json_t *items = json_object_get(list, "items");
+
+	for (size_t i = 0; i < json_array_size(items); i++)
+		print_node(fd, json_array_get(items, i));
+}
+
 static int list_nodes(struct api *api, int fd)
 {
 	char path[1024] = "/api/v1/nodes?limit=50";
@@ -68,9 +76,7 @@ static int list_nodes(struct api *api, int fd)
 		const char *more;
 
 		TRY(api_get(api, path, &list, &err));
-		for (size_t i = 0; i < json_array_size(json_object_get(list, "items"));
-			i++)
-			print_node(fd, json_array_get(json_object_get(list, "items"), i));
+		nodes_print(fd, list);
 		more = json_text_at(
 			json_object_get(list, "metadata"), "continue"); /* base64url */
 		if (!*more)
@@ -109,7 +115,7 @@ static int ask(void *context)
 }
 
 /* What an API server said before it fell silent is soon no longer true. */
-static void take_answer(struct nodes *nodes, bool is_good, struct rack *rack)
+void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
@@ -144,7 +150,7 @@ void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack)
 	if (nodes->child > 0) {
 		if (waitpid(nodes->child, &status, WNOHANG) == 0)
 			return;
-		take_answer(nodes, status == 0, rack);
+		nodes_take_answer(nodes, status == 0, rack);
 		fd_close(&nodes->answer);
 		nodes->child = 0;
 		nodes->next_ms = site->env->now_ms() + PAUSE_MS +

@@ -8,14 +8,19 @@
 #include <string.h>
 
 #include "formats/json.h"
+#include "report/events.h"
 
 #define STRANGERS_MAX 256U
+/* A DHCP client pauses for 65 s at most (RFC 2131, 4.1). What comes later is of another boot. */
+#define ASKING_S 70
+#define TIME_MAX_S 1e12
 
 /* What one request tells of its sender. */
 struct sender {
 	char ids[RACK_KEYS][RACK_ID_SIZE];
 	const char *address, *uri;
 	json_int_t status;
+	double firmware_s; /* when its firmware has first asked in this boot, or 0 */
 };
 
 enum rack_key rack_key_of(const struct role_match *match, const char **ret_value)
@@ -57,7 +62,8 @@ int rack_set_document(struct rack *rack, const struct cluster_document *document
 			all[i].name, sizeof(all[i].name), document->machines[i].name);
 	}
 	free(rack->machines);
-	*rack = (struct rack){all, count, count};
+	rack->machines = all;
+	rack->count = rack->named_count = count;
 	return 0;
 }
 
@@ -93,6 +99,44 @@ static void read_sender(const json_t *request, const json_t *node, struct sender
 		(void)str_copy(ret->ids[RACK_SERIAL], RACK_ID_SIZE,
 			json_text_at(request, "serial"));
 	read_file_name(ret);
+}
+
+static void take_dhcp(struct rack *rack, const char *mac, double time)
+{
+	struct rack_asker *asker = rack->askers;
+
+	for (size_t i = 0; i < ARRAY_LEN(rack->askers) && strcmp(asker->mac, mac) != 0;
+		i++)
+		if (strcmp(rack->askers[i].mac, mac) == 0 ||
+			rack->askers[i].last_s < asker->last_s)
+			asker = &rack->askers[i];
+	if (strcmp(asker->mac, mac) != 0 || asker->address[0] ||
+		time - asker->last_s > ASKING_S)
+		*asker = (struct rack_asker){.first_s = time};
+	(void)str_copy(asker->mac, sizeof(asker->mac), mac);
+	asker->last_s = time;
+}
+
+/* The agent and the installed OS use DHCP too, so that requests are a firmware's only when iPXE is heard next. That
+ * asks for the script of its MAC address first, and then for that of its UUID, by which the machine may be known. */
+static void find_firmware(struct rack *rack, struct sender *sender, double time)
+{
+	const bool is_ipxe = str_has_prefix(sender->uri, "/host/");
+
+	for (size_t i = 0; i < ARRAY_LEN(rack->askers); i++) {
+		struct rack_asker *asker = &rack->askers[i];
+		const bool is_own =
+			asker->mac[0] && strcmp(asker->mac, sender->ids[RACK_MAC]) == 0;
+
+		if (is_own && is_ipxe)
+			(void)str_copy(
+				asker->address, sizeof(asker->address), sender->address);
+		else if (is_own)
+			*asker = (struct rack_asker){.first_s = 0};
+		if (is_ipxe && time - asker->last_s <= ASKING_S &&
+			strcmp(asker->address, sender->address) == 0)
+			sender->firmware_s = asker->first_s;
+	}
 }
 
 static bool contradicts(const struct rack_machine *machine, const struct sender *sender)
@@ -158,8 +202,10 @@ static void PRINTF(3, 4) set_state(
 		machine->held_since = machine->heard;
 	if (state == RACK_HELD) /* its tries in between do not count */
 		machine->since = machine->held_since;
-	if (state == RACK_PREPARED)
+	if (state == RACK_PREPARED) {
 		machine->held_since = 0;
+		machine->failure[0] = '\0';
+	}
 	machine->state = state;
 	machine->code[0] = machine->remedy[0] = machine->evidence[0] = '\0';
 	machine->percent = 0;
@@ -168,11 +214,11 @@ static void PRINTF(3, 4) set_state(
 
 static void begin_boot(struct rack_machine *machine)
 {
-	machine->lacks_role = machine->lacks_code = false;
-	machine->warning[0] = '\0';
+	machine->lacks_role = machine->lacks_code = machine->has_fallen_back = false;
+	machine->warning[0] = machine->failure[0] = '\0';
 	machine->timeline = (struct timeline){.count = 0};
 	machine->since = machine->heard;
-	machine->held_since = 0;
+	machine->held_since = machine->kubelet_since = 0;
 }
 
 static int number_at(const json_t *object, const char *key, int max)
@@ -226,12 +272,52 @@ static void take_nics(struct rack_machine *machine, const json_t *nics)
 	}
 }
 
-/* Whether a failure says that the machine goes on without what its role asks for (boot/boot_fallback.c,
- * command/command_network.c). That stays its warning until it takes a role again: all that follows sounds well. */
-static bool is_fallback(const char *text)
+/* "prepare" and "boot" tell of the whole try, after the step that has failed. */
+static void take_failure(
+	struct rack_machine *machine, const char *step, const json_t *event)
 {
-	return str_has_prefix(text, "this machine could not be prepared, so ") ||
-	       str_has_prefix(text, "nothing answered with the network configuration ");
+	take_wait(machine, event, RACK_HELD);
+	if (!machine->failure[0] || timeline_stage_of(step))
+		(void)str_copy(machine->failed_step, sizeof(machine->failed_step), step);
+	if (!machine->failure[0] || machine->code[0])
+		(void)str_copy(machine->failure, sizeof(machine->failure),
+			machine->code[0] ? machine->code : "FAILED");
+}
+
+/* A check that passes has no event, but "install" or "root" follows it. */
+static bool is_past_failure(
+	const struct rack_machine *machine, const char *step, const char *result)
+{
+	const char *stage = timeline_stage_of(machine->failed_step);
+
+	if (stage && strcmp(stage, "checks") == 0)
+		return strcmp(step, "install") == 0 || strcmp(step, "root") == 0;
+	return *result && strcmp(result, "FAIL") != 0 &&
+	       strcmp(step, machine->failed_step) == 0;
+}
+
+/* A fallback stays the warning until the machine takes a role again: all that follows sounds well. */
+static void take_warning(struct rack_machine *machine, const char *step,
+	const json_t *event, bool is_fallback)
+{
+	const char *result = json_text_at(event, "result");
+
+	if (strcmp(step, "role") == 0 && strcmp(result, "SUCCESS") == 0 &&
+		machine->has_fallen_back) {
+		machine->has_fallen_back = false;
+		machine->warning[0] = '\0';
+	}
+	if (is_fallback || (strcmp(result, "WARN") == 0 && !machine->has_fallen_back)) {
+		(void)str_show(machine->warning, sizeof(machine->warning),
+			json_text_at(event, "description"));
+		machine->has_new_warning = true;
+		machine->has_fallen_back = is_fallback;
+	}
+}
+
+static const char *name_outcome(const struct rack_machine *machine)
+{
+	return machine->has_fallen_back ? "has fallen back" : "prepared";
 }
 
 /* The agent has a step "network", too, but that follows others. */
@@ -239,25 +325,30 @@ static bool is_from_os(const struct rack_machine *machine, const char *step)
 {
 	return machine->state == RACK_PREPARED || strcmp(step, "kubelet-up") == 0 ||
 	       (strcmp(step, "network") == 0 &&
-		       (!machine->timeline.count || (machine->state == RACK_HELD &&
-							    is_fallback(machine->text))));
+		       (!machine->timeline.count ||
+			       strcmp(machine->code, REPORT_FALLBACK) == 0));
 }
 
 /* What the installed OS says (command/command_network.c), and the agent behind its last step. Returns the stage. */
 static const char *take_last_words(
 	struct rack_machine *machine, const char *step, const json_t *event)
 {
-	const char *result = json_text_at(event, "result");
+	const char *result = json_text_at(event, "result"),
+		   *outcome = name_outcome(machine);
+	const bool waits =
+		strcmp(step, "kubelet-up") == 0 && strcmp(result, "SUCCESS") != 0;
 
-	if (strcmp(step, "kubelet-up") == 0 && strcmp(result, "SUCCESS") == 0)
-		set_state(machine, RACK_PREPARED, "prepared, and kubelet is up");
-	else if (strcmp(step, "kubelet-up") == 0)
-		set_state(machine, RACK_PREPARED, "prepared; %s",
+	if (waits)
+		set_state(machine, RACK_PREPARED, "%s; %s", outcome,
 			json_text_at(event, "description"));
+	else if (strcmp(step, "kubelet-up") == 0)
+		set_state(machine, RACK_PREPARED, "%s, and kubelet is up", outcome);
 	else if (strcmp(step, "network") == 0 && *result)
-		set_state(machine, RACK_PREPARED, "prepared, and its OS runs");
+		set_state(machine, RACK_PREPARED, "%s, and its OS runs", outcome);
 	else
 		return NULL;
+	if (!waits || !machine->kubelet_since)
+		machine->kubelet_since = waits ? machine->heard : 0;
 	/* Without a cluster nothing follows, and the stage stays empty. */
 	return "kubelet";
 }
@@ -269,26 +360,24 @@ static const char *take_event(struct rack_machine *machine, const json_t *event)
 		   *result = json_text_at(event, "result");
 	const char *text = json_text_at(event, "description"),
 		   *state = json_text_at(event, "state");
+	const bool is_fallback =
+		strcmp(json_text_at(event, "code"), REPORT_FALLBACK) == 0;
 
 	if (!str_has_prefix(step, "promenade/"))
 		return NULL;
 	step += strlen("promenade/");
-	if (strcmp(step, "role") == 0 && strcmp(result, "SUCCESS") == 0 &&
-		is_fallback(machine->warning))
-		machine->warning[0] = '\0';
-	if (is_fallback(text) ||
-		(strcmp(result, "WARN") == 0 && !is_fallback(machine->warning))) {
-		(void)str_show(machine->warning, sizeof(machine->warning), text);
-		machine->has_new_warning = true;
-	}
+	take_warning(machine, step, event, is_fallback);
+	if (is_past_failure(machine, step, result))
+		machine->failure[0] = '\0';
 	if (strcmp(step, "nics") == 0) {
 		take_nics(machine, json_object_get(event, "nics"));
-	} else if (strcmp(step, "network") == 0 && is_fallback(text)) {
+	} else if (strcmp(step, "network") == 0 && is_fallback) {
 		return take_last_words(machine, step, event);
 	} else if (strcmp(result, "FAIL") == 0 || strcmp(state, "held") == 0) {
-		take_wait(machine, event, RACK_HELD);
+		take_failure(machine, step, event);
 	} else if (strcmp(step, "prepare") == 0) {
-		set_state(machine, RACK_PREPARED, "prepared, and starts its OS");
+		set_state(machine, RACK_PREPARED, "%s, and starts its OS",
+			name_outcome(machine));
 		return "installed OS";
 	} else if (is_from_os(machine, step)) {
 		return take_last_words(machine, step, event);
@@ -305,13 +394,18 @@ static const char *take_event(struct rack_machine *machine, const json_t *event)
 	return timeline_stage_of(step);
 }
 
-/* Whether the last stage is this one, and nothing was heard of it for long. */
-static bool has_ended_in(const struct rack_machine *machine, const char *stage)
+static bool is_in(const struct rack_machine *machine, const char *stage)
 {
 	const struct timeline *boot = &machine->timeline;
 
-	return boot->count && strcmp(boot->stages[boot->count - 1].name, stage) == 0 &&
-	       (double)machine->heard - boot->end_s > RACK_SILENT_S;
+	return boot->count && strcmp(boot->stages[boot->count - 1].name, stage) == 0;
+}
+
+/* Whether the last stage is this one, and nothing was heard of it for long. */
+static bool has_ended_in(const struct rack_machine *machine, const char *stage)
+{
+	return is_in(machine, stage) &&
+	       (double)machine->heard - machine->timeline.end_s > RACK_SILENT_S;
 }
 
 /* Likewise of a request for a file. Without iPXE a boot begins with the request for the role. */
@@ -320,13 +414,18 @@ static const char *take_fetch(struct rack_machine *machine, const struct sender 
 	const bool is_there = sender->status >= 200 && sender->status < 300;
 
 	if (str_has_prefix(sender->uri, "/host/")) {
-		if (machine->timeline.count != 1 || has_ended_in(machine, "iPXE"))
+		if (!is_in(machine, "iPXE") || has_ended_in(machine, "iPXE") ||
+			sender->firmware_s > machine->timeline.end_s)
 			begin_boot(machine);
+		if (!machine->timeline.count && sender->firmware_s > 0)
+			timeline_enter(
+				&machine->timeline, "firmware", sender->firmware_s);
 		set_state(machine, RACK_WORKING, "iPXE runs");
 		return "iPXE";
 	}
 	if (strcmp(sender->uri, "/initramfs.cpio.zst") == 0) {
-		if (machine->timeline.count > 1 || has_ended_in(machine, "kernel"))
+		if (!is_in(machine, "iPXE") &&
+			(machine->timeline.count > 1 || has_ended_in(machine, "kernel")))
 			begin_boot(machine);
 		set_state(machine, RACK_WORKING, "has loaded kernel and initramfs");
 		return "kernel";
@@ -358,7 +457,13 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 	struct rack_machine *machine;
 	struct sender sender;
 
+	if (*json_text_at(request, "dhcp")) {
+		if (time > 0 && time < TIME_MAX_S)
+			take_dhcp(rack, json_text_at(request, "dhcp"), time);
+		return NULL;
+	}
 	read_sender(request, json_object_get(event, "node"), &sender);
+	find_firmware(rack, &sender, time);
 	machine = *sender.address ? find_sender(rack, &sender) : NULL;
 	if (!machine && *sender.address && sender.ids[RACK_MAC][0] &&
 		str_has_prefix(sender.uri, "/roles/"))
@@ -372,14 +477,15 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 	for (enum rack_key key = 0; key < RACK_KEYS; key++)
 		if (sender.ids[key][0] && (key != machine->key || !machine->name[0]))
 			(void)str_copy(machine->ids[key], RACK_ID_SIZE, sender.ids[key]);
-	machine->heard = time > 0 && time < 1e12 ? (int64_t)time : 0;
+	machine->heard = time > 0 && time < TIME_MAX_S ? (int64_t)time : 0;
 	if (machine->state == RACK_UNSEEN) /* its boot began in an earlier log */
 		set_state(machine, RACK_WORKING, "runs");
 	if (*product)
 		(void)str_show(machine->product, sizeof(machine->product), product);
 	stage = event ? take_event(machine, event) : take_fetch(machine, &sender);
-	if (machine->state == RACK_PREPARED && is_fallback(machine->warning))
-		(void)str_copy(machine->code, sizeof(machine->code), "FALLBACK");
+	if (machine->has_fallen_back)
+		(void)str_copy(
+			machine->failure, sizeof(machine->failure), REPORT_FALLBACK);
 	/* What an OS says days later, as after a start from its disk, is no part of that boot. */
 	if (machine->state != RACK_PREPARED || !has_ended_in(machine, "kubelet"))
 		timeline_enter(&machine->timeline, stage, machine->heard ? time : 0);
@@ -418,6 +524,10 @@ bool rack_describe(const struct rack_machine *machine, const char *awaited, int6
 		describe_stranger(machine, text, size);
 		return true;
 	}
+	if (machine->state == RACK_PREPARED && machine->has_fallen_back) {
+		(void)snprintf(text, size, REPORT_FALLBACK ": %s", machine->warning);
+		return true;
+	}
 	/* The cluster takes a while to notice that a node boots again. */
 	if (machine->node[0] && (is_silent || machine->state == RACK_PREPARED))
 		return !str_copy(text, size, machine->node);
@@ -443,5 +553,5 @@ bool rack_describe(const struct rack_machine *machine, const char *awaited, int6
 void rack_done(struct rack *rack)
 {
 	free(rack->machines);
-	*rack = (struct rack){NULL, 0, 0};
+	memset(rack, 0, sizeof(*rack));
 }

@@ -46,18 +46,30 @@ struct rack_machine {
 	/* Seconds since the epoch, or 0: its last request, the beginning of its state, its next try. */
 	int64_t heard, since, retry;
 	int64_t held_since; /* its first failure in this boot */
+	/* The code and the step of its last failure, until a try gets past that step. */
+	char failure[24], failed_step[24];
+	int64_t kubelet_since; /* its OS has first said that it waits for kubelet */
 	bool lacks_role, lacks_code;
-	char node[48]; /* what the cluster says, such as "Ready"; "": nothing */
+	bool has_fallen_back; /* it goes on without what its role asks for; warning says why */
+	char node[48];        /* what the cluster says, such as "Ready"; "": nothing */
 	int64_t node_since;
 	struct timeline timeline; /* of its last boot */
 	struct rack_nic nics[24];
 	size_t nic_count;
 };
 
+/* DHCP requests in a row, of a machine that may not be known by its MAC address yet. */
+struct rack_asker {
+	char mac[18];
+	char address[46]; /* from which iPXE has then asked, or "" */
+	double first_s, last_s;
+};
+
 /* Those of the document in its order, then at most 256 that have asked for a role and are in none. */
 struct rack {
 	struct rack_machine *machines;
 	size_t count, named_count;
+	struct rack_asker askers[1024]; /* the oldest gives way */
 };
 
 /* The first key that match has; *ret_value is its value. */
@@ -71,7 +83,7 @@ const char *rack_key_name(enum rack_key key) MUST_USE;
 int rack_set_document(
 	struct rack *rack, const struct cluster_document *document) MUST_USE;
 
-/* Takes one line of the log. Returns its machine, good until the next change, or NULL. */
+/* Takes one line of the log: a request to nginx, or {"time": SECONDS, "dhcp": MAC}. Returns its machine, good until the next change, or NULL. */
 struct rack_machine *rack_take(struct rack *rack, const json_t *request);
 
 /* The machine of this name, or NULL. */

@@ -9,6 +9,9 @@
 #include "formats/json.h"
 #include "formats/json_text.h"
 
+/* A healthy kubelet starts only when the container images are imported. */
+#define KUBELET_PATIENCE_S 60
+
 /* In the order in which they matter to a person. */
 static const char *const states[] = {
 	"held", "silent", "waiting", "unseen", "working", "ready"};
@@ -57,6 +60,14 @@ static bool judge_by_cluster(
 	return true;
 }
 
+/* A kubelet with another port for its health looks to its OS like one that is down. */
+static bool lacks_kubelet(const struct rack_machine *machine, int64_t now)
+{
+	return machine->state == RACK_PREPARED && machine->kubelet_since &&
+	       now - machine->kubelet_since >= KUBELET_PATIENCE_S &&
+	       strcmp(machine->node, "Ready") != 0;
+}
+
 static void judge(const struct rack_machine *machine, const struct rack_scene *scene,
 	struct verdict *ret)
 {
@@ -64,11 +75,17 @@ static void judge(const struct rack_machine *machine, const struct rack_scene *s
 
 	*ret = (struct verdict){"working", "", "", .since = machine->since};
 	/* The cluster may well call it Ready. */
-	if (machine->state == RACK_PREPARED && machine->code[0]) {
-		*ret = (struct verdict){"held", machine->code,
+	if (machine->state == RACK_PREPARED && machine->has_fallen_back) {
+		*ret = (struct verdict){"held", machine->failure,
 			"Its OS runs, but not as its role says. Correct the cause, and boot it from the network again.",
 			.since = machine->since};
 		(void)str_copy(ret->text, sizeof(ret->text), machine->warning);
+		return;
+	}
+	if (scene->version && !is_silent && lacks_kubelet(machine, scene->now)) {
+		*ret = (struct verdict){"waiting", "KUBELET",
+			"If that lasts, read 'journalctl -u kubelet' on the machine.",
+			"Its OS runs, and waits for kubelet", machine->kubelet_since};
 		return;
 	}
 	if (judge_by_cluster(machine, is_silent, ret))
@@ -233,6 +250,17 @@ static json_t *number_if_any(int64_t number)
 	return number > 0 ? json_integer(number) : NULL;
 }
 
+/* The code for promenade_held, or "". It outlasts the tries, and the moment in which a failure has no code yet. */
+static const char *find_alert(
+	const struct rack_machine *machine, const struct verdict *verdict)
+{
+	if (strcmp(verdict->state, "silent") == 0 ||
+		(strcmp(verdict->state, "held") == 0 &&
+			strcmp(verdict->code, "FAILED") != 0))
+		return verdict->code;
+	return strcmp(verdict->state, "ready") == 0 ? "" : machine->failure;
+}
+
 static json_t *view_machine(
 	const struct rack_machine *machine, const struct verdict *verdict)
 {
@@ -245,9 +273,10 @@ static json_t *view_machine(
 				      machine->nics[i].model, machine->nics[i].firmware,
 				      machine->nics[i].codes));
 	return json_pack(
-		"{s:s, s:s, s:o, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o, s:o}",
+		"{s:s, s:s, s:o, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o, s:o}",
 		"name", machine->name, "state", verdict->state, "text",
-		json_text(verdict->text), "code", text_if_any(verdict->code), "remedy",
+		json_text(verdict->text), "code", text_if_any(verdict->code), "alert",
+		text_if_any(find_alert(machine, verdict)), "remedy",
 		text_if_any(verdict->remedy), "last",
 		text_if_any(is_own ? "" : machine->text), "evidence",
 		text_if_any(is_own ? machine->evidence : ""), "warning",
@@ -350,12 +379,11 @@ int rack_add_metrics(const json_t *view, struct buf *ret)
 		"1 for a machine that needs a person, with the code of its cause.");
 	for (size_t i = 0; i < json_array_size(machines); i++) {
 		const json_t *machine = json_array_get(machines, i);
-		const char *state = json_text_at(machine, "state");
+		const char *code = json_text_at(machine, "alert");
 
-		if (strcmp(state, "held") == 0 || strcmp(state, "silent") == 0)
+		if (*code)
 			buf_printf(ret, "promenade_held{machine=\"%s\",code=\"%s\"} 1\n",
-				json_text_at(machine, "name"),
-				json_text_at(machine, "code"));
+				json_text_at(machine, "name"), code);
 	}
 	add_family(ret, "heard_timestamp_seconds", "When a machine was last heard.");
 	for (size_t i = 0; i < json_array_size(machines); i++) {

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "base/wait.h"
 #include "host/machine_key.h"
 
 #define LOOK_MS 500
@@ -59,6 +60,8 @@ struct follow {
 	size_t asked_count;
 	off_t history_len;              /* of the log at the start */
 	bool is_live;                   /* that much is read */
+	uint64_t turn_ms;               /* when the watcher's next turn is due */
+	bool has_ended;                 /* by the watcher */
 	bool told[ARRAY_LEN(problems)]; /* to a person, once */
 };
 
@@ -133,13 +136,26 @@ static void release(struct follow *follow, const struct seal_ask *ask)
 	char code[MACHINE_KEY_CODE_SIZE] = "";
 
 	if (seal_machine(follow->folders, ask, &err) < 0 ||
-		machine_key_code(ask->key, code, &err) < 0)
+		machine_key_code(ask->key, code, &err) < 0) {
 		say(follow, "%s: %s", ask->name, err.text);
-	else
+	} else {
 		say(follow, "%s: sealed to the key %s", ask->name, code);
+		if (follow->watcher->released)
+			follow->watcher->released(follow->watcher->context, ask->name);
+	}
 	for (size_t i = 0; i < follow->asked_count; i++)
 		if (strcmp(follow->asked[i].ask.name, ask->name) == 0)
 			follow->asked[i].told = SEAL_DONE;
+}
+
+/* The pause counts from the end of the turn, so that slow turns leave time for the log. */
+static void give_turn(struct follow *follow)
+{
+	const struct seal_watcher *watcher = follow->watcher;
+
+	if (watcher->turn && !follow->has_ended)
+		follow->has_ended = !watcher->turn(watcher->context);
+	follow->turn_ms = wait_now_ms() + LOOK_MS;
 }
 
 /* A key that has asked before the start may be one that its machine has lost since: one
@@ -151,6 +167,9 @@ static void take_request(struct follow *follow, const char *line)
 	enum seal_line what;
 	enum seal_state state;
 
+	/* One row of reads may have the requests of a thousand machines, each of which is sealed. */
+	if (follow->is_live && wait_now_ms() >= follow->turn_ms)
+		give_turn(follow);
 	if (watcher->line && !watcher->line(watcher->context, line, follow->is_live))
 		return;
 	what = seal_read_line(follow->folders, line, &ask);
@@ -273,14 +292,15 @@ static ssize_t read_lines(struct follow *follow, struct lines *lines,
 	return got;
 }
 
-/* Another file has the name, or this one was cut. */
+/* Another file has the name, or this one was cut. As long as the other is empty, the server may still write to this. */
 static bool is_rotated(const struct follow *follow)
 {
 	struct stat now, open_one;
 
 	return stat(follow->path, &now) == 0 && fstat(follow->log.fd, &open_one) == 0 &&
-	       (now.st_ino != open_one.st_ino || now.st_dev != open_one.st_dev ||
-		       now.st_size < lseek(follow->log.fd, 0, SEEK_CUR));
+	       (now.st_ino != open_one.st_ino || now.st_dev != open_one.st_dev
+			       ? now.st_size > 0
+			       : now.st_size < lseek(follow->log.fd, 0, SEEK_CUR));
 }
 
 static bool reopen(struct follow *follow)
@@ -324,6 +344,8 @@ static int run(struct follow *follow, bool is_file, struct err *err)
 		bool rotated = is_file && is_rotated(follow);
 		ssize_t got = read_lines(follow, &follow->log, take_request);
 
+		if (follow->has_ended)
+			return 0;
 		if (got > 0 &&
 			(reads % READS_MAX ||
 				(!follow->is_live && lseek(follow->log.fd, 0, SEEK_CUR) <
@@ -341,7 +363,8 @@ static int run(struct follow *follow, bool is_file, struct err *err)
 		code = watcher->code ? watcher->code(watcher->context) : NULL;
 		if (code)
 			take_code(follow, code);
-		if (watcher->turn && !watcher->turn(watcher->context))
+		give_turn(follow);
+		if (follow->has_ended)
 			return 0;
 		if (fds[0].fd >= 0 && is_in_background(fds[0].fd))
 			fds[0].fd = -1;

@@ -15,7 +15,10 @@ struct seal_watcher {
 	/* A code from elsewhere than standard input, which the watcher owns, or NULL. It is asked when the
 	 * log was read to its end, and what is said until the next turn is the answer. */
 	const char *(*code)(void *context);
-	bool (*turn)(void *context); /* about twice a second; false ends seal_follow() */
+	void (*released)(void *context, const char *name); /* after that was said */
+	/* About twice a second, also between two lines, once what was there at the start is read. False ends
+	 * seal_follow(). */
+	bool (*turn)(void *context);
 	void *context;
 };
 

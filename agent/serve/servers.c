@@ -14,6 +14,7 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/fs.h"
@@ -249,6 +250,7 @@ static void warn_of_twin(const struct site *site)
 int servers_start(struct servers *servers, const struct site *site, struct err *err)
 {
 	servers_done(servers);
+	servers->dnsmasq_read = 0;
 	warn_of_twin(site);
 	TRY(ask_link(servers, site, err));
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
@@ -262,6 +264,52 @@ static bool is_large(const struct site *site, const char *path)
 
 	return fs_stat(site->fd, path, false, &status) == 0 &&
 	       status.st_size > LOG_BYTES_MAX;
+}
+
+/* Of "dnsmasq-dhcp[7]: DHCPDISCOVER(eth0) [ADDRESS ]MAC". A proxy writes "PXE" there. */
+static bool read_dhcp_request(const char *line, char ret_mac[18])
+{
+	char kind[16];
+	int len = 0;
+
+	if (sscanf(line, "dnsmasq-dhcp[%*[0-9]]: %15[A-Z](%*[^)])%n", kind, &len) != 1 ||
+		!len || (strcmp(kind, "DHCPDISCOVER") != 0 && strcmp(kind, "PXE") != 0))
+		return false;
+	line = strchr(line + len, ':');
+	return line && sscanf(line - 2, "%17[0-9a-f:]", ret_mac) == 1 &&
+	       strlen(ret_mac) == 17;
+}
+
+/* dnsmasq's lines have no time, and are gone at the next start. In the site's log they get both a time and their
+ * place among the requests to nginx. One that is lost only shortens a timeline. */
+static void copy_dhcp_requests(struct servers *servers, const struct site *site)
+{
+	int from CLEANUP(fd_close) = fs_open_file(site->fd, "serve/dnsmasq.log", 0, NULL),
+		 to CLEANUP(fd_close) = -1;
+	struct buf lines CLEANUP(buf_done) = BUF_INIT;
+	struct timespec now = {0, 0};
+	char chunk[65536], mac[18], *line = chunk;
+	ssize_t got;
+
+	if (from < 0)
+		return;
+	if (lseek(from, 0, SEEK_END) < servers->dnsmasq_read)
+		servers->dnsmasq_read = 0;
+	got = pread(from, chunk, sizeof(chunk), servers->dnsmasq_read);
+	(void)clock_gettime(CLOCK_REALTIME, &now);
+	for (char *end;
+		got > 0 && (end = memchr(line, '\n', (size_t)(chunk + got - line)));
+		line = end + 1) {
+		*end = '\0';
+		if (read_dhcp_request(line, mac))
+			buf_printf(&lines, "{\"time\":%lld.%03ld,\"dhcp\":\"%s\"}\n",
+				(long long)now.tv_sec, now.tv_nsec / 1000000, mac);
+	}
+	servers->dnsmasq_read += line - chunk;
+	if (lines.len && !lines.failed &&
+		(to = fs_open_append(site->env->sys, site->fd, SITE_LOG, 0600, NULL)) >=
+			0)
+		IGNORE_RESULT(fs_write_all(site->env->sys, to, lines.bytes, lines.len));
 }
 
 /* nginx would only answer 404. */
@@ -282,6 +330,7 @@ int servers_tend(struct servers *servers, const struct site *site, struct err *e
 	char path[64];
 
 	TRY(check_folder(site, err));
+	copy_dhcp_requests(servers, site);
 	if (servers->ask.is_open && ask_turn(&servers->ask, true)) {
 		ask_warn(&servers->ask, site);
 		ask_done(&servers->ask);

@@ -13,8 +13,9 @@
 /* Zeroed, none runs. */
 struct servers {
 	pid_t keepers[2];
-	struct ask ask; /* open while the link is asked beside the servers */
-	char asked[32]; /* the link that was asked last, and whether for a range */
+	off_t dnsmasq_read; /* bytes of its log */
+	struct ask ask;     /* open while the link is asked beside the servers */
+	char asked[32];     /* the link that was asked last, and whether for a range */
 };
 
 /* Sets site->served_folder to a path that the servers can take and enter. Where the folder has none, this process gets
@@ -26,7 +27,7 @@ int servers_find_path(struct site *site, bool may_mount, struct err *err) MUST_U
 int servers_start(
 	struct servers *servers, const struct site *site, struct err *err) MUST_USE;
 
-/* Keeps the logs small, and warns of the link's other servers. Does not block. Errors: E_CHILD when a server has ended,
+/* Copies dnsmasq's new requests to the site's log, keeps the logs small, and warns of the link's other servers. Does not block. Errors: E_CHILD when a server has ended,
  * or has lost its folder. */
 int servers_tend(
 	struct servers *servers, const struct site *site, struct err *err) MUST_USE;

@@ -60,6 +60,16 @@ static void say(void *context, const char *text)
 		(void)str_copy(watch->answer, sizeof(watch->answer), text);
 }
 
+static void note_released(void *context, const char *name)
+{
+	struct watch *watch = context;
+
+	if (watch->is_answering)
+		(void)snprintf(watch->answer, sizeof(watch->answer),
+			"The code is right: %s gets the cluster's keys, and goes on by itself.",
+			name);
+}
+
 static const char *give_code(void *context)
 {
 	struct watch *watch = context;
@@ -222,7 +232,8 @@ static void show(struct watch *watch)
 			/* A machine's own words may begin as they like. */
 			bool is_done = *site->first.name
 					       ? strcmp(text, end) == 0
-					       : machine->state == RACK_PREPARED;
+					       : machine->state == RACK_PREPARED &&
+							 !machine->has_fallen_back;
 			int rank = needs_person                               ? 0
 				   : is_done || machine->state == RACK_UNSEEN ? 2
 									      : 1;
@@ -379,7 +390,7 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 		.refresh_ms = site->env->now_ms() + REFRESH_MS,
 		.err = err};
 	const struct seal_watcher watcher = {
-		say, take_line, note_typed, give_code, turn, &watch};
+		say, take_line, note_typed, give_code, note_released, turn, &watch};
 	char log[PATH_MAX + 32];
 
 	if (watch.folders.out_fd < 0)

@@ -3,13 +3,19 @@
  * What serve/rack.c makes of a boot server's log, for rack.py: `rack_lines DOCUMENT <LOG` prints the line of each
  * request's machine, then those of all machines ten minutes later. '!' marks one that needs a person.
  * Then come the page's data and the metrics, a second after the last request.
+ *
+ * Two more kinds of lines may stand in LOG. {"api": NODELIST} is an answer of the API server, or with null a failure
+ * to get one; from the first on there is a cluster. {"look": SECONDS} prints the states on the page and promenade_held.
  */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
 
 #include "base/fs.h"
 #include "formats/json.h"
+#include "serve/nodes.h"
 #include "serve/rack_view.h"
 
 static void print(const struct rack_machine *machine, int64_t now)
@@ -21,10 +27,42 @@ static void print(const struct rack_machine *machine, int64_t now)
 		machine->address, text);
 }
 
-static int print_view(const struct rack *rack, int64_t now)
+static void take_api(struct nodes *nodes, const json_t *list, struct rack *rack)
+{
+	nodes->answer = memfd_create("nodes", MFD_CLOEXEC);
+	nodes_print(nodes->answer, list);
+	nodes_take_answer(nodes, json_is_object(list), rack);
+	fd_close(&nodes->answer);
+	(void)puts("  api");
+}
+
+static void look(const struct rack *rack, const char *version, int64_t now)
 {
 	json_t *view CLEANUP(json_done) =
-		rack_view(rack, &(struct rack_scene){"lab", NULL, NULL, now});
+		rack_view(rack, &(struct rack_scene){"lab", version, NULL, now});
+	const json_t *machines = json_object_get(view, "machines");
+	struct buf metrics CLEANUP(buf_done) = BUF_INIT;
+
+	(void)printf("look at %lld:\n", (long long)now);
+	for (size_t i = 0; i < json_array_size(machines); i++) {
+		const json_t *machine = json_array_get(machines, i);
+
+		if (strcmp(json_text_at(machine, "state"), "unseen") != 0)
+			(void)printf("    %s is %s: %s\n", json_text_at(machine, "name"),
+				json_text_at(machine, "state"),
+				json_text_at(machine, "text"));
+	}
+	if (rack_add_metrics(view, &metrics) < 0)
+		exit(2);
+	for (char *rest = metrics.bytes, *line; (line = strsep(&rest, "\n"));)
+		if (str_has_prefix(line, "promenade_held"))
+			(void)printf("    %s\n", line);
+}
+
+static int print_view(const struct rack *rack, const char *version, int64_t now)
+{
+	json_t *view CLEANUP(json_done) =
+		rack_view(rack, &(struct rack_scene){"lab", version, NULL, now});
 	struct buf metrics CLEANUP(buf_done) = BUF_INIT;
 
 	(void)puts("page:");
@@ -39,6 +77,8 @@ int main(int argc, char **argv)
 	struct rack rack CLEANUP(rack_done) = {.count = 0};
 	struct role_mistakes mistakes = {.count = 0};
 	struct err err = ERR_INIT;
+	struct nodes nodes = {.child = 0};
+	const char *version = NULL;
 	char line[65536];
 	int64_t now = 0;
 
@@ -51,15 +91,22 @@ int main(int argc, char **argv)
 		return 2;
 	while (fgets(line, sizeof(line), stdin)) {
 		json_t *request CLEANUP(json_done) = json_loads(line, 0, NULL);
-		const struct rack_machine *machine = rack_take(&rack, request);
+		const struct rack_machine *machine;
 
-		if (machine)
+		if (json_object_get(request, "api")) {
+			version = "1.34.2";
+			take_api(&nodes, json_object_get(request, "api"), &rack);
+		} else if (json_object_get(request, "look")) {
+			now = json_integer_value(json_object_get(request, "look"));
+			look(&rack, version, now);
+		} else if ((machine = rack_take(&rack, request))) {
 			print(machine, now = machine->heard);
-		else
+		} else {
 			(void)puts("  -");
+		}
 	}
 	(void)puts("later:");
 	for (size_t i = 0; i < rack.count; i++)
 		print(&rack.machines[i], now + 600);
-	return print_view(&rack, now + 1);
+	return print_view(&rack, version, now + 1);
 }

@@ -23,7 +23,7 @@ MAY = {
     "steps": "base formats crypto role model host net fetch report check kube",
     "pid1": "base",
     "boot": "base formats crypto role model host net fetch report check kube steps pid1",
-    "serve": "base formats crypto role model host net fetch kube",
+    "serve": "base formats crypto role model host net fetch report kube",
     "command": "base formats crypto role model host net fetch report check kube steps pid1 boot serve",
 }
 GENERATED = {"build_info.h", "help.h", "blueprints.h", "templates.h"}

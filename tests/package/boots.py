@@ -106,7 +106,7 @@ class Lab:
     def requests(self):
         """[(from, uri)] of those that were served"""
         lines = map(json.loads, (self.site / "serve/machines.jsonl").read_text().splitlines())
-        return [(line["from"], line["uri"]) for line in lines if line["status"] == 200 and line["method"] == "GET"]
+        return [(line["from"], line["uri"]) for line in lines if line.get("status") == 200 and line["method"] == "GET"]
 
 
 def promise(lab, tree):

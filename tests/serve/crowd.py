@@ -70,7 +70,7 @@ def crowd(count):
         stage.until(lambda: serve.said().count("prepared, and starts") >= count)
         print(f"all are prepared {time.monotonic() - began:.0f} s after the start of serve, which has taken {before_s:.1f} s "
               f"of CPU until then and {cpu_s(serve.process.pid) - before_s:.1f} s for them")
-    requests = [json.loads(line) for line in (LAB / "serve/machines.jsonl").read_text().splitlines()]
+    requests = [json.loads(line) for line in (LAB / "serve/machines.jsonl").read_text().splitlines() if '"dhcp":' not in line]
     statuses = collections.Counter(request["status"] for request in requests)
     firsts = {request["from"]: request["time"] for request in reversed(requests)}
     # By their own pauses, as if all had begun in the same instant, and as a busy host cannot spread them.

@@ -80,7 +80,8 @@ def case_nothing_secret_is_served():
                     assert worker.request(way + name, port=port)[0] in (400, 403, 404), (way, name, port)
             for way in ("", "../../", "%2e%2e/%2e%2e/", f"{LAB}/"):
                 assert sh(f"curl -s --path-as-is tftp://{HOST}/{way}{name} || :") == "", (way, name)
-        for path in ("/", "/sealed/", "/roles/", "/artifacts/", "/events"):
+        assert [worker.request("/", port=port)[0] for port in (8480, 8443)] == [403, 301]
+        for path in ("/sealed/", "/roles/", "/artifacts/", "/events"):
             assert {worker.request(path, port=port)[0] for port in (8480, 8443)} <= {403, 404}, path
 
 
@@ -147,7 +148,7 @@ def case_write_without_root():
     has(promenade("serve", "--write", DOCUMENT, **NOBODY), "promenade serve --watch")
     sh(f"dnsmasq --test -C {LAB}/serve/dnsmasq.conf; nginx -q -t -e stderr -c {LAB}/serve/nginx.conf", **NOBODY)
     write(Machine("cp", 11))
-    has(promenade("serve", "--write", DOCUMENT, **NOBODY), "credentials and roles while this runs")
+    has(promenade("serve", "--write", DOCUMENT, **NOBODY), "credentials and roles, and the page its data, while this runs")
 
 
 def case_folders_that_the_servers_cannot_take():

@@ -2,17 +2,20 @@
 """The rack's page in Chromium, behind the real nginx. PICTURES=FOLDER keeps pictures of it."""
 import base64
 import datetime
+import fcntl
 import http.server
 import json
 import os
 import pathlib
+import re
 import ssl
 import subprocess
+import sys
 import threading
 import time
 
 from browser import Browser
-from stage import DOCUMENT, LAB, TOP, WORK, Machine, Serve, has, pair, promenade, sh, until, write
+from stage import AGENT, DOCUMENT, LAB, TOP, WORK, Machine, Serve, has, new_key, pair, promenade, sh, until, write
 
 MARKUP = "<img src=x onerror=document.title='owned'>"
 SIZES = {"phone": (390, 1500), "tablet": (820, 1400), "desk": (1280, 2500)}
@@ -157,6 +160,7 @@ def case_five_hundred_machines():
             has(line, pattern)
         has(browser.text("#waits"), r"(?s)^7\b.*waiting for the API server.*\n5\b.*Never seen")
         has(browser.text("#nics tbody"), r"^bnxt_en 14e4:16d7\s+214.0.286\s+80\s+12 NIC-TX-HANG")
+        assert not re.search(r"UNSEEN|WAIT\b|SILENT|NOT-READY", browser.text()), "a code repeats its text"
         browser.shows('- {name: node-ab00fe, match: {mac: "52:54:00:ab:00:fe"}}')
         check_looks(browser, "500")
         browser.value("location.hash = 'r02-n38'")
@@ -186,6 +190,95 @@ def case_real_boots():
         has(browser.text("#detail"), r"product\s+Rig", r"eth0\s+virtio", r"(?s)iPXE.*kernel.*role.*checks.*root.*downloads.*installed OS")
 
 
+def view_of(name):
+    path = LAB / "serve/page/rack/rack.json"
+    return next(one for one in json.loads(until(lambda: path.exists() and path.read_text()))["machines"] if one["name"] == name)
+
+
+def boots_from_firmware(serve, machine):
+    """A firmware at the other end of the link asks the real dnsmasq."""
+    script = f"/host/{machine.mac.replace(':', '-')}.ipxe"
+    sh("ip netns add far; ip link set switch netns far; ip -n far link set switch up")
+    firmware = subprocess.Popen(["ip", "netns", "exec", "far", sys.executable, TOP / "tests/serve/firmware.py", "switch", machine.mac, "uefi"])
+    until(lambda: machine.mac in (LAB / "serve/machines.jsonl").read_text(), (LAB / "serve/dnsmasq.log").read_text)
+    firmware.kill()
+    time.sleep(1)
+    machine.request(script, port=8480)
+    serve.says("iPXE runs")
+    stages = until(lambda: view_of(machine.name)["timeline"])
+    assert [stage[0] for stage in stages] == ["firmware", "iPXE"] and stages[0][2] >= 1, stages
+
+
+def case_firmware_asks_a_proxy():
+    write(*pair())
+    with Serve() as serve:
+        boots_from_firmware(serve, pair()[1])
+
+
+def case_firmware_asks_for_an_address():
+    write(*pair(), serve={"dhcp": {"range": "10.9.0.100-10.9.0.120"}})
+    with Serve() as serve:
+        boots_from_firmware(serve, pair()[1])
+
+
+def case_the_os_tells_of_kubelet():
+    """The real `promenade network`, with the role that is served. A kubelet would need a container engine."""
+    class Health(http.server.BaseHTTPRequestHandler):
+        status = 500
+
+        def do_GET(self):
+            self.send_response(self.status if self.path == "/healthz" else 404)
+            self.end_headers()
+
+        def log_message(self, *_):
+            pass
+    mac = re.search("mac=(.*)", promenade("facts"))[1]
+    write({**pair()[0].entry, "match": {"mac": mac}})
+    with Serve() as serve:
+        sh(f"mkdir -p etc/promenade etc/kubernetes; touch etc/kubernetes/kubelet.conf; cp lab/policy/ca/serve.pem etc/promenade/ca.pem\n"
+           f"cp lab/serve/https/roles/mac/{mac.replace(':', '-')}.yaml etc/promenade/role.yaml\n"
+           f"echo BOOTIF=01-{mac.replace(':', '-')} >cmdline")
+        threading.Thread(target=http.server.HTTPServer(("127.0.0.1", 10248), Health).serve_forever, daemon=True).start()
+        agent = subprocess.Popen(["unshare", "--mount", "sh", "-ec", "mount --bind etc /etc; mount --bind cmdline /proc/cmdline\n"
+                                  f"exec {AGENT} network - https://10.9.0.1:8443/"])
+        serve.says("cp .* prepared; waiting for kubelet, 1\\d s so far.*journalctl -u kubelet")
+        Health.status = 200
+        serve.says("cp .* prepared, and kubelet is up")
+        assert agent.wait(60) == 0
+
+
+def case_sealing_does_not_hold_the_page_up():
+    """Two requests are read at once, and the first waits long for the folder's lock. The page cannot be written, so that
+    the command says when it tries."""
+    one, two = Machine("w1", 21), Machine("w2", 22)
+    write(pair()[0], one, two)
+    with Serve() as serve:
+        view_of("w1")
+        lock = os.open(LAB, os.O_RDONLY)
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        with (LAB / "serve/machines.jsonl").open("a") as log:
+            log.writelines(json.dumps({"time": time.time(), "from": machine.address, "method": "GET", "uri": f"/sealed/{machine.name}.pem",
+                                       "status": 404, "agent": f"promenade key/{new_key()}"}) + "\n" for machine in (one, two))
+        until(lambda: re.search(rf"-> FLOCK.* {serve.process.pid} ", pathlib.Path("/proc/locks").read_text()))
+        (LAB / "serve/page/fresh").mkdir()
+        time.sleep(1.1)
+        os.close(lock)
+        for words in ("w1: sealed", "The page stands still", "w2: sealed"):
+            serve.says(words)
+
+
+def case_a_fallback_is_not_prepared():
+    one, two = Machine("w1", 21), Machine("w2", 22)
+    write(one, two, version=None, archives=None)
+    with Serve() as serve:
+        one.tells("prepare", "it enters its OS as it is", "FAIL", code="FALLBACK")
+        one.tells("network", "gateway answers", "SUCCESS")
+        serve.says("w1 .* FALLBACK: it enters its OS as it is")
+        two.tells("prepare", "", "SUCCESS")
+        serve.says("w2 .* prepared")
+        assert re.findall(r"(\d) of 2 machines are prepared", serve.said())[-1] == "1"
+
+
 def case_release_and_markup():
     first, worker = pair()
     odd, stranger = Machine("w2", 22, serial=MARKUP), Machine("stranger", 99, serial=MARKUP)
@@ -211,7 +304,7 @@ def case_release_and_markup():
             assert first.request(f"/rack/{name}")[0] == 401 and first.request(f"/rack/{name}", port=8480)[0] == 404, name
         serve.settle()
         assert "sealed to" not in serve.said()
-        for typed, answer in (("0000 0000", "REFUSED the code 0000 0000"), (first.code(), "cp: sealed to the key")):
+        for typed, answer in (("0000 0000", "REFUSED the code 0000 0000"), (first.code(), "The code is right: cp gets the cluster's keys")):
             browser.value("document.getElementById('code').focus()")
             browser.call("Input.insertText", text=typed)
             browser.press("Enter")
@@ -240,7 +333,7 @@ def case_a_short_password_closes_the_page_alone():
 def case_beside_an_nginx_that_is_there():
     first, worker = Machine("cp", 11), Machine("w1", 21)
     write(first, worker)
-    has(promenade("serve", "--write", DOCUMENT), "promenade serve --watch")
+    has(promenade("serve", "--write", DOCUMENT), "promenade serve --watch", "the page is https://10.9.0.1:8443/rack/")
     (WORK / "own.conf").write_text(f"daemon off; pid {WORK}/pid; events {{}} http {{ access_log off; "
                                    + "".join(f"{kind}_temp_path {WORK}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
                                    + f"include {LAB}/serve/nginx-site.conf; }}")
@@ -253,4 +346,19 @@ def case_beside_an_nginx_that_is_there():
             until(lambda: worker.secret(".pem"))
             worker.tells("root", "no disk", "FAIL")
             browser.shows("no disk", "#needs")
+            log = LAB / "serve/machines.jsonl"
+            log.rename(WORK / "rotated")  # as logrotate does, which tells nginx later
+            log.touch(0o600)
+            for words in ("nginx has the old file", "it still has"):
+                worker.tells("root", words, "FAIL")
+                browser.shows(words, "#needs")
+            sh("kill -USR1 $(cat pid)")
+            until(lambda: worker.role() and log.stat().st_size)
+            worker.tells("root", "nginx has the new file", "FAIL")
+            browser.shows("nginx has the new file", "#needs")
+            os.truncate(log, 0)  # copytruncate
+            worker.tells("root", "was cut", "FAIL")
+            browser.shows("was cut", "#needs")
+            browser.call("Page.navigate", url=browser.value("location.origin") + "/")
+            until(lambda: browser.value("location.pathname") == "/rack/")
         browser.shows("'promenade serve' does not run")

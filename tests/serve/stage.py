@@ -231,8 +231,8 @@ class Machine:
         serve.type(self.code())
         serve.says(f"{self.name}: sealed to the key {self.code()}")
 
-    def tells(self, step, text, result=None):
-        event = {"name": f"promenade/{step}", "description": text, **({"result": result} if result else {}),
+    def tells(self, step, text, result=None, **more):
+        event = {"name": f"promenade/{step}", "description": text, **({"result": result} if result else {}), **more,
                  "node": {"uuid": self.uuid, "serial": self.serial, "mac": self.mac}}
         assert self.request("/events", json.dumps(event).encode())[0] == 204
 

@@ -68,13 +68,16 @@ function names(list) {
     rest.length > 0 && make("details", {}, make("summary", {}, `${rest.length} more`), rest.map(link)));
 }
 
+// The manual explains the agent's codes. The others only repeat the text, and are for the metrics.
+const codeOf = ({ code, text }) => code?.startsWith("E_") && !text.includes(code) && code;
+
 function causes(states) {
   const rank = cause => cause.code === "RELEASE" ? -1 : states.indexOf(cause.state);
   return rack.causes.filter(cause => states.includes(cause.state))
     .sort((a, b) => rank(a) - rank(b) || b.machines.length - a.machines.length)
     .map(cause => make("li", { class: `cause ${cause.state}` },
       make("b", { class: "count" }, cause.machines.length, make("span", { class: "unseen-text" }, ` ${WORDS[cause.state]}: `)),
-      make("div", {}, make("p", {}, make("b", {}, cause.text), " ", make("code", { class: "dim" }, cause.code)),
+      make("div", {}, make("p", {}, make("b", {}, cause.text), " ", codeOf(cause) && make("code", { class: "dim" }, cause.code)),
         !cause.text.endsWith(cause.remedy) && make("p", {}, cause.remedy), names(cause.machines)),
       make("span", { class: "dim" }, cause.since > 0 && `for ${duration(rack.now - cause.since)}`)));
 }
@@ -118,7 +121,7 @@ function timeline(machine) {
 function detail(machine) {
   const rows = [
     ["state", WORDS[machine.state] + (machine.since ? `, for ${duration(rack.now - machine.since)}` : "")],
-    ["now", saying(machine) + (machine.code ? ` (${machine.code})` : "")], ["evidence", machine.evidence],
+    ["now", saying(machine) + (codeOf(machine) ? ` (${machine.code})` : "")], ["evidence", machine.evidence],
     ["what to do", machine.remedy], ["next try", machine.retry > rack.now && `in ${duration(machine.retry - rack.now)}`],
     ["last words", machine.last], ["warning", machine.warning],
     ["heard", machine.heard && `${duration(rack.now - machine.heard)} ago`], ["product", machine.product],
