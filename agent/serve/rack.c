@@ -515,6 +515,17 @@ static void describe_state(const struct rack_machine *machine, char *text, size_
 		(void)str_copy(text, size, machine->text);
 }
 
+/* The cluster takes a while to notice that a node boots again. A machine that hangs in that boot is NotReady as well,
+ * but only its console says why. */
+bool rack_goes_by_cluster(const struct rack_machine *machine, int64_t now)
+{
+	if (!machine->node[0] || machine->state == RACK_PREPARED)
+		return machine->node[0];
+	return now - machine->heard > RACK_SILENT_S &&
+	       (!str_has_prefix(machine->node, "NotReady") || !machine->heard ||
+		       machine->node_since > machine->heard + RACK_SILENT_S);
+}
+
 bool rack_describe(const struct rack_machine *machine, const char *awaited, int64_t now,
 	char *text, size_t size)
 {
@@ -528,8 +539,7 @@ bool rack_describe(const struct rack_machine *machine, const char *awaited, int6
 		(void)snprintf(text, size, REPORT_FALLBACK ": %s", machine->warning);
 		return true;
 	}
-	/* The cluster takes a while to notice that a node boots again. */
-	if (machine->node[0] && (is_silent || machine->state == RACK_PREPARED))
+	if (rack_goes_by_cluster(machine, now))
 		return !str_copy(text, size, machine->node);
 	if (machine->state == RACK_UNSEEN)
 		(void)str_copy(text, size, "never seen");

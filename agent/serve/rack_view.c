@@ -37,14 +37,12 @@ static void judge_silent(const struct rack_machine *machine, struct verdict *ret
 		"Nothing was heard after the stage '%s'", stage);
 }
 
-/* The cluster takes a while to notice that a node boots again, and a new node to become Ready. */
-static bool judge_by_cluster(
+/* A new node takes a while to become Ready. */
+static void judge_by_cluster(
 	const struct rack_machine *machine, bool is_silent, struct verdict *ret)
 {
 	const bool is_unknown = str_has_prefix(machine->node, "unknown");
 
-	if (!machine->node[0] || !(is_silent || machine->state == RACK_PREPARED))
-		return false;
 	(void)str_copy(ret->text, sizeof(ret->text), machine->node);
 	ret->since = machine->node_since ? machine->node_since : machine->since;
 	if (strcmp(machine->node, "Ready") == 0) {
@@ -57,7 +55,6 @@ static bool judge_by_cluster(
 				? "Look at the control planes, and at the way to them from the boot server."
 				: "'kubectl describe node NAME' says why.";
 	}
-	return true;
 }
 
 /* A kubelet with another port for its health looks to its OS like one that is down. */
@@ -88,8 +85,10 @@ static void judge(const struct rack_machine *machine, const struct rack_scene *s
 			"Its OS runs, and waits for kubelet", machine->kubelet_since};
 		return;
 	}
-	if (judge_by_cluster(machine, is_silent, ret))
+	if (rack_goes_by_cluster(machine, scene->now)) {
+		judge_by_cluster(machine, is_silent, ret);
 		return;
+	}
 	(void)str_copy(ret->text, sizeof(ret->text), machine->text);
 	if (machine->state == RACK_UNSEEN) {
 		*ret = (struct verdict){"unseen", "UNSEEN",
