@@ -385,7 +385,9 @@ static const char *take_event(struct rack_machine *machine, const json_t *event)
 		take_wait(machine, event, RACK_WAITING);
 	} else if (!*result && !(machine->state == RACK_HELD &&
 				       strcmp(step, "network") == 0)) { /* LLDP */
-		set_state(machine, RACK_WORKING, "%s: %s", step, text);
+		/* The progress of a download has the name of its step. */
+		set_state(machine, RACK_WORKING, "%s: %s", step,
+			strcmp(step, text) == 0 ? "downloading" : text);
 		machine->percent = number_at(event, "percent", 100);
 	}
 	/* A check that passes has no event. */
@@ -430,6 +432,8 @@ static const char *take_fetch(struct rack_machine *machine, const struct sender 
 		set_state(machine, RACK_WORKING, "has loaded kernel and initramfs");
 		return "kernel";
 	}
+	if (!machine->lacks_code)
+		machine->code_since = machine->heard;
 	if (str_has_prefix(sender->uri, "/sealed/"))
 		machine->lacks_code = !is_there && str_has_suffix(sender->uri, ".json");
 	if (!str_has_prefix(sender->uri, "/roles/") ||

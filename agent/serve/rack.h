@@ -49,6 +49,7 @@ struct rack_machine {
 	/* The code and the step of its last failure, until a try gets past that step. */
 	char failure[24], failed_step[24];
 	int64_t kubelet_since; /* its OS has first said that it waits for kubelet */
+	int64_t code_since;    /* it has first asked in vain for the cluster's keys */
 	bool lacks_role, lacks_code;
 	bool has_fallen_back; /* it goes on without what its role asks for; warning says why */
 	char node[48];        /* what the cluster says, such as "Ready"; "": nothing */

@@ -106,7 +106,7 @@ static void judge(const struct rack_machine *machine, const struct rack_scene *s
 	} else if (machine->lacks_code) {
 		*ret = (struct verdict){"held", "RELEASE",
 			"Read the code on its own console, and type it here. Never type one that you read on this page.",
-			"Asks for the cluster's keys", machine->since};
+			"Asks for the cluster's keys", machine->code_since};
 	} else if (machine->lacks_role && scene->awaited &&
 		   strcmp(scene->awaited, machine->name) != 0) {
 		*ret = (struct verdict){"waiting", "FIRST", "Switch that machine on.",

@@ -4,8 +4,13 @@
 
     rack.py RACK_LINES [--update]
 
-RACK_LINES is the built rack_lines.c. Each rack/NAME.jsonl is a log for rack/lab.yaml, and NAME.txt what it must print.
---update writes that: read the diff. real-boot.jsonl is the log of `make demo`."""
+RACK_LINES is the built rack_lines.c. Each rack/NAME.jsonl is a log for NAME.yaml or else lab.yaml, and NAME.txt what it
+must print. --update writes that: read the diff.
+
+real-boot.jsonl is the log of `make demo`. real-cluster.jsonl is that of `promenade serve` for a control plane in QEMU: it
+installs its blank disk, is held for a wrong sha256 until the document is corrected, gets its keys by the page, and
+becomes Ready. The requests for artifacts and the server's own DHCP requests are left out. The lines with "look" and "api"
+are added; the last "api" has the condition that the real API server gave."""
 import difflib
 import pathlib
 import re
@@ -23,7 +28,8 @@ def spread(said):
 def main():
     logs, failed = sorted(CASES.glob("*.jsonl")), 0
     for log in logs:
-        said = subprocess.run([sys.argv[1], CASES / "lab.yaml"], input=log.read_bytes(), stdout=subprocess.PIPE, check=True).stdout.decode()
+        document = next(path for path in (log.with_suffix(".yaml"), CASES / "lab.yaml") if path.exists())
+        said = subprocess.run([sys.argv[1], document], input=log.read_bytes(), stdout=subprocess.PIPE, check=True).stdout.decode()
         said = spread(said)
         if "--update" in sys.argv:
             log.with_suffix(".txt").write_text(said)

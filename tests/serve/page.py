@@ -4,6 +4,7 @@ import base64
 import datetime
 import fcntl
 import http.server
+import itertools
 import json
 import os
 import pathlib
@@ -188,6 +189,36 @@ def case_real_boots():
     with Serve(), Browser() as browser:
         browser.shows("1 of 1 machines are ready")
         has(browser.text("#detail"), r"product\s+Rig", r"eth0\s+virtio", r"(?s)iPXE.*kernel.*role.*checks.*root.*downloads.*installed OS")
+
+
+def case_a_real_control_plane():
+    """Its log is played as if it began now, and stops at each "look". tests/golden/rack.py has its origin."""
+    lines = [json.loads(line) for line in (TOP / "tests/golden/rack/real-cluster.jsonl").read_text().splitlines()]
+    shift, rest = time.time() - lines[1]["time"], iter(lines)
+
+    def play():
+        with (LAB / "serve/machines.jsonl").open("a") as log:
+            for line in itertools.takewhile(lambda line: "look" not in line, rest):
+                if "time" in line:
+                    print(json.dumps({**line, "time": line["time"] + shift}), file=log)
+    write({"name": "cp-01", "role": "control-plane", "advertiseAddress": "10.9.0.11", "match": {"mac": "52:54:00:70:72:01"}})
+    with Serve(), Browser() as browser:
+        play()
+        browser.shows("install: writing the image, 45 %", "#racks")
+        play()
+        browser.shows("E_DIGEST", "#needs")
+        has(browser.text("#needs"), r"(?s)motd.*correct sha256 in the role.*cp-01")
+        play()
+        browser.shows("Asks for the cluster's keys", "#needs")
+        assert "E_DIGEST" not in browser.text() and not browser.value("byId('release').hidden")
+        assert browser.value("rack.machines[0].heard - rack.causes[0].since") <= 4, "it has asked for three seconds"
+        play()
+        play()
+        browser.shows("prepared, and kubelet is up", "#racks")
+        assert not browser.value("byId('needs').checkVisibility()")
+        serve_nodes({"cp-01": True})
+        browser.shows("1 of 1 machines are ready")
+        has(browser.text("#detail .stages"), r"(?s)firmware\s+16 s.*failed tries\s+4 min.*cluster\s+54 s.*OS\s+48 s\s+kubelet\s+3 min")
 
 
 def view_of(name):
