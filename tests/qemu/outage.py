@@ -6,6 +6,7 @@ machine must go on. Its disk then boots without a server, and must have the docu
 
 usage: outage.py [-v]"""
 import contextlib
+import json
 import os
 import pathlib
 import queue
@@ -14,6 +15,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 
 import links  # first: it finds the modules of qemu/
 import artifacts
@@ -98,6 +100,19 @@ def plug(stack, top):
     print(file=site.stdin, flush=True)
 
 
+def judge_page(folder):
+    """Yields what the page has of a machine that asks for the keys. The file is written each second."""
+    deadline, found = time.monotonic() + 60, {}
+    while found.get("code") != "RELEASE" and time.monotonic() < deadline:
+        time.sleep(1)
+        found = json.loads((folder / "page/rack/rack.json").read_text())["machines"][0]
+    said = " ".join(found.get(key, "") for key in ("state", "code", "address", "product"))
+    yield Point("the page's machine", said, wanted := f"held RELEASE {FIXED} Rig", said == wanted)
+    # The installation may be among the failed tries, because the server was killed in it.
+    stages, wanted = " ".join(stage[0] for stage in found["timeline"]), "^firmware iPXE kernel .*root .*downloads .*cluster$"
+    yield Point("the page's timeline", stages, wanted, bool(re.search(wanted, stages)))
+
+
 def netboot(vm, server, terminal):
     """Yields the points of the first boot. The machine stands still while the server is killed, so that it is hit at
     the same place on any host."""
@@ -122,6 +137,7 @@ def netboot(vm, server, terminal):
     yield until("the console's code", sealing.CODE.pattern)
     code = sealing.CODE.search("\n".join(terminal.lines))[1]
     server.await_line("type the code")
+    yield from judge_page(server.document.with_suffix("") / "serve")
     yield outage("the agent waits for its credential", "state=wait .*no connection")
     server.await_line("type the code")
     print(code, file=server.process.stdin)
