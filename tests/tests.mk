@@ -69,6 +69,7 @@ need-kube:
 	@agent/deps/need.sh build test cluster
 	+@$(MAKE) --no-print-directory -j$(shell nproc) agent host test-programs
 	@timeout 4500 tests/cluster/kube/build.sh $(KUBE) >$(BUILD)/kube-bin
+	@timeout 1500 tests/cluster/kube/build.sh patch >/dev/null
 	@timeout 1500 tests/cluster/kube/build.sh servers >/dev/null
 .PHONY: test-cluster need-kube
 lint: $(BUILD)/generated/build_info.h $(BUILD)/generated/help.h $(BUILD)/generated/blueprints.h \

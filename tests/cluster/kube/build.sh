@@ -2,9 +2,11 @@
 # SPDX-License-Identifier: MIT
 # Builds the real Kubernetes that the tests run against, and prints the folder with its programs.
 # `build.sh servers` builds the provisioning servers of agent/doc: Matchbox, and those of Tinkerbell.
-# usage: build.sh [newest|older|servers]
+# usage: build.sh [newest|previous|older|patch|servers]
 #   newest   the newest minor that builds here   older   the oldest that still gets patches
-# Both bring etcd, CoreDNS and flannel. KUBE_BIN=DIR prints DIR, after a look at what is in it.
+#   previous the minor before the newest, with the etcd before the newest
+#   patch    three programs of the newest, linked as its next patch release: something to upgrade to in seconds
+# The first three bring etcd, CoreDNS and flannel. KUBE_BIN=DIR prints DIR, after a look at what is in it.
 #
 # Every module has its versions in MODULE/go.mod and MODULE/go.sum; what was built is kept by the hash
 # of those, the flags and the toolchain, so nothing stale is ever used. The result is also reachable as
@@ -26,11 +28,13 @@ die() {
 case $set in
 newest) modules="etcd kubernetes coredns flannel flannel-cni" link=current ;;
 older) modules="etcd kubernetes-older coredns flannel flannel-cni" link=older ;;
+previous) modules="etcd-previous kubernetes-previous coredns flannel flannel-cni" link=previous ;;
+patch) modules="kubernetes-patch" link=patch ;;
 servers) modules="matchbox tinkerbell" link=servers ;;
-*) sed -n '5,6s/^# //p' "$0" >&2; exit 2 ;;
+*) sed -n '5,8s/^# //p' "$0" >&2; exit 2 ;;
 esac
 
-if [ -n "${KUBE_BIN:-}" ] && [ "$set" != servers ]; then
+if [ -n "${KUBE_BIN:-}" ] && { [ "$set" = newest ] || [ "$set" = older ]; }; then
 	for program in $programs; do
 		[ -x "$KUBE_BIN/$program" ] || die "KUBE_BIN: no program '$program' in '$KUBE_BIN'"
 	done
@@ -58,6 +62,7 @@ kubernetes_flags() { # VERSION
 linker_flags() { # FOLDER
 	printf -- '-s -w '
 	case $1 in
+	kubernetes-patch) kubernetes_flags "$(version_of kubernetes k8s.io/kubernetes | awk -F '[.-]' '{ print $1 "." $2 "." $3 + 1 }')" ;;
 	kubernetes*) kubernetes_flags "$(version_of "$1" k8s.io/kubernetes)" ;;
 	coredns) ;;
 	flannel) printf -- '-X github.com/flannel-io/flannel/pkg/version.Version=%s' \
@@ -70,7 +75,7 @@ compiler_flags="all=-dwarf=false"
 
 key_of() { # FOLDER
 	{
-		find "$here/$1" -type f | LC_ALL=C sort | xargs cat
+		find "$here/${1%-patch}" -type f | LC_ALL=C sort | xargs cat
 		linker_flags "$1"
 		echo "$compiler_flags"
 		"$go" version
@@ -80,7 +85,7 @@ key_of() { # FOLDER
 # Programs whose package is not named as the program.
 rename_programs() { # MODULE FOLDER
 	case $1 in
-	etcd) mv "$2/server" "$2/etcd" ;;
+	etcd*) mv "$2/server" "$2/etcd" ;;
 	flannel)
 		mv "$2/flannel" "$2/flanneld"
 		mv "$2/install_conf" "$2/install-conf"
@@ -101,6 +106,7 @@ packages_of() { # FOLDER
 	case $1 in
 	coredns | tinkerbell) echo . ;;
 	flannel) echo . github.com/flannel-io/flannel/cmd/install_conf ;;
+	kubernetes-patch) printf "k8s.io/kubernetes/cmd/%s\n" kube-apiserver kubelet kubeadm ;;
 	*) echo tool ;;
 	esac
 }
@@ -111,7 +117,7 @@ build_module() { # FOLDER
 	[ ! -d "$part" ] || return 0
 	rm -rf "$top/$1.tmp" "$top/$1.work"
 	mkdir -p "$top/$1.tmp"
-	cp -r "$here/$1" "$top/$1.work"
+	cp -r "$here/${1%-patch}" "$top/$1.work"
 	echo "kube/build.sh: building $1 with $("$go" version | cut -d ' ' -f 3)" >&2
 	(
 		cd "$top/$1.work"
