@@ -2,7 +2,7 @@
 # The agent's sources by folder, lower layers first (tests/lint/layers.py): listed and not globbed,
 # the second map of the code.
 SRC_base := \
-	confine err fs log proc str str_show sys sys_default wait
+	confine err fs fs_copy log proc str str_show sys sys_default wait
 SRC_formats := \
 	boot_menu compression cpio daemon_json fstab gpt json json_text line_undo timeline toml toml_scan version
 SRC_role := \
@@ -45,7 +45,7 @@ SRC_check/nic := \
 	aer devlink devlink_text ethtool ethtool_text firmware nic_answers nic_counters \
 	nic_driver nic_errors nic_link nic_net nic_load nic_pci
 SRC_kube/api := \
-	api api_kind api_status call delivery discovery sealed shared_config token
+	api api_kind api_status call client delivery discovery sealed shared_config token
 SRC_kube/assets := \
 	blueprint kubelet_config kubelet_config_merge manifests objects params params_role yaml yaml_write
 SRC_kube/images := \
@@ -54,14 +54,16 @@ SRC_kube/pki := \
 	authorities identity kubeadm_certs kubeconfig kubeconfig_read pki pki_examine \
 	pki_wanted
 SRC_kube/etcd := \
-	claim etcd etcd_json etcd_member
+	claim etcd etcd_files etcd_json etcd_member local_etcd
 SRC_kube/node := \
 	join node_csr node_object
 SRC_kube/control := \
 	bootstrap bootstrap_conditions bootstrap_objects bootstrap_program bootstrap_record \
-	bootstrap_servers control_plane control_plane_files control_plane_join \
+	bootstrap_servers control_plane control_plane_adopt control_plane_files control_plane_join \
 	control_plane_join_etcd control_plane_join_keys control_plane_renew join_record \
 	promote temporary temporary_child
+SRC_kube/upgrade := \
+	merge rules settle upgrade upgrade_check upgrade_objects
 SRC_kube/render := \
 	render render_credential render_files render_review render_role render_write seal
 SRC_report := \
@@ -87,7 +89,7 @@ SRC_steps/network := \
 	network network_ifupdown network_os network_os_ifupdown network_os_address network_os_link \
 	network_map network_map_adopt network_map_aside network_map_write network_os_netplan
 SRC_steps/kube := \
-	cluster cluster_control_plane kubelet kubelet_unit member_version node_ip
+	cluster cluster_control_plane kubelet kubelet_unit member_version node_ip upgrade_steps
 SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network \
 	boot_options boot_role
@@ -95,12 +97,12 @@ SRC_serve := \
 	ask ask_explain nodes page pxe rack rack_view screen seal_follow servers site site_artifacts site_boot site_link site_roles site_trust watch
 SRC_command := \
 	command_check command_first_boot command_network command_node command_parts command_promote \
-	command_render command_role command_seal command_serve command_status first_boot_notice main node \
-	uplink
+	command_render command_role command_seal command_serve command_settle command_status first_boot_notice main \
+	node service uplink
 FOLDERS := \
 	base formats role pid1 crypto model host host/module host/volume host/probe net net/ipv6 net/wire fetch \
 	fetch/unpack fetch/artifact check check/log check/nic kube/api kube/assets \
-	kube/images kube/pki kube/etcd kube/node kube/control kube/render report steps \
+	kube/images kube/pki kube/etcd kube/node kube/control kube/upgrade kube/render report steps \
 	steps/edit steps/root steps/install steps/kernel steps/swap steps/containers steps/network \
 	steps/kube boot serve command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.

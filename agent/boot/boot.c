@@ -341,7 +341,8 @@ static int run_stages(struct boot *boot, struct run *run, struct err *err)
 	TRY(run_stage(boot, run, &from, err));
 	TRY(look_at_target(boot, err));
 	TRY(judge_target(boot, run->context, err));
-	TRY(version_keep(&boot->env, &boot->asked.role, err));
+	TRY(version_choose(&boot->env, &boot->asked.role, &boot->asked.text.bytes,
+		boot->asked.is_stale, err));
 	return run_stage(boot, run, &from, err);
 }
 

@@ -64,6 +64,9 @@ int command_seal(const struct options *options) MUST_USE;
  * not. Blocks until something answers. */
 int command_network(const struct options *options) MUST_USE;
 
+/* Judges an upgrade after its boot, and finishes it or goes back. Blocks. */
+int command_settle(const struct options *options) MUST_USE;
+
 /* Gives the etcd of a control plane that has joined its vote. Blocks. */
 int command_promote(const struct options *options) MUST_USE;
 

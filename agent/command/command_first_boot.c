@@ -63,8 +63,8 @@ static bool line_is(const struct env *env, const char *path, const char *line)
  * Certificates of another name are the cluster step's to find. */
 static int forget_other(const struct env *env, struct err *err)
 {
-	static const char *const paths[] = {
-		"/etc/promenade/serial", STATE_ROLE_PATH, VERSION_ROLE_PATH};
+	static const char *const paths[] = {"/etc/promenade/serial", STATE_ROLE_PATH,
+		VERSION_ROLE_PATH, UPGRADE_RECORD_PATH};
 	char other[200];
 	int rc = 0;
 

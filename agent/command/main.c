@@ -39,6 +39,7 @@ static const struct command commands[] = {
 	{"render", command_render, NO_ROLE, {"--cluster", "--out", "--key", "--renew"}},
 	{"seal", command_seal, NAME_AND_KEY, {"--from", "--out", "--follow"}},
 	{"promote", command_promote, NO_ROLE, {"--root"}},
+	{"settle", command_settle, NO_ROLE, {"--root", "--ca"}},
 	{"network", command_network, NAME_AND_KEY, {NULL}},
 };
 

@@ -48,7 +48,7 @@ static int get_facts(struct node *node, const struct options *options, struct er
 	TRY(env_set_target(&node->env, options->root, err));
 	TRY(probe_machine(&node->env, &node->facts, err));
 	TRY(probe_target(&node->env, &node->facts, err));
-	return version_keep(&node->env, &node->role, err);
+	return version_choose(&node->env, &node->role, &node->role_text, false, err);
 }
 
 int node_check_role(const struct node *node, struct err *err)

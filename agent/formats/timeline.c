@@ -19,7 +19,7 @@ const char *timeline_stage_of(const char *step)
 		{"cni", "downloads"}, {"images", "downloads"}, {"cluster", "cluster"},
 		{"pivot", "installed OS"}, {"report", NULL}, {"prepare", NULL},
 		{"network", NULL}, {"panic", NULL}, {"kubelet-up", "kubelet"},
-		{"boot", NULL}};
+		{"boot", NULL}, {"upgrade", "cluster"}, {"settle", NULL}};
 
 	for (size_t i = 0; i < ARRAY_LEN(stages); i++)
 		if (strcmp(stages[i].step, step) == 0)

@@ -19,6 +19,7 @@ static const char *const kind_names[STEP_KIND_COUNT] = {
 	[STEP_KIND_IDENTITY] = "identity",
 	[STEP_KIND_BOOT_ENTRY] = "boot-entry",
 	[STEP_KIND_VERSION] = "version",
+	[STEP_KIND_UPGRADE] = "upgrade",
 	[STEP_KIND_MODULES] = "modules",
 	[STEP_KIND_SWAP] = "swap",
 	[STEP_KIND_ENGINE] = "engine",
@@ -319,10 +320,14 @@ static void add_new_os(const struct facts *facts, struct plan *plan)
 static void add_os_steps(const struct facts *facts, const struct role *role,
 	enum plan_end end, struct plan *plan)
 {
+	const struct role_cluster *cluster = &role->cluster;
+
 	if (plan->install.disk)
 		add_new_os(facts, plan);
-	if (role->cluster.kept[0])
-		add_step(plan, STEP_KIND_VERSION, "%s", role->cluster.kept);
+	if (cluster->upgrades)
+		add_step(plan, STEP_KIND_VERSION, "a copy of what the upgrade replaces");
+	else if (cluster->goes_back || cluster->kept[0])
+		add_step(plan, STEP_KIND_VERSION, "the version that the machine has");
 	if (end == PLAN_END_PIVOT && wants_modules(facts, role))
 		add_step(plan, STEP_KIND_MODULES, "modules of %s from %.100s",
 			facts->kernel, role->os.modules.url);
@@ -333,13 +338,18 @@ static void add_os_steps(const struct facts *facts, const struct role *role,
 	add_downloads(role, plan);
 	add_os_files(facts, role, plan);
 	add_cluster(role, plan);
+	if (cluster->upgrades)
+		add_step(plan, STEP_KIND_UPGRADE, "to Kubernetes %.30s, on trial",
+			cluster->version);
 	if (role->serial)
 		add_step(plan, STEP_KIND_STATE, "accepted role, serial %llu",
 			(unsigned long long)role->serial);
 	else
 		add_step(plan, STEP_KIND_STATE, "accepted role, without a serial");
-	add_step(plan, STEP_KIND_LEFTOVERS,
-		"what this role has made, and what an earlier one left");
+	/* The way back needs what the earlier role has made. */
+	if (!cluster->upgrades)
+		add_step(plan, STEP_KIND_LEFTOVERS,
+			"what this role has made, and what an earlier one left");
 	if (end == PLAN_END_SERVICES)
 		add_step(plan, STEP_KIND_SERVICES,
 			"the running system is as the files say");

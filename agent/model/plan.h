@@ -28,7 +28,7 @@ enum step_kind {
 	STEP_KIND_GROW,    /* these three: once on an OS that was installed */
 	STEP_KIND_IDENTITY,
 	STEP_KIND_BOOT_ENTRY,
-	STEP_KIND_VERSION, /* says that the machine keeps another than the role's */
+	STEP_KIND_VERSION, /* begins an upgrade, goes back, or says why there is none */
 	STEP_KIND_MODULES, /* os.modules: the running kernel's tree */
 	STEP_KIND_SWAP,
 	STEP_KIND_ENGINE,
@@ -44,6 +44,7 @@ enum step_kind {
 	STEP_KIND_SYSCTL,    /* and modules-load */
 	STEP_KIND_TIME,      /* the time client of the OS */
 	STEP_KIND_CLUSTER,   /* bootstrap or join */
+	STEP_KIND_UPGRADE,   /* static pods of the new version; its trial begins */
 	STEP_KIND_STATE,     /* the role, once all of it is done, and the serial */
 	STEP_KIND_LEFTOVERS, /* what earlier roles had and this one does not name */
 	STEP_KIND_SERVICES,  /* what the pivot brings into effect elsewhere */

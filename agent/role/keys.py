@@ -421,9 +421,11 @@ ROLE = [
     Key("cluster.name", DNS_NAME.default("kubernetes"), "name", "Name of the cluster in kubeconfigs."),
     Key("cluster.version", KUBE_VERSION, "version", """
         A control plane must have it. A worker's, that of its kubelet, must not be of a newer minor than the
-        API server. It counts when the machine joins or bootstraps: a member keeps what it has, kubelet
-        included, and says so (step version in promenade(8))."""),
-    Member("cluster", "char kept[240]", "why the machine keeps another version, for people; \"\": it does not"),
+        API server. A member whose role names another version is upgraded at its next boot, where the rules allow
+        that; else it keeps what it has, kubelet included, and says why (steps version and upgrade in promenade(8))."""),
+    Member("cluster", "char kept[512]", "why the machine keeps another version, for people; \"\": it does not"),
+    Member("cluster", "bool upgrades", "this boot begins an upgrade, or goes on with one"),
+    Member("cluster", "bool goes_back", "there is the record of one that is given up"),
     Key("cluster.endpoint", ENDPOINT, "endpoint", """
         The API server, as the node will use it. Required to join or bootstrap."""),
     Key("cluster.endpoints", list_of(ENDPOINT, 16), "endpoints", """
@@ -463,7 +465,7 @@ ROLE = [
         Full names, but for `repository`. Defaults are those of the version."""),
     Key("cluster.images.repository", IMAGE.default("registry.k8s.io"), "repository", """
         Where the images of Kubernetes are, unless they are named here."""),
-    Key("cluster.images.etcd", IMAGE, "etcd", "Image of etcd."),
+    Key("cluster.images.etcd", IMAGE, "etcd", "Image of etcd. Its tag must name the version. Another one upgrades the etcd of a member."),
     Key("cluster.images.pause", IMAGE, "pause", "Image of the pod sandbox."),
     Key("cluster.images.coreDNS", IMAGE, "core_dns", "Image of CoreDNS."),
     Key("cluster.images.kubeProxy", IMAGE, "kube_proxy", "Image of kube-proxy."),
@@ -485,6 +487,8 @@ ROLE = [
     Key("cluster.timeouts.api", SECONDS.default(600), "api", "Until the API server answers."),
     Key("cluster.timeouts.certificate", SECONDS.default(300), "certificate", "Until the certificate is issued."),
     Key("cluster.timeouts.etcd", SECONDS.default(600), "etcd", "Until etcd answers, or has taken this member."),
+    Key("cluster.timeouts.ready", SECONDS.default(900), "ready", """
+        Until the node works after an upgrade; then it goes back. Time in which the cluster is away does not count."""),
     Key("cluster.probes", map_with(), None, "Probes of the static pods."),
     Key("cluster.probes.factor", number(1, 100).default(1), "probe_factor", """
         How many times slower the probes are, for slow machines."""),

@@ -318,6 +318,7 @@ static const struct field_section map_cluster_timeouts = {.fields = (const struc
 	{.key = "api", .type = FIELD_NUMBER, .min = 1, .max = 86400, .absent = 600, .offset = offsetof(struct role_timeouts, api)},
 	{.key = "certificate", .type = FIELD_NUMBER, .min = 1, .max = 86400, .absent = 300, .offset = offsetof(struct role_timeouts, certificate)},
 	{.key = "etcd", .type = FIELD_NUMBER, .min = 1, .max = 86400, .absent = 600, .offset = offsetof(struct role_timeouts, etcd)},
+	{.key = "ready", .type = FIELD_NUMBER, .min = 1, .max = 86400, .absent = 900, .offset = offsetof(struct role_timeouts, ready)},
 	{.key = NULL}}};
 
 static const struct field_section map_cluster_probes = {.fields = (const struct field[]){

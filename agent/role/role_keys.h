@@ -176,6 +176,7 @@ struct role_timeouts {
 	unsigned int api; /* cluster.timeouts.api */
 	unsigned int certificate; /* cluster.timeouts.certificate */
 	unsigned int etcd; /* cluster.timeouts.etcd */
+	unsigned int ready; /* cluster.timeouts.ready */
 };
 
 struct role_leases {
@@ -189,7 +190,9 @@ struct role_cluster {
 	enum role_node_role role; /* cluster.role */
 	char *name; /* cluster.name */
 	char *version; /* cluster.version */
-	char kept[240]; /* why the machine keeps another version, for people; "": it does not */
+	char kept[512]; /* why the machine keeps another version, for people; "": it does not */
+	bool upgrades; /* this boot begins an upgrade, or goes on with one */
+	bool goes_back; /* there is the record of one that is given up */
 	char *endpoint; /* cluster.endpoint */
 	struct strlist endpoints; /* cluster.endpoints */
 	struct strlist ca_cert_hashes; /* cluster.caCertHashes */

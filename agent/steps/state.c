@@ -19,7 +19,7 @@ static void add_secret(
 }
 
 /* Keeps the role that the machine has its Kubernetes version from while the accepted role
- * asks for another version (steps/kube/member_version.h). It is added first, because the
+ * asks for another version, or has one on trial (steps/kube/member_version.h). It is added first, because the
  * accepted role takes its place. */
 static int add_role_of_version(
 	struct step_context *context, struct edits *edits, struct err *err)
@@ -29,7 +29,7 @@ static int add_role_of_version(
 	int fd = context->env->target_fd;
 	int rc;
 
-	if (!context->role->cluster.kept[0]) {
+	if (!context->role->cluster.kept[0] && !context->role->cluster.upgrades) {
 		edits_add_absent(edits, path, "this machine has the role's version");
 		return 0;
 	}

@@ -29,6 +29,7 @@ static const struct step_ops *const table[STEP_KIND_COUNT] = {
 	[STEP_KIND_STATE] = &step_state_ops,
 	[STEP_KIND_LEFTOVERS] = &step_leftovers_ops,
 	[STEP_KIND_CLUSTER] = &step_cluster_ops,
+	[STEP_KIND_UPGRADE] = &step_upgrade_ops,
 	[STEP_KIND_SERVICES] = &step_services_ops,
 	[STEP_KIND_REPORT] = &step_report_ops,
 	[STEP_KIND_PIVOT] = &step_pivot_ops,

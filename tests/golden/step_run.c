@@ -135,7 +135,7 @@ int main(int argc, char **argv)
 		!load_role(argv[3], &role_text, &role) || !load_facts(argv[4], &facts) ||
 		!make_plan(argv + 5, &plan))
 		return 2;
-	if (version_keep(&env, &role, &err) < 0) {
+	if (version_choose(&env, &role, &role_text, false, &err) < 0) {
 		printf("version: %s: %s\n", err_name(err.code), err.text);
 		plan.count = 0;
 		status = 1;

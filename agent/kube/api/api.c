@@ -15,6 +15,9 @@
 /* How long a new cluster may take to fill in its roles, namespaces and custom kinds. */
 #define SETTLE_MS 30000U
 
+/* So that a page of large Pods fits into CALL_ANSWER_MAX. */
+#define PAGE_ITEMS 50U
+
 struct api {
 	struct env *env;
 	struct caller *caller;
@@ -114,6 +117,38 @@ int api_post_early(struct api *api, const char *path, const json_t *body, json_t
 		.settle_ms = SETTLE_MS};
 
 	return exchange_json(api, &call, body, ret, err);
+}
+
+int api_put(struct api *api, const char *path, const json_t *body, struct err *err)
+{
+	struct call call = {.method = "PUT", .path = path, .type = "application/json"};
+
+	return exchange_json(api, &call, body, NULL, err);
+}
+
+/* The token is base64 for URLs (apiserver, pkg/storage/continue.go). */
+int api_each(struct api *api, const char *path,
+	int (*visit)(void *context, const json_t *item, struct err *err), void *context,
+	struct err *err)
+{
+	json_t *list CLEANUP(json_done) = NULL;
+	const char *token = "";
+
+	do {
+		struct buf page CLEANUP(buf_done) = BUF_INIT;
+		const json_t *items;
+
+		if (buf_printf(&page, "%s%climit=%u&continue=%s", path,
+			    strchr(path, '?') ? '&' : '?', PAGE_ITEMS, token) < 0)
+			return err_errno(err, ENOMEM, "make the path");
+		json_done(&list);
+		TRY(api_get(api, page.bytes, &list, err));
+		items = json_object_get(list, "items");
+		for (size_t i = 0; i < json_array_size(items); i++)
+			TRY(visit(context, json_array_get(items, i), err));
+		token = json_text_at(json_object_get(list, "metadata"), "continue");
+	} while (*token);
+	return 0;
 }
 
 /* apimachinery types/patch.go */

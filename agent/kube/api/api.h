@@ -69,6 +69,17 @@ int api_post(struct api *api, const char *path, const json_t *body, json_t **ret
 int api_post_early(struct api *api, const char *path, const json_t *body, json_t **ret,
 	struct err *err) MUST_USE;
 
+/* Replaces an object. With a resourceVersion in body it is E_CONFLICT when the object has changed
+ * since it was read. */
+int api_put(
+	struct api *api, const char *path, const json_t *body, struct err *err) MUST_USE;
+
+/* Calls visit for each item of a list of any length, until it returns other than 0, which is the
+ * result then. The item is borrowed, and has no apiVersion and kind. */
+int api_each(struct api *api, const char *path,
+	int (*visit)(void *context, const json_t *item, struct err *err), void *context,
+	struct err *err) MUST_USE;
+
 enum api_patch {
 	API_PATCH_MERGE, /* RFC 7386 */
 	API_PATCH_STRATEGIC

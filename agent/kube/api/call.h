@@ -33,6 +33,13 @@ struct call_limits {
 		.retry_base_ms = 500, .retry_cap_ms = 10000                              \
 	}
 
+/* For a caller that waits in a loop of its own, or must not wait. */
+#define CALL_LIMITS_ONCE                                                                 \
+	{                                                                                \
+		.connect_ms = 3000, .request_ms = 10000, .retry_base_ms = 250,           \
+		.retry_cap_ms = 250                                                      \
+	}
+
 /* Everything is borrowed and must outlive the caller; PEM texts are NUL-terminated. */
 struct call_config {
 	const struct strlist *endpoints; /* "https://HOST:PORT" each, in order */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fs.h"
 #include "formats/json.h"
 #include "kube/assets/blueprint.h"
 #include "kube/assets/yaml.h"
@@ -22,7 +23,7 @@ const char *component_name(enum component component)
 	return names[component];
 }
 
-static json_t *container_of(json_t *pod)
+json_t *manifest_container(const json_t *pod)
 {
 	return json_array_get(
 		json_object_get(json_object_get(pod, "spec"), "containers"), 0);
@@ -45,14 +46,14 @@ static void slow_down(json_t *pod, unsigned int factor)
 		"livenessProbe", "readinessProbe", "startupProbe"};
 
 	for (size_t i = 0; i < ARRAY_LEN(probes); i++) {
-		json_t *probe = json_object_get(container_of(pod), probes[i]);
+		json_t *probe = json_object_get(manifest_container(pod), probes[i]);
 
 		multiply(probe, "timeoutSeconds", factor);
 		multiply(probe, "periodSeconds", factor);
 	}
 }
 
-static int make_pod(const struct cluster_params *params, enum component component,
+int manifest_make(const struct cluster_params *params, enum component component,
 	json_t **ret, struct err *err)
 {
 	json_t *pods CLEANUP(json_done) = NULL;
@@ -69,11 +70,38 @@ int manifest_write(const struct cluster_params *params, enum component component
 {
 	json_t *pod CLEANUP(json_done) = NULL;
 
-	TRY(make_pod(params, component, &pod, err));
+	TRY(manifest_make(params, component, &pod, err));
 	if (yaml_write(pod, ret) < 0)
 		return err_errno(
 			err, ENOMEM, "write the static pod '%s'", names[component]);
 	return 0;
+}
+
+int manifest_read(int dirfd, const char *top, enum component component, json_t **ret,
+	struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	char path[160];
+
+	(void)snprintf(
+		path, sizeof(path), "%s" MANIFEST_DIR "/%s.yaml", top, names[component]);
+	TRY(fs_read(dirfd, path, FS_TEXT_MAX, &text, err));
+	return yaml_read(buf_text(&text), text.len, path, ret, err);
+}
+
+const char *manifest_flag(const json_t *pod, const char *name)
+{
+	const json_t *command = json_object_get(manifest_container(pod), "command");
+	char flag[64];
+
+	(void)snprintf(flag, sizeof(flag), "--%s=", name);
+	for (size_t i = json_array_size(command); i-- > 0;) {
+		const char *word = json_string_value(json_array_get(command, i));
+
+		if (word && str_has_prefix(word, flag))
+			return word + strlen(flag);
+	}
+	return "";
 }
 
 int manifest_command(const struct cluster_params *params, enum component component,
@@ -83,8 +111,8 @@ int manifest_command(const struct cluster_params *params, enum component compone
 	const json_t *command, *word;
 	size_t i;
 
-	TRY(make_pod(params, component, &pod, err));
-	command = json_object_get(container_of(pod), "command");
+	TRY(manifest_make(params, component, &pod, err));
+	command = json_object_get(manifest_container(pod), "command");
 	json_array_foreach(command, i, word)
 	{
 		strlist_add(ret, json_string_value(word));

@@ -6,10 +6,14 @@
 #ifndef PROMENADE_KUBE_ASSETS_MANIFESTS_H
 #define PROMENADE_KUBE_ASSETS_MANIFESTS_H
 
+#include <jansson.h>
+
 #include "base/compiler.h"
 #include "base/err.h"
 #include "base/str.h"
 #include "kube/assets/params.h"
+
+#define MANIFEST_DIR "/etc/kubernetes/manifests"
 
 enum component {
 	COMPONENT_ETCD,
@@ -27,6 +31,21 @@ const char *component_name(enum component component) MUST_USE;
  * finished and have node_name and advertise_address. Errors: E_BUG, -ENOMEM. */
 int manifest_write(const struct cluster_params *params, enum component component,
 	struct buf *ret, struct err *err) MUST_USE;
+
+/* The same as an object. Caller json_decref()s. */
+int manifest_make(const struct cluster_params *params, enum component component,
+	json_t **ret, struct err *err) MUST_USE;
+
+/* Reads the static pod that is in MANIFEST_DIR beneath the folder top ("": the root) of dirfd,
+ * whoever wrote it. Caller json_decref()s. Errors: E_FORMAT, errno. */
+int manifest_read(int dirfd, const char *top, enum component component, json_t **ret,
+	struct err *err) MUST_USE;
+
+/* The first container of a pod, or NULL. Borrowed. */
+json_t *manifest_container(const json_t *pod) MUST_USE;
+
+/* The value of the last --name=VALUE in its command, "" when there is none. Borrowed. */
+const char *manifest_flag(const json_t *pod, const char *name) MUST_USE;
 
 /* Appends the command of the pod's container, argv[0] first. Errors: as manifest_write().
  */

@@ -96,6 +96,12 @@ int params_init(
 int params_from_role(
 	const struct role *role, struct cluster_params *ret, struct err *err) MUST_USE;
 
+/* "v1.34.2" or "1.34.2" -> 34; 0 when it is neither. */
+unsigned int params_minor_of(const char *version) MUST_USE;
+
+/* Whether what a program says ("v1.34.2", or "v1.34.2+vendor1") is this version ("1.34.2"). */
+bool params_is_version(const char *text, const char *version) MUST_USE;
+
 /* True for kubelet, or an archive that has it. Without node.kubelet a role may start it by a
  * unit of its own: then its name tells. */
 bool params_is_kubelet(

@@ -75,6 +75,21 @@ int params_from_role(const struct role *role, struct cluster_params *ret, struct
 	return 0;
 }
 
+unsigned int params_minor_of(const char *version)
+{
+	unsigned int minor = 0;
+
+	return sscanf(version + (*version == 'v'), "1.%3u", &minor) == 1 ? minor : 0;
+}
+
+bool params_is_version(const char *text, const char *version)
+{
+	size_t len = strlen(version);
+
+	return text[0] == 'v' && strncmp(text + 1, version, len) == 0 &&
+	       !(text[1 + len] >= '0' && text[1 + len] <= '9');
+}
+
 bool params_is_kubelet(const struct role *role, const struct role_artifact *artifact)
 {
 	const char *binary = role->node.kubelet.binary;

@@ -113,15 +113,6 @@ int bootstrap_check_etcd(
 	return refuse_program(bootstrap, COMPONENT_ETCD, version, wanted, err);
 }
 
-/* Whether text ("v1.34.2", or "v1.34.2+vendor1") is this version ("1.34.2"). */
-static bool is_version(const char *text, const char *version)
-{
-	size_t len = strlen(version);
-
-	return text[0] == 'v' && strncmp(text + 1, version, len) == 0 &&
-	       !(text[1 + len] >= '0' && text[1 + len] <= '9');
-}
-
 int bootstrap_check_api_server(struct bootstrap *bootstrap, struct err *err)
 {
 	const char *wanted = bootstrap->node.params.version;
@@ -130,7 +121,7 @@ int bootstrap_check_api_server(struct bootstrap *bootstrap, struct err *err)
 	if (bootstrap->from_image[COMPONENT_API_SERVER])
 		return 0;
 	TRY(api_get_version(bootstrap->api_client, version, err));
-	if (is_version(version, wanted))
+	if (params_is_version(version, wanted))
 		return 0;
 	return refuse_program(bootstrap, COMPONENT_API_SERVER,
 		*version ? version : "unknown", wanted, err);

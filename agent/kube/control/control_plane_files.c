@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* The files that a control plane has on the target, and its Node. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 
 #include "base/fs.h"
+#include "base/fs_copy.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
 #include "kube/assets/objects.h"
 #include "kube/control/control_plane.h"
 #include "kube/node/node_object.h"
 
-#define MANIFEST_DIR "/etc/kubernetes/manifests"
 #define KUBELET_CONFIG "/var/lib/kubelet/config.yaml"
 
 static int write_file(const struct control_plane *node, const char *path, mode_t mode,
@@ -113,12 +112,8 @@ int control_plane_write_kubelet_config(
 int control_plane_write_manifests(const struct control_plane *node, struct err *err)
 {
 	const struct env *env = node->config->env;
-	int fd CLEANUP(fd_close) = -1;
 
-	TRY(fs_make_dirs(env->sys, env->target_fd, MANIFEST_DIR, err));
-	fd = fs_open(env->target_fd, MANIFEST_DIR, O_RDONLY | O_DIRECTORY);
-	if (fd < 0 || env->sys->fchmod(fd, 0700) < 0)
-		return err_errno(err, fd < 0 ? -fd : errno, "protect '" MANIFEST_DIR "'");
+	TRY(fs_make_private(env->sys, env->target_fd, MANIFEST_DIR, err));
 	for (int i = 0; i < COMPONENT_COUNT; i++) {
 		struct buf text CLEANUP(buf_done) = BUF_INIT;
 		char path[128];

@@ -29,6 +29,15 @@ int control_plane_join_look(const struct control_plane_config *config,
 int control_plane_join_run(
 	const struct control_plane_config *config, struct err *err) MUST_USE;
 
+/* True when kubeadm has made this machine a control plane of the role's cluster, under the role's
+ * name, and the agent has no record of it yet. Reads the target. */
+bool control_plane_is_adoptable(const struct control_plane_config *config) MUST_USE;
+
+/* Writes the record of a join for such a machine, which is from then on like one that the agent
+ * has made, and renews what does not fit. Errors: errno, those of control_plane_renew(). */
+int control_plane_adopt(
+	const struct control_plane_config *config, struct err *err) MUST_USE;
+
 /* For a machine that has joined or bootstrapped: appends a line for each certificate or
  * kubeconfig that is missing, does not fit or expires. None where the target does not
  * have the shared keys. Reads only. Errors: those of control_plane_params(). */

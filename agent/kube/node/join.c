@@ -211,19 +211,11 @@ static int find_identity(struct join *join, struct err *err)
 						    : get_credential(join, err);
 }
 
-/* "v1.34.2" or "1.34.2" -> 34; 0 when it is neither. */
-static unsigned int minor_of(const char *version)
-{
-	unsigned int minor = 0;
-
-	return sscanf(version + (*version == 'v'), "1.%u", &minor) == 1 ? minor : 0;
-}
-
 /* kubelet may be older than the API server but not newer
  * (kubernetes.io/releases/version-skew-policy). served: "v1.34.2". */
 static int check_skew(const struct role *role, const char *served, struct err *err)
 {
-	unsigned int own = params_kubelet_minor(role), minor = minor_of(served);
+	unsigned int own = params_kubelet_minor(role), minor = params_minor_of(served);
 	const char *version = role->cluster.version;
 	bool newer = own > minor;
 	char asked[64];
@@ -231,7 +223,7 @@ static int check_skew(const struct role *role, const char *served, struct err *e
 	if (!own || !minor ||
 		(!newer && (own == minor || role->cluster.role == ROLE_NODE_WORKER)))
 		return 0;
-	if (version && minor_of(version) == own)
+	if (version && params_minor_of(version) == own)
 		(void)snprintf(asked, sizeof(asked), "cluster.version is %s", version);
 	else
 		(void)snprintf(asked, sizeof(asked), "the role's kubelet is 1.%u", own);
@@ -271,7 +263,7 @@ static int find_minor(struct join *join, struct err *err)
 		return 0;
 	TRY(api_get_version(join->api, served, err));
 	if (!join->minor)
-		join->minor = minor_of(served);
+		join->minor = params_minor_of(served);
 	if (!join->minor)
 		return err_set(err, E_FORMAT,
 			"'/version' of the API server names no version 1.x; give cluster.version in the role");

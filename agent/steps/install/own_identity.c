@@ -263,7 +263,9 @@ static int identity_apply(
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 	const struct env *env = context->env;
 	/* As a node may, whose operator has removed the record of this step. */
-	const bool uses_kept_role = context->ran_before || context->role->cluster.kept[0];
+	const bool uses_kept_role = context->ran_before ||
+				    context->role->cluster.kept[0] ||
+				    context->role->cluster.upgrades;
 
 	if (install_is_recorded(context, step)) /* the role has other keys */
 		return 0;

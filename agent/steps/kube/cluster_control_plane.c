@@ -11,6 +11,8 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "formats/json.h"
+#include "kube/assets/manifests.h"
 #include "kube/control/bootstrap.h"
 #include "kube/control/bootstrap_record.h"
 #include "kube/control/control_plane_join.h"
@@ -35,6 +37,7 @@ static void log_stage(void *context, const char *what)
 static void read_recorded_address(const struct env *env, char address[64])
 {
 	static const char *const paths[] = {JOIN_RECORD_PATH, BOOTSTRAP_RECORD_PATH};
+	json_t *pod CLEANUP(json_done) = NULL;
 
 	*address = '\0';
 	for (size_t i = 0; i < ARRAY_LEN(paths) && !*address; i++) {
@@ -43,6 +46,10 @@ static void read_recorded_address(const struct env *env, char address[64])
 		if (fs_read(env->target_fd, paths[i], FS_TEXT_MAX, &text, NULL) == 0)
 			claim_value(&text, "address", address, 64);
 	}
+	/* kubeadm has made it. */
+	if (!*address && fs_exists(env->target_fd, CLAIM_MEMBER_DIR) &&
+		manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, NULL) == 0)
+		(void)str_copy(address, 64, manifest_flag(pod, "advertise-address"));
 }
 
 /* The address to advertise, "" unknown. */
@@ -126,6 +133,8 @@ static int find_change(
 	if (is_bootstrap(config->role)) {
 		TRY(bootstrap_look(config, &bootstrap, err));
 		*ret = bootstrap_changes[bootstrap];
+	} else if (control_plane_is_adoptable(config)) {
+		*ret = "take over the control plane that kubeadm has made";
 	} else {
 		TRY(control_plane_join_look(config, &join, err));
 		*ret = join_changes[join];
@@ -175,6 +184,20 @@ int cluster_control_plane_apply(struct step_context *context, struct err *err)
 	TRY(find_change(&config, &change, err));
 	if (!change)
 		return control_plane_renew(&config, err);
+	if (control_plane_is_adoptable(&config))
+		return control_plane_adopt(&config, err);
 	return is_bootstrap(context->role) ? bootstrap_run(&config, err)
 					   : control_plane_join_run(&config, err);
+}
+
+int cluster_control_plane_upgrade(struct step_context *context,
+	const struct upgrade_record *record, struct err *err)
+{
+	struct control_plane_config config;
+	struct control_plane node CLEANUP(control_plane_done) = {.config = &config};
+	struct advertised address;
+
+	TRY(make_config(context, &config, &address, err));
+	TRY(control_plane_params(&node, err));
+	return upgrade_control_plane(&node, record, err);
 }

@@ -5,6 +5,7 @@
 
 #include "base/compiler.h"
 #include "kube/assets/kubelet_config.h"
+#include "kube/upgrade/upgrade.h"
 #include "steps/step.h"
 
 /* Written when this machine has joined as a worker: what its files were made from. */
@@ -26,5 +27,9 @@ int cluster_control_plane_check(
 /* apply of the step for a control plane. Blocks for minutes, up to the role's timeouts.
  * Errors: those of bootstrap_run(), control_plane_join_run() and control_plane_renew(). */
 int cluster_control_plane_apply(struct step_context *context, struct err *err) MUST_USE;
+
+/* upgrade_control_plane() of this machine. Errors: its, and those of control_plane_params(). */
+int cluster_control_plane_upgrade(struct step_context *context,
+	const struct upgrade_record *record, struct err *err) MUST_USE;
 
 #endif

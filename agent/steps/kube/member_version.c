@@ -7,49 +7,37 @@
 #include <string.h>
 
 #include "base/fs.h"
-#include "kube/assets/params.h"
-#include "kube/control/bootstrap_record.h"
-#include "kube/images/image_archive.h"
-#include "kube/control/join_record.h"
-#include "kube/node/join.h"
 #include "fetch/artifact/artifact.h"
+#include "formats/json.h"
+#include "host/probe/probe.h"
+#include "host/systemd.h"
+#include "kube/assets/manifests.h"
+#include "kube/control/bootstrap_record.h"
+#include "kube/control/join_record.h"
+#include "kube/etcd/local_etcd.h"
+#include "kube/images/image_archive.h"
+#include "kube/node/join.h"
+#include "kube/upgrade/settle.h"
+#include "steps/edit/unit_file.h"
 #include "steps/kube/cluster_parts.h"
-#include "steps/ops.h"
+#include "steps/kube/kubelet_parts.h"
 
-#define API_SERVER_PATH "/etc/kubernetes/manifests/kube-apiserver.yaml"
+#define API_SERVER_PATH MANIFEST_DIR "/kube-apiserver.yaml"
 #define API_SERVER_IMAGE "/kube-apiserver:v"
 
 /* The machine as a member of its cluster. */
 struct member {
 	bool control_plane;
-	char version[16]; /* "1.34.2"; "" unknown */
+	struct upgrade_version version;
+	struct role earlier; /* that it has its version from; without a name: not known */
 };
 
-/* False when the machine is no member. A control plane's version is read from its static pod,
- * which `kubeadm upgrade` changes too. */
-static bool find_member(struct env *env, const struct role *role, struct member *ret)
+static void member_done(struct member *member)
 {
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	const char *image = NULL;
-	unsigned int minor, patch;
-
-	*ret = (struct member){.control_plane = true};
-	if (fs_read(env->target_fd, API_SERVER_PATH, FS_TEXT_MAX, &text, NULL) == 0)
-		image = strstr(buf_text(&text), API_SERVER_IMAGE);
-	if (image && sscanf(image, API_SERVER_IMAGE "1.%3u.%5u", &minor, &patch) == 2)
-		(void)snprintf(
-			ret->version, sizeof(ret->version), "1.%u.%u", minor, patch);
-	if (text.len || fs_exists(env->target_fd, BOOTSTRAP_RECORD_PATH) ||
-		fs_exists(env->target_fd, JOIN_RECORD_PATH))
-		return true;
-	ret->control_plane = false;
-	/* A worker that its role now makes a control plane joins with the role's version. */
-	return role->cluster.role == ROLE_NODE_WORKER &&
-	       cluster_worker_version(env, role, ret->version, sizeof(ret->version));
+	role_done(&member->earlier);
 }
 
-/* Reads the role from which the machine has its version. */
-static bool read_earlier(const struct env *env, struct role *ret)
+static void read_earlier(const struct env *env, struct role *ret)
 {
 	static const char *const paths[] = {VERSION_ROLE_PATH, STATE_ROLE_PATH};
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
@@ -58,8 +46,40 @@ static bool read_earlier(const struct env *env, struct role *ret)
 
 	for (size_t i = 0; i < ARRAY_LEN(paths) && rc < 0; i++)
 		rc = fs_read(env->target_fd, paths[i], ROLE_BYTES_MAX, &text, NULL);
-	return rc == 0 &&
-	       role_parse(buf_text(&text), text.len, ret, &mistakes, NULL) == 0;
+	if (rc == 0)
+		IGNORE_RESULT(
+			role_parse(buf_text(&text), text.len, ret, &mistakes, NULL));
+}
+
+/* False when the machine is no member. A control plane's version is read from its static pods,
+ * which `kubeadm upgrade` changes too. */
+static bool find_member(struct env *env, const struct role *role, struct member *ret)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct upgrade_version *version = &ret->version;
+	json_t *etcd CLEANUP(json_done) = NULL;
+	const size_t size = sizeof(version->kubernetes);
+	const char *image = NULL;
+	unsigned int minor, patch;
+
+	read_earlier(env, &ret->earlier);
+	if (fs_read(env->target_fd, API_SERVER_PATH, FS_TEXT_MAX, &text, NULL) == 0)
+		image = strstr(buf_text(&text), API_SERVER_IMAGE);
+	ret->control_plane = text.len ||
+			     fs_exists(env->target_fd, BOOTSTRAP_RECORD_PATH) ||
+			     fs_exists(env->target_fd, JOIN_RECORD_PATH);
+	/* A worker that its role now makes a control plane joins with the role's version. */
+	if (!ret->control_plane)
+		return role->cluster.role == ROLE_NODE_WORKER &&
+		       cluster_worker_version(env, role, version->kubernetes, size);
+	if (image && sscanf(image, API_SERVER_IMAGE "1.%3u.%5u", &minor, &patch) == 2)
+		(void)snprintf(version->kubernetes, size, "1.%u.%u", minor, patch);
+	else if (ret->earlier.cluster.version)
+		(void)str_copy(version->kubernetes, size, ret->earlier.cluster.version);
+	if (manifest_read(env->target_fd, "", COMPONENT_ETCD, &etcd, NULL) == 0)
+		(void)str_copy(version->etcd, sizeof(version->etcd),
+			json_text_at(manifest_container(etcd), "image"));
+	return true;
 }
 
 static bool has_artifact(const struct role *role, const struct role_artifact *artifact)
@@ -81,15 +101,22 @@ static bool brings_other_kubelet(const struct role *role, const struct role *ear
 	return false;
 }
 
-/* True when the role asks for another version than the machine has. Where one of the two is
- * not known, another kubelet counts as another version. */
-static bool wants_other_version(
-	const struct role *role, const struct member *member, const struct role *earlier)
+static bool brings_kubelet(const struct role *role)
 {
-	const char *wanted = role->cluster.version;
+	return brings_other_kubelet(role, &(struct role){.name = NULL});
+}
 
-	if (wanted && member->version[0])
-		return strcmp(wanted, member->version) != 0;
+/* True when the role asks for another version than this. Where one of the two is not known,
+ * another kubelet counts as another version. */
+static bool wants_other_version(const struct role *role,
+	const struct upgrade_version *version, const struct role *earlier)
+{
+	const char *wanted = role->cluster.version, *etcd = role->cluster.images.etcd;
+
+	if (etcd && *version->etcd && strcmp(etcd, version->etcd) != 0)
+		return true;
+	if (wanted && *version->kubernetes)
+		return strcmp(wanted, version->kubernetes) != 0;
 	return earlier->name && brings_other_kubelet(role, earlier);
 }
 
@@ -188,18 +215,41 @@ static bool is_in_place(struct env *env, const struct role_artifact *artifact)
 	       done;
 }
 
+/* Takes all that the node runs by from the earlier role: after an upgrade that has failed, nobody
+ * knows which part of the new one is at fault. */
+static int take_node(const struct env *env, struct role *role, struct role *earlier)
+{
+	const struct role own = *role;
+
+	role->node = earlier->node;
+	role->cni = earlier->cni;
+	role->artifacts = earlier->artifacts;
+	role->artifact_count = earlier->artifact_count;
+	role->cluster.images = earlier->cluster.images;
+	earlier->node = own.node;
+	earlier->cni = own.cni;
+	earlier->artifacts = own.artifacts;
+	earlier->artifact_count = own.artifact_count;
+	earlier->cluster.images = own.cluster.images;
+	return take_archives(env, &role->cluster, &earlier->cluster);
+}
+
 /* Makes the role ask for the kubelet that is on the disk, so that it stays, whoever put it
- * there. */
+ * there; or for the one that is about to be put back. */
 static int pin_kubelet(struct env *env, struct role *role, struct err *err)
 {
+	const char *top = fs_exists(env->target_fd, UPGRADE_FILES) ? UPGRADE_FILES : "";
+
 	for (size_t i = 0; i < role->artifact_count; i++) {
 		struct role_artifact *artifact = &role->artifacts[i];
-		char hex[65];
+		char hex[65], path[512];
 		int rc;
 
-		if (!params_is_kubelet(role, artifact) || is_in_place(env, artifact))
+		if (!params_is_kubelet(role, artifact) ||
+			(!*top && is_in_place(env, artifact)))
 			continue;
-		rc = artifact_identify(env, artifact->path, hex, err);
+		(void)snprintf(path, sizeof(path), "%s%s", top, artifact->path);
+		rc = artifact_identify(env, path, hex, err);
 		if (rc < 0 && rc != -ENOENT)
 			return rc;
 		if (rc == 0 && hex[0])
@@ -209,25 +259,13 @@ static int pin_kubelet(struct env *env, struct role *role, struct err *err)
 	return 0;
 }
 
-static void explain_kept_version(struct role *role, const struct member *member)
+static int set_version(struct role *role, const struct member *member, struct err *err)
 {
-	const char *wanted = role->cluster.version;
-	const char *own = member->version[0] ? member->version : "the version it has";
+	const char *own = member->version.kubernetes;
+	char *version = *own ? strdup(own) : NULL;
 
-	(void)snprintf(role->cluster.kept, sizeof(role->cluster.kept),
-		"the role asks for %s%s, this machine keeps %s, kubelet included: upgrades by a role are not supported yet; give the role that version and its kubelet, or %s",
-		wanted ? "Kubernetes " : "another kubelet", wanted ? wanted : "", own,
-		member->control_plane ? "run 'kubeadm upgrade' on the machine"
-				      : "remove '" CLUSTER_RECORD_PATH
-					"' there to join anew");
-}
-
-static int set_version(struct role *role, const struct member *member)
-{
-	char *version = member->version[0] ? strdup(member->version) : NULL;
-
-	if (member->version[0] && !version)
-		return -ENOMEM;
+	if (*own && !version)
+		return err_errno(err, ENOMEM, "keep the Kubernetes version");
 	if (!version && member->control_plane) /* keep the role's */
 		return 0;
 	free(role->cluster.version);
@@ -235,53 +273,200 @@ static int set_version(struct role *role, const struct member *member)
 	return 0;
 }
 
-int version_keep(struct env *env, struct role *role, struct err *err)
+/* Makes the role one for the version that the machine has, and says why. */
+static int keep_version(struct env *env, struct role *role, struct member *member,
+	const char *why, struct err *err)
 {
-	struct role earlier CLEANUP(role_done) = {.name = NULL};
-	struct member member;
-	struct err why = ERR_INIT;
-	bool known, refused = false;
+	struct role_cluster *cluster = &role->cluster;
+	const char *own = member->version.kubernetes,
+		   *had = member->earlier.cluster.version;
+	const bool is_whole = cluster->goes_back && had && strcmp(had, own) == 0;
+	const bool is_etcd = cluster->version && cluster->images.etcd &&
+			     strcmp(cluster->version, own) == 0;
 
-	if (role->cluster.action == ROLE_CLUSTER_NONE)
-		return 0;
-	if (!find_member(env, role, &member)) {
-		refused = join_check_version(env, role, &why) < 0 ||
-			  params_check_role(role, &why) < 0;
-		if (!refused)
-			return 0;
-		/* A worker that kubeadm has joined, or whose certificate has expired, goes on
-		 * with what it has. */
-		if (why.code == -ENOMEM || role->cluster.role != ROLE_NODE_WORKER ||
-			!fs_exists(env->target_fd, JOIN_KUBELET_CONF)) {
-			*err = why;
-			return why.code;
-		}
-	}
-	known = read_earlier(env, &earlier);
-	if (!member.version[0] && member.control_plane && known)
-		(void)str_copy(member.version, sizeof(member.version),
-			earlier.cluster.version ? earlier.cluster.version : "");
-	if (refused || wants_other_version(role, &member, &earlier)) {
-		explain_kept_version(role, &member);
-		if (refused)
-			(void)snprintf(role->cluster.kept, sizeof(role->cluster.kept),
-				"this machine keeps its kubelet: %s", why.text);
-		if (known && take_parts(env, role, &earlier) < 0)
-			return err_errno(err, ENOMEM, "keep the Kubernetes version");
+	(void)snprintf(cluster->kept, sizeof(cluster->kept),
+		"the role asks for %s%.100s, this machine keeps %.100s, kubelet included: %s",
+		is_etcd            ? ""
+		: cluster->version ? "Kubernetes "
+				   : "another kubelet",
+		is_etcd            ? cluster->images.etcd
+		: cluster->version ? cluster->version
+				   : "",
+		is_etcd ? member->version.etcd
+		: *own  ? own
+			: "the version it has",
+		why);
+	if (member->earlier.name &&
+		(is_whole ? take_node : take_parts)(env, role, &member->earlier) < 0)
+		return err_errno(err, ENOMEM, "keep the Kubernetes version");
+	if (!is_whole)
 		TRY(pin_kubelet(env, role, err));
-	}
-	return set_version(role, &member) < 0
-		       ? err_errno(err, ENOMEM, "keep the Kubernetes version")
-		       : 0;
+	return set_version(role, member, err);
 }
 
-static int version_check(struct step_context *context, const struct step *step,
-	struct step_report *ret, struct err *err)
+static int make_record(const struct role *role, const struct member *member,
+	const struct buf *text, struct upgrade_record *ret, struct err *err)
 {
-	(void)context;
-	(void)err;
-	step_report_set(ret, STEP_WARN, 0, "%s", step->reason);
+	*ret = (struct upgrade_record){.from = member->version};
+	TRY(upgrade_target(role, &ret->from, &ret->to, err));
+	/* The kubelet of a control plane may be older than its static pods. */
+	ret->new_kubelet = !member->control_plane ||
+			   (brings_other_kubelet(role, &member->earlier) &&
+				   params_kubelet_minor(role) ==
+					   params_minor_of(ret->to.kubernetes));
+	return upgrade_digest(buf_text(text), text->len, ret->role, err);
+}
+
+static int check_role(
+	const struct role *role, const struct member *member, struct err *err)
+{
+	if (!role->cluster.version)
+		return err_set(err, E_ROLE, "name its version in cluster.version");
+	if (member->control_plane != cluster_is_control_plane(&role->cluster))
+		return err_set(err, E_ROLE,
+			"it is a control plane: give the role 'cluster.role: control-plane'");
+	if (!role->node.install_agent)
+		return err_set(err, E_ROLE,
+			"the agent judges an upgrade after the boot: take node.installAgent out of the role");
+	if (!member->control_plane && brings_kubelet(role) &&
+		!brings_other_kubelet(role, &member->earlier))
+		return err_set(err, E_ROLE,
+			"the role still has the same kubelet: put that of the version into 'artifacts'");
 	return 0;
 }
 
-const struct step_ops step_version_ops = {.name = "version", .check = version_check};
+/* Succeeds when the upgrade that the role asks for may begin, as far as role and cluster go. */
+static int check_upgrade(struct env *env, const struct role *role,
+	const struct member *member, const struct buf *text, struct err *err)
+{
+	struct upgrade_record last, next;
+
+	TRY(check_role(role, member, err));
+	TRY(upgrade_read(env, &last, err));
+	TRY(make_record(role, member, text, &next, err));
+	if (last.state == UPGRADE_FAILED && strcmp(last.role, next.role) == 0)
+		return err_set(err, E_VERIFY,
+			"it went back from there, and tries again when the role changes: %s",
+			last.reason);
+	if (last.state != UPGRADE_NONE &&
+		(last.state != UPGRADE_FAILED ||
+			fs_exists(env->target_fd, UPGRADE_FILES)))
+		return err_set(err, E_NOT_YET,
+			"the upgrade to %s is not finished: see 'journalctl -u " SETTLE_UNIT
+			"', and reboot when it is",
+			last.to.kubernetes);
+	return upgrade_check(env, role, &next, err);
+}
+
+static int check_idle(struct env *env, bool is_stale, struct err *err)
+{
+	struct systemd_unit kubelet = {.running = false};
+
+	if (is_stale)
+		return err_set(err, E_NOT_YET,
+			"an upgrade begins only with a role that a server has just given: reboot when one answers");
+	if (!env->initramfs && probe_is_own_kernel(env) && systemd_runs(env))
+		TRY(systemd_look(env, "kubelet.service", &kubelet, err));
+	if (kubelet.running || local_etcd_runs(env))
+		return err_set(err, E_NOT_YET,
+			"an upgrade begins only while kubelet and etcd do not run: reboot the machine");
+	return 0;
+}
+
+/* A worker that kubeadm has joined, or whose certificate has expired, goes on with what it has. */
+static int choose_for_newcomer(
+	struct env *env, struct role *role, struct member *member, struct err *err)
+{
+	struct err why = ERR_INIT;
+
+	if (join_check_version(env, role, &why) == 0 &&
+		params_check_role(role, &why) == 0)
+		return 0;
+	if (why.code != -ENOMEM && role->cluster.role == ROLE_NODE_WORKER &&
+		fs_exists(env->target_fd, JOIN_KUBELET_CONF))
+		return keep_version(env, role, member, why.text, err);
+	*err = why;
+	return why.code;
+}
+
+int version_choose(struct env *env, struct role *role, const struct buf *text,
+	bool is_stale, struct err *err)
+{
+	struct member member CLEANUP(member_done) = {.control_plane = false};
+	struct role_cluster *cluster = &role->cluster;
+	struct upgrade_record last;
+	struct err why = ERR_INIT;
+
+	if (cluster->action == ROLE_CLUSTER_NONE)
+		return 0;
+	if (!find_member(env, role, &member))
+		return choose_for_newcomer(env, role, &member, err);
+	TRY(upgrade_read(env, &last, err));
+	/* Without a server the files of the new version may be out of reach. */
+	cluster->upgrades = (last.state == UPGRADE_TRIAL ||
+				    (last.state == UPGRADE_BEGUN && !is_stale)) &&
+			    cluster->version &&
+			    !wants_other_version(role, &last.to, role);
+	if (cluster->upgrades)
+		return 0;
+	cluster->goes_back = last.state != UPGRADE_NONE && last.state != UPGRADE_PROVEN;
+	if (cluster->goes_back && fs_exists(env->target_fd, UPGRADE_FILES))
+		member.version = last.from;
+	if (!wants_other_version(role, &member.version, &member.earlier))
+		return set_version(role, &member, err);
+	if (check_idle(env, is_stale, &why) < 0 ||
+		check_upgrade(env, role, &member, text, &why) < 0)
+		return keep_version(env, role, &member, why.text, err);
+	cluster->upgrades = true;
+	cluster->goes_back = false;
+	return 0;
+}
+
+int version_is_due(
+	struct env *env, const struct role *role, const struct buf *text, struct err *err)
+{
+	struct member member CLEANUP(member_done) = {.control_plane = false};
+
+	if (role->cluster.action == ROLE_CLUSTER_NONE ||
+		!find_member(env, role, &member) ||
+		!wants_other_version(role, &member.version, &member.earlier))
+		return 0;
+	TRY(check_upgrade(env, role, &member, text, err));
+	return 1;
+}
+
+/* Of a kubelet in an archive the program alone is copied: that is enough for a boot from the
+ * disk, and a netboot fetches the archive again. */
+static void add_programs(
+	const struct role *role, const struct role *other, struct strlist *paths)
+{
+	if (role->node.kubelet.binary)
+		strlist_add(paths, role->node.kubelet.binary);
+	for (size_t i = 0; i < role->artifact_count; i++)
+		if (!role->artifacts[i].unpack &&
+			!has_artifact(other, &role->artifacts[i]))
+			strlist_add(paths, role->artifacts[i].path);
+}
+
+int version_begin(
+	struct env *env, const struct role *role, const struct buf *text, struct err *err)
+{
+	static const char *const files[] = {MANIFEST_DIR, JOIN_KUBELET_CONFIG,
+		KUBELET_INSTANCE_CONFIG, KUBELET_FLAGS_PATH, UNIT_DIR "/kubelet.service",
+		UNIT_DIR "/kubelet.service.d", IMAGE_ARCHIVE_DIR "/list",
+		CLUSTER_RECORD_PATH};
+	struct member member CLEANUP(member_done) = {.control_plane = false};
+	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+	struct upgrade_record record;
+
+	(void)find_member(env, role, &member);
+	TRY(make_record(role, &member, text, &record, err));
+	for (size_t i = 0; i < ARRAY_LEN(files); i++)
+		strlist_add(&paths, files[i]);
+	add_programs(role, &member.earlier, &paths);
+	add_programs(&member.earlier, role, &paths);
+	if (paths.failed)
+		return err_errno(err, ENOMEM, "list what the upgrade replaces");
+	TRY(settle_install(env, err));
+	return upgrade_begin(env, &paths, &record, err);
+}

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Which Kubernetes this machine is on. Until this agent upgrades clusters, a member keeps
- * its version whatever its role asks for: kubelet must never be newer than an API server,
- * and static pods must not change in part. What belongs to the version in the role gives
- * way to what the machine has; everything else of the role is applied.
+ * Which Kubernetes this machine is on, and shall be on after this boot. A member whose role asks
+ * for another version is upgraded (kube/upgrade/upgrade.h) where that is allowed now. Else it
+ * keeps its version: kubelet must never be newer than an API server, and static pods must not
+ * change in part. What belongs to the version in the role then gives way to what the machine has;
+ * everything else of the role is applied.
  *
- * A control plane's version is in the static pod of its API server, a worker's in the
- * record of its join. To it belong kubelet (program, path, extraArgs) and the images;
- * kubeadm and kubectl may be newer. They come from the last role that was accepted with
- * that version, which step state keeps for as long as the accepted one asks for another.
+ * A control plane's version is in the static pods of its API server and etcd, a worker's in the
+ * record of its join. To it belong kubelet (program, path, extraArgs) and the images; kubeadm and
+ * kubectl may be newer. They come from the last role that was accepted with that version, which
+ * step state keeps for as long as the accepted one asks for another, or has it on trial.
  */
 #ifndef PROMENADE_STEPS_KUBE_MEMBER_VERSION_H
 #define PROMENADE_STEPS_KUBE_MEMBER_VERSION_H
@@ -16,16 +17,29 @@
 #include "base/compiler.h"
 #include "base/err.h"
 #include "host/env.h"
+#include "kube/upgrade/upgrade.h"
 #include "role/role.h"
 
 #define STATE_ROLE_PATH "/etc/promenade/role.yaml"
 #define VERSION_ROLE_PATH "/etc/promenade/role-of-version.yaml"
 
-/* Makes the role, before it is planned, one for the version that the machine has, and
- * says in role->cluster.kept what it asked for. A machine without kubelet.conf is refused
- * a version that it cannot join or bootstrap with, before anything is written. Reads the
- * target, and asks the API server, for at most 5 s each. Errors: -ENOMEM, errno of reading,
- * those of join_check_version() and params_check_role(). */
-int version_keep(struct env *env, struct role *role, struct err *err) MUST_USE;
+/* Decides that before the role is planned, and sets upgrades, goes_back and kept in
+ * role->cluster; with kept the role becomes one for the version that the machine has. text is the
+ * role's; is_stale says that it is an earlier boot's. A machine without kubelet.conf is refused a
+ * version that it cannot join or bootstrap with, before anything is written. Reads the target,
+ * and asks the cluster, for at most 10 s a call. Errors: -ENOMEM, errno of reading, those of
+ * join_check_version() and params_check_role(). */
+int version_choose(struct env *env, struct role *role, const struct buf *text,
+	bool is_stale, struct err *err) MUST_USE;
+
+/* For a machine that runs: 1 when a boot with this role would begin an upgrade now, 0 when the
+ * role asks for none. Reads and blocks as version_choose(). Errors: why the machine would keep its
+ * version; E_NOT_YET where that may pass by itself. */
+int version_is_due(struct env *env, const struct role *role, const struct buf *text,
+	struct err *err) MUST_USE;
+
+/* Begins the upgrade that version_choose() has allowed. Errors: those of upgrade_begin(). */
+int version_begin(struct env *env, const struct role *role, const struct buf *text,
+	struct err *err) MUST_USE;
 
 #endif

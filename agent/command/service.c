@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: MIT */
+#include "command/service.h"
+
+#include <signal.h>
+#include <stdarg.h>
+
+#include "base/fs.h"
+#include "base/log.h"
+#include "command/command_parts.h"
+#include "host/probe/probe.h"
+#include "host/systemd.h"
+#include "steps/edit/trial.h"
+#include "steps/kube/member_version.h"
+
+#define DRAIN_MS 10000U
+
+/* The receiver of the events is trusted as it was in the initramfs. */
+static int read_role(struct node *node, const struct options *given, struct err *err)
+{
+	const struct options options = {.system_cas = true, .ca = given->ca};
+	struct role_mistakes mistakes = {.count = 0};
+	const int fd = node->env.target_fd;
+
+	if (!given->ca && fs_exists(fd, TRIAL_CA))
+		TRY(fs_read(fd, TRIAL_CA, FS_TEXT_MAX, &node->http.ca, err));
+	TRY(command_http_open(&node->env, &options, &node->http, err));
+	if (fs_read(fd, STATE_ROLE_PATH, ROLE_BYTES_MAX, &node->role_text, err) < 0 ||
+		role_parse(buf_text(&node->role_text), node->role_text.len, &node->role,
+			&mistakes, err) < 0)
+		return err_wrap(
+			err, "this needs root, on a machine that has accepted a role");
+	return 0;
+}
+
+static int open_service(
+	struct service *service, const struct options *options, struct err *err)
+{
+	struct node *node = &service->node;
+
+	TRY(env_init(&node->env, err));
+	TRY(env_set_target(&node->env, options->root, err));
+	TRY(read_role(node, options, err));
+	TRY(probe_machine(&node->env, &node->facts, err));
+	TRY(report_new(&node->env, &service->report, err));
+	report_set_facts(service->report, &node->facts, node->role.name);
+	if (node->role.report.url)
+		IGNORE_RESULT(report_open(service->report, &node->http.config,
+			node->role.report.url, false, NULL));
+	journal_init(&service->journal, &node->env);
+	service->news = (struct wait_news_sink){&service->journal, service->report};
+	wait_news_connect(&node->env.waits, &service->news);
+	node->env.waits.step = service->step;
+	return 0;
+}
+
+static void deliver(struct service *service)
+{
+	unsigned int lost;
+
+	wait_end(&service->node.env.waits, service->step);
+	report_close(service->report, DRAIN_MS, &lost);
+}
+
+static void service_done(struct service *service)
+{
+	wait_news_connect(&service->node.env.waits, NULL);
+	report_free(&service->report);
+	node_done(&service->node);
+}
+
+int service_run(const struct options *options, const char *step,
+	int (*work)(
+		struct service *service, const struct options *options, struct err *err))
+{
+	struct service service CLEANUP(service_done) = {.step = step, .node = NODE_INIT};
+	struct log_sink sink = log_sink_stderr();
+	struct err err = ERR_INIT;
+	int rc;
+
+	sink.keeps = true; /* the journal of the system: a wait may be long */
+	(void)signal(SIGPIPE, SIG_IGN);
+	(void)log_add_sink(&sink);
+	if (open_service(&service, options, &err) < 0)
+		return command_fail(&err);
+	rc = work(&service, options, &err);
+	if (rc < 0)
+		service_tell(&service, REPORT_FAIL, "%s", err.text);
+	deliver(&service);
+	return rc < 0 ? err_exit_status(rc) : 0;
+}
+
+void service_tell(
+	struct service *service, enum report_result result, const char *fmt, ...)
+{
+	static const struct {
+		enum log_level level;
+		const char *state;
+	} kinds[] = {[REPORT_SUCCESS] = {LOG_LEVEL_NOTICE, "done"},
+		[REPORT_WARN] = {LOG_LEVEL_WARN, "warn"},
+		[REPORT_FAIL] = {LOG_LEVEL_ERROR, "failed"}};
+	char text[2 * ERR_TEXT_MAX];
+	va_list args;
+
+	va_start(args, fmt);
+	(void)str_show_args(text, sizeof(text), fmt, args);
+	va_end(args);
+	log_event(kinds[result].level, service->step, kinds[result].state, "%s", text);
+	journal_add(&service->journal, service->step, kinds[result].state, text);
+	report_finish(service->report, service->step, result, text);
+}
+
+int service_reboot(struct service *service, struct err *err)
+{
+	static const char *const reboot[] = {"--no-block", "reboot", NULL};
+	struct env *env = &service->node.env;
+
+	deliver(service);
+	if (probe_is_own_kernel(env) && systemd_runs(env))
+		return systemd_call(env, reboot, err);
+	log_event(LOG_LEVEL_NOTICE, service->step, "reboot",
+		"systemd does not run this OS: reboot the machine yourself");
+	return 0;
+}

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: MIT */
+/* What the commands share that units of the installed OS run: the role that the machine has
+ * accepted, and the ways to tell people. */
+#ifndef PROMENADE_COMMAND_SERVICE_H
+#define PROMENADE_COMMAND_SERVICE_H
+
+#include "base/compiler.h"
+#include "command/node.h"
+#include "report/events.h"
+#include "report/journal.h"
+#include "report/wait_news.h"
+
+struct service {
+	const char *step; /* of its lines and events */
+	struct node node; /* env, http, role, role_text and facts */
+	struct journal journal;
+	struct report *report;
+	struct wait_news_sink news;
+};
+
+/* Runs work on the OS at options->root. Waits are shown and reported; so is the error of work,
+ * as the event step with result FAIL. Returns the exit status. Blocks as work does, and up to
+ * 10 s more for the events. */
+int service_run(const struct options *options, const char *step,
+	int (*work)(struct service *service, const struct options *options,
+		struct err *err)) MUST_USE;
+
+/* Tells the log, the journal of `promenade status` and whoever gets the events. */
+void service_tell(struct service *service, enum report_result result, const char *fmt,
+	...) PRINTF(3, 4);
+
+/* Delivers the events and has systemd reboot the machine. An OS that does not run here is left
+ * to the person who has named it, who is told so. Errors: those of systemd_call(). */
+int service_reboot(struct service *service, struct err *err) MUST_USE;
+
+#endif

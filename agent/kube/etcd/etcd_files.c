@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: MIT */
+#include "kube/etcd/etcd_files.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "formats/json.h"
+
+/* bbolt, internal/common: page.go, meta.go, bucket.go */
+#define PAGE_HEAD 16U
+#define PAGE_BRANCH 1U
+#define PAGE_LEAF 2U
+#define ELEMENT 16U
+#define META_MAGIC 0xed0cdaedU
+#define META_SUMMED 56U
+#define BUCKET_HEAD 16U
+/* The buckets that are read here fit into a few pages. This ends a loop of damaged ones. */
+#define PAGES_MAX 256U
+
+/* etcd, server/storage/wal/wal.go */
+#define RECORD_ENTRY 2U
+#define RECORD_SNAPSHOT 5U
+
+struct span {
+	const uint8_t *at;
+	size_t len;
+};
+
+/* Empty where the part is not inside. */
+static struct span part(struct span all, uint64_t from, uint64_t len)
+{
+	return from < all.len && len <= all.len - from ? (struct span){all.at + from, len}
+						       : (struct span){NULL, 0};
+}
+
+static struct span rest(struct span all, uint64_t from)
+{
+	return part(all, from, all.len - from);
+}
+
+/* Little-endian; 0 where it is not inside. */
+static uint64_t number(struct span all, uint64_t from, size_t size)
+{
+	struct span bytes = part(all, from, size);
+	uint64_t value = 0;
+
+	for (size_t i = bytes.len; i-- > 0;)
+		value = value << 8 | bytes.at[i];
+	return value;
+}
+
+static bool is(struct span text, const char *word)
+{
+	return text.len && text.len == strlen(word) &&
+	       memcmp(text.at, word, text.len) == 0;
+}
+
+struct reader {
+	struct span file;
+	uint64_t page_size;
+	unsigned int pages;
+	struct etcd_database found;
+};
+
+typedef int (*visitor)(struct reader *reader, struct span key, struct span value);
+
+static struct span page_of(const struct reader *reader, uint64_t id)
+{
+	return rest(reader->file, id > UINT32_MAX ? UINT64_MAX : id * reader->page_size);
+}
+
+static int walk(struct reader *reader, struct span page, visitor visit)
+{
+	const uint64_t flags = number(page, 8, 2), count = number(page, 10, 2);
+
+	if (++reader->pages > PAGES_MAX || (flags != PAGE_BRANCH && flags != PAGE_LEAF) ||
+		page.len < PAGE_HEAD + count * ELEMENT)
+		return -E_FORMAT;
+	for (uint64_t i = 0; i < count; i++) {
+		struct span element = rest(page, PAGE_HEAD + i * ELEMENT);
+		uint64_t at = number(element, 4, 4), key_len = number(element, 8, 4);
+
+		if (flags == PAGE_BRANCH)
+			TRY(walk(reader, page_of(reader, number(element, 8, 8)), visit));
+		else
+			TRY(visit(reader, part(element, at, key_len),
+				part(element, at + key_len, number(element, 12, 4))));
+	}
+	return 0;
+}
+
+static int add_urls(const json_t *list, struct strlist *ret)
+{
+	for (size_t i = 0; i < json_array_size(list); i++)
+		if (json_is_string(json_array_get(list, i)))
+			strlist_add(ret, json_string_value(json_array_get(list, i)));
+	return ret->failed ? -ENOMEM : 0;
+}
+
+/* The ID is taken from the key: jansson has no numbers of 64 bits without a sign. */
+static int visit_member(struct reader *reader, struct span key, struct span value)
+{
+	struct etcd_members *members = &reader->found.members;
+	json_t *json CLEANUP(json_done) = json_loadb(
+		(const char *)value.at, value.len, JSON_DECODE_INT_AS_REAL, NULL);
+	struct etcd_member member = {.name = ""}, *added;
+	char id[17] = "";
+
+	if (!json || !key.len || key.len >= sizeof(id) ||
+		members->count == ETCD_MEMBERS_MAX)
+		return -E_FORMAT;
+	memcpy(id, key.at, key.len);
+	member.id = strtoull(id, NULL, 16);
+	member.learner = json_is_true(json_object_get(json, "isLearner"));
+	(void)str_copy(member.name, sizeof(member.name), json_text_at(json, "name"));
+	TRY(array_append(&members->items, &members->count, &member, sizeof(member)));
+	added = &members->items[members->count - 1];
+	TRY(add_urls(json_object_get(json, "peerURLs"), &added->peer_urls));
+	return add_urls(json_object_get(json, "clientURLs"), &added->client_urls);
+}
+
+static int visit_cluster(struct reader *reader, struct span key, struct span value)
+{
+	char text[16] = "";
+
+	if (!is(key, "clusterVersion") || !value.len || value.len >= sizeof(text))
+		return 0;
+	memcpy(text, value.at, value.len);
+	reader->found.cluster_minor = ETCD_MINOR(etcd_version_of(text));
+	return 0;
+}
+
+/* A small bucket has its page in its value. */
+static int visit_bucket(struct reader *reader, struct span key, struct span value)
+{
+	const uint64_t root = number(value, 0, 8);
+
+	if (!is(key, "members") && !is(key, "cluster"))
+		return 0;
+	return walk(reader, root ? page_of(reader, root) : rest(value, BUCKET_HEAD),
+		is(key, "members") ? visit_member : visit_cluster);
+}
+
+/* 1 more than the transaction of a meta page; 0: it is damaged. The sum is FNV-1a. */
+static uint64_t age_of(struct span meta)
+{
+	uint64_t sum = 14695981039346656037ULL;
+
+	for (size_t i = 0; i < META_SUMMED; i++)
+		sum = (sum ^ number(meta, i, 1)) * 1099511628211ULL;
+	if (number(meta, 0, 4) != META_MAGIC || number(meta, META_SUMMED, 8) != sum)
+		return 0;
+	return number(meta, 48, 8) + 1;
+}
+
+int etcd_database_read(
+	const uint8_t *bytes, size_t len, struct etcd_database *ret, struct err *err)
+{
+	struct reader reader = {.file = {bytes, len}};
+	struct span meta = rest(reader.file, PAGE_HEAD), second;
+	int rc;
+
+	reader.page_size = age_of(meta) ? number(meta, 8, 4) : 4096;
+	second = rest(reader.file, reader.page_size + PAGE_HEAD);
+	if (age_of(second) > age_of(meta))
+		meta = second;
+	rc = age_of(meta)
+		     ? walk(&reader, page_of(&reader, number(meta, 16, 8)), visit_bucket)
+		     : -E_FORMAT;
+	if (rc == 0) {
+		*ret = reader.found;
+		return 0;
+	}
+	etcd_members_done(&reader.found.members);
+	return rc == -ENOMEM
+		       ? err_errno(err, ENOMEM, "list etcd's members")
+		       : err_set(err, E_FORMAT, "it is no database of etcd, or damaged");
+}
+
+static uint64_t take_varint(struct span *message)
+{
+	uint64_t value = 0, byte = 0x80;
+
+	for (unsigned int shift = 0; byte & 0x80 && shift < 64; shift += 7) {
+		byte = number(*message, 0, 1);
+		value |= (byte & 0x7f) << shift;
+		*message = rest(*message, 1);
+	}
+	return value;
+}
+
+struct field {
+	uint64_t value;
+	struct span bytes;
+};
+
+/* A field of a protobuf message that has only numbers and bytes; all zero: it has none. */
+static struct field field_of(struct span message, uint64_t wanted)
+{
+	while (message.len) {
+		const uint64_t tag = take_varint(&message);
+		struct field field = {.value = take_varint(&message)};
+
+		if ((tag & 7) == 2) {
+			field.bytes = part(message, 0, field.value);
+			message = rest(message, field.value);
+		}
+		if (tag >> 3 == wanted)
+			return field;
+	}
+	return (struct field){.value = 0};
+}
+
+/* Field 2 is the method of a Request of v2, and such a Request in an InternalRaftRequest; no
+ * request of v3 has it. An entry of another type than 0 changes the members. */
+static bool is_v2(struct span entry)
+{
+	return !field_of(entry, 1).value &&
+	       field_of(field_of(entry, 4).bytes, 2).bytes.len;
+}
+
+/* A frame has the record's length in 56 bits, and that of the padding in the 3 bits above. */
+void etcd_log_read(const uint8_t *bytes, size_t len, struct etcd_log *log)
+{
+	struct span file = {bytes, len}, record;
+
+	while ((record = part(file, 8, number(file, 0, 7))).len) {
+		const uint64_t type = field_of(record, 1).value;
+		const struct span data = field_of(record, 3).bytes;
+
+		if (type == RECORD_SNAPSHOT && field_of(data, 1).value > log->snapshot)
+			log->snapshot = field_of(data, 1).value;
+		if (type == RECORD_ENTRY && is_v2(data) &&
+			field_of(data, 3).value > log->v2)
+			log->v2 = field_of(data, 3).value;
+		file = rest(file, 8 + record.len + (number(file, 7, 1) & 7));
+	}
+}
+
+unsigned int etcd_version_of(const char *text)
+{
+	const char *name = strrchr(text, '/'), *tag = strchr(name ? name : text, ':');
+	unsigned int minor, patch;
+
+	text = tag ? tag + 1 + (tag[1] == 'v') : text;
+	return sscanf(text, "3.%2u.%3u", &minor, &patch) == 2 && minor < 100 &&
+			       patch < 1000
+		       ? ETCD_VERSION(minor, patch)
+		       : 0;
+}

@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: MIT */
+#include "kube/etcd/local_etcd.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/file.h>
+
+#include "base/fs.h"
+#include "base/fs_copy.h"
+#include "crypto/secret.h"
+#include "formats/json.h"
+#include "kube/assets/manifests.h"
+
+#define ETCD_PKI "/etc/kubernetes/pki/etcd/"
+
+int local_etcd_read_database(
+	const struct env *env, struct etcd_database *ret, struct err *err)
+{
+	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
+	int rc;
+
+	TRY(fs_map(env->target_fd, LOCAL_ETCD_DB, &map, err));
+	rc = etcd_database_read(map.bytes, map.len, ret, err);
+	if (rc < 0 && err)
+		return err_wrap(err, "read '" LOCAL_ETCD_DB "'");
+	return rc;
+}
+
+/* Read, not mapped: a member that runs truncates a file when it begins the next one. */
+int local_etcd_read_log(const struct env *env, struct etcd_log *ret, struct err *err)
+{
+	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+
+	*ret = (struct etcd_log){0, 0};
+	if (fs_glob(env->target_fd, CLAIM_MEMBER_DIR "/wal/*.wal", &paths) < 0)
+		return err_errno(err, ENOMEM, "list etcd's log");
+	for (size_t i = 0; i < paths.count; i++) {
+		struct buf file CLEANUP(buf_done) = BUF_INIT;
+
+		TRY(fs_read(env->target_fd, paths.items[i], 1U << 30, &file, err));
+		etcd_log_read((const uint8_t *)file.bytes, file.len, ret);
+	}
+	return 0;
+}
+
+/* bbolt keeps this lock for as long as it has the file open (bolt_unix.go). */
+bool local_etcd_runs(const struct env *env)
+{
+	int fd CLEANUP(fd_close) = fs_open_file(env->target_fd, LOCAL_ETCD_DB, 0, NULL);
+
+	return fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0;
+}
+
+/* Appends url with another port. */
+static void add_at_port(struct strlist *ret, const char *url, const char *port)
+{
+	const char *colon = strrchr(url, ':');
+
+	strlist_printf(ret, "%.*s:%s", (int)(colon ? colon - url : 0), url, port);
+}
+
+static int list_urls(struct local_etcd *local, struct err *err)
+{
+	const struct etcd_members *members = &local->database.members;
+
+	for (size_t i = 0; i < members->count; i++) {
+		const struct etcd_member *member = &members->items[i];
+
+		if (!member->peer_urls.count ||
+			strlist_has(&member->peer_urls, local->peer_url))
+			continue;
+		if (member->client_urls.count)
+			strlist_add(&local->urls, member->client_urls.items[0]);
+		else
+			add_at_port(&local->urls, member->peer_urls.items[0], "2379");
+	}
+	if (strlist_add(&local->urls, local->client_url) < 0)
+		return err_errno(err, ENOMEM, "list etcd's members");
+	return 0;
+}
+
+static int make_client(struct env *env, struct local_etcd *local, struct err *err)
+{
+	struct call_config config = {
+		.endpoints = &local->urls, .limits = CALL_LIMITS_ONCE};
+	const int fd = env->target_fd;
+
+	TRY(fs_read(fd, ETCD_PKI "ca.crt", FS_TEXT_MAX, &local->ca, err));
+	TRY(fs_read(fd, ETCD_PKI "healthcheck-client.crt", FS_TEXT_MAX,
+		&local->certificate, err));
+	TRY(fs_read(
+		fd, ETCD_PKI "healthcheck-client.key", FS_TEXT_MAX, &local->key, err));
+	config.ca_pem = local->ca.bytes;
+	config.client_cert_pem = local->certificate.bytes;
+	config.client_key_pem = local->key.bytes;
+	return etcd_new(env, &config, &local->client, err);
+}
+
+int local_etcd_open(struct env *env, struct local_etcd *local, struct err *err)
+{
+	TRY(manifest_read(env->target_fd, "", COMPONENT_ETCD, &local->pod, err));
+	local->image = json_text_at(manifest_container(local->pod), "image");
+	local->name = manifest_flag(local->pod, "name");
+	local->peer_url = manifest_flag(local->pod, "initial-advertise-peer-urls");
+	local->client_url = manifest_flag(local->pod, "advertise-client-urls");
+	if (strcmp(manifest_flag(local->pod, "data-dir"), CLAIM_DATA_DIR) != 0)
+		return err_set(err, E_UNSUPPORTED,
+			"etcd's static pod has another --data-dir than '" CLAIM_DATA_DIR
+			"': mount its data there, and correct the pod");
+	TRY(local_etcd_read_database(env, &local->database, err));
+	TRY(list_urls(local, err));
+	return make_client(env, local, err);
+}
+
+void local_etcd_done(struct local_etcd *local)
+{
+	etcd_free(&local->client);
+	json_done(&local->pod);
+	etcd_members_done(&local->database.members);
+	strlist_done(&local->urls);
+	buf_done(&local->ca);
+	buf_done(&local->certificate);
+	secret_done(&local->key);
+}
+
+/* All are taken to have the port of this one. */
+int local_etcd_api_urls(const struct env *env, const struct local_etcd *local,
+	struct strlist *ret, struct err *err)
+{
+	json_t *pod CLEANUP(json_done) = NULL;
+	const char *port;
+
+	TRY(manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, err));
+	port = manifest_flag(pod, "secure-port");
+	for (size_t i = 0; i < local->urls.count; i++)
+		add_at_port(ret, local->urls.items[i], *port ? port : "6443");
+	return ret->failed ? err_errno(err, ENOMEM, "list the API servers") : 0;
+}

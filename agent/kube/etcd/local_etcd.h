@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: MIT */
+/* The etcd member of this machine, as its static pod and its data on the target describe it. */
+#ifndef PROMENADE_KUBE_ETCD_LOCAL_ETCD_H
+#define PROMENADE_KUBE_ETCD_LOCAL_ETCD_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "base/compiler.h"
+#include "base/err.h"
+#include "host/env.h"
+#include "kube/etcd/claim.h"
+#include "kube/etcd/etcd_files.h"
+
+#define LOCAL_ETCD_DB CLAIM_MEMBER_DIR "/snap/db"
+
+/* Begins as all zero, and stays where it is. */
+struct local_etcd {
+	json_t *pod;
+	const char *image, *name, *peer_url, *client_url; /* of the pod */
+	struct etcd_database database;
+	/* The client URL of each other member, and then its own. */
+	struct strlist urls;
+	/* Asks each of these once. It has the certificate of kubeadm's probe of etcd, which every
+	 * control plane has. */
+	struct etcd *client;
+	struct buf ca, certificate, key;
+};
+
+/* Reads pod, data and certificates; connects to nothing yet. While the member runs, its data may
+ * seem damaged for a moment. Caller local_etcd_done()s, also on failure. Errors: E_UNSUPPORTED
+ * (the data are not in CLAIM_DATA_DIR), E_FORMAT, errno. */
+int local_etcd_open(struct env *env, struct local_etcd *local, struct err *err) MUST_USE;
+
+/* Wipes and frees; takes one that is all zero. */
+void local_etcd_done(struct local_etcd *local);
+
+/* Reads the member's database alone. Caller etcd_members_done()s ret->members. Errors:
+ * E_FORMAT, errno. */
+int local_etcd_read_database(
+	const struct env *env, struct etcd_database *ret, struct err *err) MUST_USE;
+
+/* Reads all files of the member's log, 64 MB each. Errors: errno. */
+int local_etcd_read_log(
+	const struct env *env, struct etcd_log *ret, struct err *err) MUST_USE;
+
+/* True while a process has the database open. */
+bool local_etcd_runs(const struct env *env) MUST_USE;
+
+/* Appends the URLs of the API servers, which run beside the members, in the order of urls.
+ * Errors: -ENOMEM. */
+int local_etcd_api_urls(const struct env *env, const struct local_etcd *local,
+	struct strlist *ret, struct err *err) MUST_USE;
+
+#endif

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * What follows an upgrade after the pivot: the node must prove that the new version works
+ * (kube/upgrade/upgrade.h). A unit runs `promenade settle` for that.
+ *
+ * Only time in which the fault can be this machine's counts against it. A worker waits for as
+ * long as no API server answers, and a control plane for as long as the other members of etcd
+ * are too few for a quorum with it.
+ */
+#ifndef PROMENADE_KUBE_UPGRADE_SETTLE_H
+#define PROMENADE_KUBE_UPGRADE_SETTLE_H
+
+#include "base/compiler.h"
+#include "base/err.h"
+#include "host/env.h"
+#include "kube/upgrade/upgrade.h"
+#include "role/role.h"
+
+#define SETTLE_UNIT "promenade-settle.service"
+
+/* Writes the unit to the target and enables it. It stays there, and starts only where there is
+ * something to settle. Errors: errno. */
+int settle_install(const struct env *env, struct err *err) MUST_USE;
+
+/* Waits until the node has been Ready in this boot for some seconds, with all servers of a
+ * control plane. record has the versions that they must have; NULL: any. Blocks for the role's
+ * cluster.timeouts.ready of time that counts, and so without a limit. Errors: E_TIMEOUT with what
+ * is wrong. */
+int settle_await_node(struct env *env, const struct role *role,
+	const struct upgrade_record *record, struct err *err) MUST_USE;
+
+/* For a control plane that has proved itself: upgrades the objects of the cluster, unless another
+ * API server has another version, whose machine will then do so. Blocks until all others have
+ * answered, without a limit. ret_kept is as for upgrade_objects(). 1: this was not the last one.
+ * Errors: those of upgrade_objects() that do not pass by themselves. */
+int settle_cluster(struct env *env, const struct role *role,
+	const struct upgrade_record *record, struct strlist *ret_kept,
+	struct err *err) MUST_USE;
+
+#endif

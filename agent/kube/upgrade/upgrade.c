@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: MIT */
+/* The record of an upgrade, and the files on the target. */
+#include "kube/upgrade/upgrade.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/fs.h"
+#include "base/fs_copy.h"
+#include "crypto/verify.h"
+#include "formats/json.h"
+#include "kube/assets/manifests.h"
+#include "kube/assets/yaml.h"
+#include "kube/etcd/local_etcd.h"
+#include "kube/node/join.h"
+#include "kube/upgrade/merge.h"
+
+static const char *const state_names[] = {[UPGRADE_NONE] = "",
+	[UPGRADE_BEGUN] = "begun",
+	[UPGRADE_TRIAL] = "trial",
+	[UPGRADE_PROVEN] = "proven",
+	[UPGRADE_FAILED] = "failed"};
+
+#define READ(key, member) claim_value(&text, key, ret->member, sizeof(ret->member))
+
+int upgrade_read(const struct env *env, struct upgrade_record *ret, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	char word[16];
+
+	*ret = (struct upgrade_record){.state = UPGRADE_NONE};
+	if (!fs_exists(env->target_fd, UPGRADE_RECORD_PATH))
+		return 0;
+	TRY(fs_read(env->target_fd, UPGRADE_RECORD_PATH, FS_TEXT_MAX, &text, err));
+	claim_value(&text, "state", word, sizeof(word));
+	for (size_t i = 0; i < ARRAY_LEN(state_names); i++)
+		if (strcmp(word, state_names[i]) == 0)
+			ret->state = (enum upgrade_state)i;
+	claim_value(&text, "newKubelet", word, sizeof(word));
+	ret->new_kubelet = *word == '1';
+	READ("from", from.kubernetes);
+	READ("fromEtcd", from.etcd);
+	READ("to", to.kubernetes);
+	READ("toEtcd", to.etcd);
+	READ("role", role);
+	READ("reason", reason);
+	return 0;
+}
+
+int upgrade_write(
+	const struct env *env, const struct upgrade_record *record, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	if (record->state == UPGRADE_NONE)
+		return fs_remove(env->sys, env->target_fd, UPGRADE_RECORD_PATH, err);
+	if (buf_printf(&text,
+		    "state=%s\nfrom=%s\nfromEtcd=%s\nto=%s\ntoEtcd=%s\nnewKubelet=%d\nrole=%s\nreason=%s\n",
+		    state_names[record->state], record->from.kubernetes,
+		    record->from.etcd, record->to.kubernetes, record->to.etcd,
+		    record->new_kubelet, record->role, record->reason) < 0)
+		return err_errno(err, ENOMEM, "write '" UPGRADE_RECORD_PATH "'");
+	return fs_replace(env->sys, env->target_fd, UPGRADE_RECORD_PATH,
+		&(struct fs_content){text.bytes, text.len, 0644}, err);
+}
+
+int upgrade_digest(const char *text, size_t len, char hex[65], struct err *err)
+{
+	json_t *role CLEANUP(json_done) = NULL;
+	char *plain CLEANUP(str_free) = NULL;
+
+	if (yaml_read(text, len, "role", &role, NULL) < 0)
+		return verify_sha256_of(text, len, hex, err);
+	(void)json_object_del(role, "serial");
+	(void)json_object_del(role, "notAfter");
+	plain = json_dumps(role, JSON_SORT_KEYS);
+	return plain ? verify_sha256_of(plain, strlen(plain), hex, err)
+		     : err_errno(err, ENOMEM, "name the role");
+}
+
+int upgrade_target(const struct role *role, const struct upgrade_version *from,
+	struct upgrade_version *ret, struct err *err)
+{
+	const struct role_cluster *cluster = &role->cluster;
+	struct cluster_params params;
+
+	*ret = *from;
+	if (cluster->version)
+		(void)str_copy(
+			ret->kubernetes, sizeof(ret->kubernetes), cluster->version);
+	if (*from->etcd && cluster->images.etcd)
+		(void)str_copy(ret->etcd, sizeof(ret->etcd), cluster->images.etcd);
+	if (!*from->etcd || cluster->images.etcd ||
+		strcmp(ret->kubernetes, from->kubernetes) == 0)
+		return 0;
+	TRY(params_from_role(role, &params, err));
+	TRY(params_finish(&params, err));
+	if (etcd_version_of(params.images.etcd) > etcd_version_of(from->etcd))
+		(void)str_copy(ret->etcd, sizeof(ret->etcd), params.images.etcd);
+	return 0;
+}
+
+int upgrade_params(struct cluster_params *params, const struct role *role,
+	const struct upgrade_version *version, struct err *err)
+{
+	struct cluster_params of_version;
+	struct role other = *role; /* borrows */
+	char text[sizeof(version->kubernetes)];
+
+	other.cluster.version = memcpy(text, version->kubernetes, sizeof(text));
+	TRY(params_from_role(&other, &of_version, err));
+	params->minor = of_version.minor;
+	params->patch = of_version.patch;
+	memcpy(params->version, of_version.version, sizeof(params->version));
+	params->images = of_version.images;
+	(void)str_copy(params->images.etcd, sizeof(params->images.etcd), version->etcd);
+	return params_finish(params, err);
+}
+
+static int make_copy(const struct env *env, const struct strlist *paths, bool has_etcd,
+	struct err *err)
+{
+	TRY(fs_make_private(env->sys, env->target_fd, UPGRADE_DIR, err));
+	for (size_t i = 0; i < paths->count; i++) {
+		struct buf copy CLEANUP(buf_done) = BUF_INIT;
+
+		if (buf_printf(&copy, UPGRADE_FILES "%s", paths->items[i]) < 0)
+			return err_errno(err, ENOMEM, "copy '%s'", paths->items[i]);
+		TRY(fs_copy(env->sys, env->target_fd, paths->items[i], copy.bytes, err));
+	}
+	return has_etcd ? fs_copy(env->sys, env->target_fd, CLAIM_MEMBER_DIR,
+				  UPGRADE_ETCD, err)
+			: 0;
+}
+
+int upgrade_begin(const struct env *env, const struct strlist *paths,
+	struct upgrade_record *record, struct err *err)
+{
+	/* Beside the record of an earlier failure, half a copy would be put back. */
+	TRY(fs_remove(env->sys, env->target_fd, UPGRADE_RECORD_PATH, err));
+	TRY(fs_remove_tree(env->sys, env->target_fd, UPGRADE_DIR, err));
+	if (make_copy(env, paths, *record->from.etcd, err) < 0) {
+		/* It may have filled the disk that etcd needs. */
+		IGNORE_RESULT(
+			fs_remove_tree(env->sys, env->target_fd, UPGRADE_DIR, NULL));
+		return err_wrap(err, "keep a copy of what the upgrade replaces");
+	}
+	record->state = UPGRADE_BEGUN;
+	return upgrade_write(env, record, err);
+}
+
+static int upgrade_pod(const struct env *env, const struct cluster_params params[2],
+	enum component component, struct err *err)
+{
+	json_t *before CLEANUP(json_done) = NULL, *after CLEANUP(json_done) = NULL;
+	json_t *found CLEANUP(json_done) = NULL, *pod CLEANUP(json_done) = NULL;
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	char path[128];
+
+	(void)snprintf(
+		path, sizeof(path), MANIFEST_DIR "/%s.yaml", component_name(component));
+	TRY(manifest_make(&params[0], component, &before, err));
+	TRY(manifest_make(&params[1], component, &after, err));
+	TRY(manifest_read(env->target_fd, UPGRADE_FILES, component, &found, err));
+	pod = merge_upgrade(before, after, found);
+	if (!pod || yaml_write(pod, &text) < 0)
+		return err_errno(err, ENOMEM, "write '%s'", path);
+	return fs_replace(env->sys, env->target_fd, path,
+		&(struct fs_content){text.bytes, text.len, 0600}, err);
+}
+
+static int upgrade_kubelet_config(const struct control_plane *node,
+	const struct cluster_params params[2], struct err *err)
+{
+	json_t *before CLEANUP(json_done) = NULL, *after CLEANUP(json_done) = NULL;
+	json_t *found CLEANUP(json_done) = NULL, *config CLEANUP(json_done) = NULL;
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	TRY(kubelet_config_base(&params[0], &before, err));
+	TRY(kubelet_config_base(&params[1], &after, err));
+	TRY(fs_read(node->config->env->target_fd, UPGRADE_FILES JOIN_KUBELET_CONFIG,
+		FS_TEXT_MAX, &text, err));
+	TRY(yaml_read(buf_text(&text), text.len, JOIN_KUBELET_CONFIG, &found, err));
+	config = merge_upgrade(before, after, found);
+	return config ? control_plane_write_kubelet_config(node, config, err)
+		      : err_errno(err, ENOMEM, "write '" JOIN_KUBELET_CONFIG "'");
+}
+
+int upgrade_control_plane(const struct control_plane *node,
+	const struct upgrade_record *record, struct err *err)
+{
+	struct cluster_params params[2] = {node->params, node->params};
+
+	TRY(upgrade_params(&params[0], node->config->role, &record->from, err));
+	TRY(upgrade_params(&params[1], node->config->role, &record->to, err));
+	for (int i = 0; i < COMPONENT_COUNT; i++)
+		TRY(upgrade_pod(node->config->env, params, (enum component)i, err));
+	return upgrade_kubelet_config(node, params, err);
+}
+
+int upgrade_forget_policies(const struct env *env, struct err *err)
+{
+	TRY(fs_remove(
+		env->sys, env->target_fd, "/var/lib/kubelet/cpu_manager_state", err));
+	return fs_remove(
+		env->sys, env->target_fd, "/var/lib/kubelet/memory_manager_state", err);
+}
+
+static bool etcd_has_moved_on(const struct env *env, const struct upgrade_record *record)
+{
+	struct etcd_database database;
+
+	if (!*record->from.etcd || local_etcd_read_database(env, &database, NULL) < 0)
+		return false;
+	etcd_members_done(&database.members);
+	return database.cluster_minor > ETCD_MINOR(etcd_version_of(record->from.etcd));
+}
+
+int upgrade_go_back(
+	const struct env *env, const struct upgrade_record *record, struct err *err)
+{
+	if (etcd_has_moved_on(env, record))
+		TRY(fs_remove(env->sys, env->target_fd,
+			UPGRADE_FILES MANIFEST_DIR "/etcd.yaml", err));
+	TRY(fs_copy(env->sys, env->target_fd, UPGRADE_FILES, "", err));
+	return fs_remove_tree(env->sys, env->target_fd, UPGRADE_FILES, err);
+}

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The two steps of an upgrade (steps/kube/member_version.h). Step version comes before all that
+ * change the node: it makes the copy, puts it back, or says why the machine keeps its version.
+ * Step upgrade comes after them, and begins the trial.
+ */
+#include <string.h>
+
+#include "base/fs.h"
+#include "steps/kube/cluster_parts.h"
+#include "steps/kube/member_version.h"
+#include "steps/ops.h"
+
+static void upgrade_places(const struct step_context *context UNUSED, struct strlist *ret)
+{
+	strlist_add(ret, UPGRADE_DIR);
+	strlist_add(ret, UPGRADE_RECORD_PATH);
+	strlist_add(ret, "/var/lib/kubelet");
+}
+
+static bool is_under_way(const struct upgrade_record *record)
+{
+	return record->state == UPGRADE_BEGUN || record->state == UPGRADE_TRIAL;
+}
+
+static int version_check(struct step_context *context, const struct step *step UNUSED,
+	struct step_report *ret, struct err *err)
+{
+	const struct role_cluster *cluster = &context->role->cluster;
+	struct upgrade_record record;
+
+	TRY(upgrade_read(context->env, &record, err));
+	if (cluster->upgrades && !is_under_way(&record))
+		strlist_printf(&ret->changes, "copy kubelet%s to '" UPGRADE_DIR "'",
+			cluster_is_control_plane(cluster)
+				? ", static pods and etcd's data"
+				: "");
+	else if (cluster->goes_back &&
+		 (is_under_way(&record) ||
+			 fs_exists(context->env->target_fd, UPGRADE_FILES)))
+		strlist_printf(&ret->changes, "go back from the upgrade to %s",
+			record.to.kubernetes);
+	else if (cluster->goes_back && !cluster->kept[0] && record.state != UPGRADE_NONE)
+		strlist_printf(&ret->changes,
+			"forget the upgrade to %s, which has failed",
+			record.to.kubernetes);
+	if (cluster->kept[0] && !ret->changes.count)
+		step_report_set(ret, STEP_WARN, 0, "%s", cluster->kept);
+	else if (cluster->kept[0])
+		strlist_add(&ret->warnings, cluster->kept);
+	return 0;
+}
+
+/* An upgrade that is given up here has not been judged, so its role may be tried again. */
+static int go_back(const struct step_context *context, struct err *err)
+{
+	const struct env *env = context->env;
+	struct upgrade_record record;
+
+	TRY(upgrade_read(env, &record, err));
+	if (is_under_way(&record)) {
+		record.state = UPGRADE_FAILED;
+		*record.role = '\0';
+		TRY(upgrade_write(env, &record, err));
+	}
+	TRY(upgrade_forget_policies(env, err));
+	TRY(upgrade_go_back(env, &record, err));
+	if (context->role->cluster.kept[0])
+		return 0;
+	TRY(fs_remove_tree(env->sys, env->target_fd, UPGRADE_DIR, err));
+	record.state = UPGRADE_NONE;
+	return upgrade_write(env, &record, err);
+}
+
+static int version_apply(
+	struct step_context *context, const struct step *step UNUSED, struct err *err)
+{
+	const struct buf text = {
+		.bytes = (char *)(uintptr_t)context->role_text, .len = context->role_len};
+
+	if (!context->role->cluster.upgrades)
+		return go_back(context, err);
+	return version_begin(context->env, context->role, &text, err);
+}
+
+const struct step_ops step_version_ops = {.name = "version",
+	.writes_target = true,
+	.places = upgrade_places,
+	.check = version_check,
+	.apply = version_apply};
+
+static int upgrade_step_check(struct step_context *context,
+	const struct step *step UNUSED, struct step_report *ret, struct err *err)
+{
+	struct upgrade_record record;
+	char role[65];
+
+	TRY(upgrade_read(context->env, &record, err));
+	TRY(upgrade_digest(context->role_text, context->role_len, role, err));
+	if (record.state != UPGRADE_TRIAL &&
+		cluster_is_control_plane(&context->role->cluster))
+		strlist_add(&ret->changes,
+			"write the static pods and kubelet's configuration");
+	if (record.state != UPGRADE_TRIAL || strcmp(record.role, role) != 0)
+		strlist_add(&ret->changes, "have the node prove itself after the boot");
+	return 0;
+}
+
+/* During the trial the static pods stay as they are: a person may be correcting them. */
+static int upgrade_step_apply(
+	struct step_context *context, const struct step *step UNUSED, struct err *err)
+{
+	struct upgrade_record record;
+
+	TRY(upgrade_read(context->env, &record, err));
+	if (record.state == UPGRADE_BEGUN &&
+		cluster_is_control_plane(&context->role->cluster))
+		TRY(cluster_control_plane_upgrade(context, &record, err));
+	if (record.state == UPGRADE_BEGUN)
+		TRY(upgrade_forget_policies(context->env, err));
+	TRY(upgrade_digest(context->role_text, context->role_len, record.role, err));
+	record.state = UPGRADE_TRIAL;
+	return upgrade_write(context->env, &record, err);
+}
+
+const struct step_ops step_upgrade_ops = {.name = "upgrade",
+	.writes_target = true,
+	.places = upgrade_places,
+	.check = upgrade_step_check,
+	.apply = upgrade_step_apply};
