@@ -1,0 +1,348 @@
+# SPDX-License-Identifier: MIT
+"""Machines of one cluster over many boots. Each has a root folder, and a network and a mount namespace on one bridge.
+
+A boot is `promenade apply --root` while nothing of the machine runs. Then the commands of its static pods run as
+plain processes, each by the real program of the version that its image names. A thread stands in for kubelet: with
+the node's own certificate it reports the version that is written in the file of kubelet. Needs root.
+
+The cluster begins at OLD and can be upgraded to NEW: from the newest Kubernetes to its next patch, or with
+UPGRADE=minor from the minor and the etcd before it."""
+import contextlib
+import copy
+import ctypes
+import datetime
+import hashlib
+import http.client
+import json
+import os
+import pathlib
+import re
+import shutil
+import ssl
+import subprocess
+import tempfile
+import threading
+import time
+import unittest
+import uuid
+
+import lab
+from worker import TOP, Provision
+
+AGENT = pathlib.Path(os.environ.get("PROMENADE_AGENT", TOP / "build/host/promenade"))
+FAULT = TOP / "build/host/promenade-fault"  # tests/fake/sys_fault.c
+CLONE_NEWNET = 0x40000000
+HUB = "192.0.2.1"
+KUBELET = "usr/local/bin/kubelet"
+DOCUMENT = """apiVersion: promenade/v1
+kind: Cluster
+version: "{version}"
+endpoint: https://192.0.2.11:6443
+exposeCAKeys: true
+machines:
+{machines}"""
+
+
+def until(what, look, limit=120):
+    """What look() gives as soon as that is true."""
+    deadline = time.monotonic() + limit
+    while not (found := look()):
+        if time.monotonic() > deadline:
+            raise AssertionError(f"not after {limit} s: {what}")
+        time.sleep(0.2)
+    return found
+
+
+def sha256(data):
+    return hashlib.sha256(data).hexdigest()
+
+
+class Release:
+    """Programs of one version: from the first of the sets of kube/build.sh that has each."""
+
+    def __init__(self, *sets):
+        self.folders = [lab.binaries(name).resolve() for name in sets]
+        self.version = self.says("kubeadm", "version", "-o", "short").strip().removeprefix("v")
+        self.etcd = f"registry.k8s.io/etcd:{re.search('[0-9.]+', self.says('etcd', '--version')).group()}-0"
+
+    def program(self, name):
+        return next(folder / name for folder in self.folders if (folder / name).exists())
+
+    def says(self, name, *words):
+        return subprocess.run([self.program(name), *words], capture_output=True, text=True, check=True).stdout
+
+
+class Machine:
+    """role is what its next boot gets; a test changes it."""
+
+    def __init__(self, fleet, name, number):
+        self.fleet, self.name, self.address = fleet, name, f"192.0.2.{number}"
+        self.folder = fleet.folder / name
+        self.root = self.folder / "root"
+        self.processes, self.kubelet = {}, None
+        self.make_disk()
+        (self.folder / "boot_id").write_text("")
+        self.holder = subprocess.Popen(
+            ["unshare", "--net", "--mount", "sh", "-ec", 'mount --bind "$1" /proc/sys/kernel/random/boot_id; '
+             "mount -t tmpfs run /run; ip link set lo up; echo ready; exec sleep 86400", "sh", self.folder / "boot_id"],
+            stdout=subprocess.PIPE, text=True, preexec_fn=lab.die_with_parent)
+        if self.holder.stdout.readline() != "ready\n":
+            raise lab.LabError("no namespaces: these tests need root and the package iproute2")
+        subprocess.run(["sh", "-ec", f"ip link add {name} type veth peer name eth0 netns {self.holder.pid};"
+                        f"ip link set {name} master br0 up"], check=True)
+        subprocess.run(self.inside("sh", "-ec", f"ip addr add {self.address}/24 dev eth0; ip link set eth0 up"), check=True)
+        is_worker = not name.startswith("cp")
+        credential = next((fleet.folder / "out/credentials").glob(f"{name}.*"))
+        self.role = {
+            "apiVersion": "promenade/v1", "kind": "Role", "name": name, "match": {"mac": fleet.mac},
+            "node": {"swap": "keep", "pinAddress": False, "engine": {"name": "none"},
+                     "kubelet": {"binary": f"/{KUBELET}", "extraArgs": {"node-ip": self.address}}},
+            "artifacts": [],
+            "cluster": {"action": "bootstrap" if name == "cp1" else "join",
+                        "role": "worker" if is_worker else "control-plane", "endpoint": "https://192.0.2.11:6443",
+                        "endpoints": [f"https://192.0.2.{11 + i}:6443" for i in range(1, fleet.control_planes)],
+                        "caCertHashes": [fleet.pin], "timeouts": {"api": 120, "etcd": 120, "ready": 120},
+                        "credential": {"url": fleet.provision.serve(f"/{credential.name}", credential.read_text())},
+                        **({} if is_worker else {"exposeCAKeys": True, "advertiseAddress": self.address})}}
+        self.ask_for(fleet.old)
+
+    def make_disk(self):
+        shutil.rmtree(self.root, ignore_errors=True)
+        modules = f"lib/modules/{os.uname().release}"
+        for sub in ("etc", "var/lib", "usr/local/bin", "usr/lib/systemd/system", "usr/share/ca-certificates", modules):
+            (self.root / sub).mkdir(parents=True)
+        (self.root / modules / "modules.dep").touch()
+        (self.root / "etc/os-release").write_text("ID=debian\nVERSION_ID=13\n")
+
+    def bring(self, name, url, digest):
+        self.role["artifacts"] = [*(a for a in self.role["artifacts"] if not a["path"].endswith(f"/{name}")),
+                                  {"url": url, "sha256": digest, "path": f"/usr/local/bin/{name}", "mode": "0755"}]
+
+    def bring_programs(self, release, *names):
+        """As artifacts that are in place already, which saves their download."""
+        for name in names:
+            shutil.copy(release.program(name), self.root / "usr/local/bin")
+            self.bring(name, self.fleet.provision.url(f"/{name}"), sha256(release.program(name).read_bytes()))
+
+    def ask_for(self, release, kubelet=None):
+        """Changes the role to a version. kubelet: the text of its file; one that names no version never reports."""
+        text = kubelet or f"v{release.version}"
+        self.bring("kubelet", self.fleet.provision.serve(f"/{text}/kubelet", text), sha256(text.encode()))
+        self.role["cluster"]["version"] = release.version
+        if self.role["cluster"]["role"] != "worker":
+            self.role["cluster"]["images"] = {"etcd": release.etcd}
+
+    def inside(self, *words):
+        return ["nsenter", f"--target={self.holder.pid}", "--net", "--mount", "--", *map(str, words)]
+
+    def begin(self, *words, agent=AGENT, **env):
+        """Starts a command of the agent on this machine's root."""
+        return subprocess.Popen(
+            self.inside(agent, *words, "--root", self.root, "--ca", self.fleet.folder / "https.crt"),
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+            env={**os.environ, "FAULT_EXE": "/bin/true", **{key: str(value) for key, value in env.items()}},
+            preexec_fn=lab.die_with_parent)
+
+    def finish(self, process, status=0, limit=300):
+        """What it has said. status None: any."""
+        try:
+            said = process.communicate(timeout=limit)[0]
+        except subprocess.TimeoutExpired:
+            process.kill()
+            said = process.communicate()[0]
+        if status not in (None, process.returncode) or "Sanitizer" in said or "PRIVATE KEY" in said:
+            raise AssertionError(f"{self.name}: exit status {process.returncode}\n{said}")
+        return said
+
+    def run(self, *words, status=0, **how):
+        return self.finish(self.begin(*words, **how), status)
+
+    def apply(self, agent=FAULT, **how):
+        """The fault agent without a fault is the agent, but installs a small file for itself."""
+        (self.folder / "role.yaml").write_text(json.dumps(self.role, indent=1))
+        return self.run("apply", self.folder / "role.yaml", agent=agent, **how)
+
+    def boot(self, **how):
+        """Cuts the power, applies the role, and starts the OS. Returns what the agent has said."""
+        self.stop()
+        said = self.apply(**how)
+        self.start()
+        return said
+
+    def pod(self, name):
+        """The command of a static pod, for this root."""
+        text = self.read(f"etc/kubernetes/manifests/{name}.yaml")
+        image = re.search(r"^    image: (\S+)", text, re.MULTILINE).group(1)
+        flags = [word.strip("'\"").replace("=/etc/", f"={self.root}/etc/").replace("=/var/", f"={self.root}/var/")
+                 for word in re.findall(r"^    - (['\"]?--.*)$", text, re.MULTILINE)]
+        for release in self.fleet.releases:
+            if image == release.etcd or image.endswith(f":v{release.version}"):
+                return [release.program(name), *flags]
+        return ["false"]  # nobody has that image
+
+    def start_pod(self, name):
+        with (self.folder / f"{name}.log").open("ab") as log:
+            self.processes[name] = subprocess.Popen(self.inside(*self.pod(name)), stdin=subprocess.DEVNULL, stdout=log,
+                                                    stderr=log, preexec_fn=lab.die_with_parent)
+
+    def start(self, pods=lab.COMPONENTS):
+        """Servers that end are started again, as kubelet does it, but for those that stop_pod() has ended."""
+        (self.folder / "boot_id").write_text(f"{uuid.uuid4()}\n")
+        for name in pods:
+            if self.exists(f"etc/kubernetes/manifests/{name}.yaml"):
+                self.start_pod(name)
+        over = threading.Event()
+        self.kubelet = (threading.Thread(target=self.be_kubelet, args=(over, self.read(KUBELET)), daemon=True), over)
+        self.kubelet[0].start()
+
+    def be_kubelet(self, over, version):
+        while not over.wait(1):
+            with self.fleet.lock:
+                for name, process in list(self.processes.items()):
+                    if process.poll() is not None:
+                        self.start_pod(name)
+            now = datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+            status = {"nodeInfo": {"kubeletVersion": version, "bootID": (self.folder / "boot_id").read_text().strip()},
+                      "addresses": [{"type": "InternalIP", "address": self.address}],
+                      "conditions": [{"type": "Ready", "status": "True", "lastHeartbeatTime": now}]}
+            if version.startswith("v"):
+                with contextlib.suppress(OSError):
+                    pem = self.root / os.readlink(self.root / "var/lib/kubelet/pki/kubelet-client-current.pem")[1:]
+                    self.fleet.request("PATCH", f"/api/v1/nodes/{self.name}/status", {"status": status}, pem=pem, limit=2)
+
+    def stop_pod(self, name):
+        with self.fleet.lock:
+            process = self.processes.pop(name)
+        process.kill()
+        process.wait()
+
+    def stop(self):
+        """Cuts the power."""
+        if self.kubelet:
+            self.kubelet[1].set()
+        for name in list(self.processes):
+            self.stop_pod(name)
+        if self.kubelet:
+            self.kubelet[0].join()
+        self.kubelet = None
+
+    def await_api(self):
+        until(f"{self.name} serves", lambda: self.fleet.request("GET", "/readyz", at=self)[0] == 200)
+
+    def join(self):
+        """The first boot, until the machine is a whole member."""
+        if self.role["cluster"]["action"] == "bootstrap":
+            self.bring_programs(self.fleet.old, "etcd", "kube-apiserver")
+        self.boot()
+        if self.exists("etc/promenade/promote"):
+            subprocess.run(self.inside(AGENT, "promote", "--root", self.root), check=True, capture_output=True, timeout=300)
+        if self.processes:
+            self.await_api()
+        return self
+
+    def etcdctl(self, *words, check=True):
+        pki = self.root / "etc/kubernetes/pki/etcd"
+        return subprocess.run(
+            [self.fleet.old.program("etcdctl"), f"--endpoints=https://{self.address}:2379", f"--cacert={pki}/ca.crt",
+             f"--cert={pki}/healthcheck-client.crt", f"--key={pki}/healthcheck-client.key", *map(str, words)],
+            capture_output=True, text=True, check=check, timeout=60).stdout
+
+    def exists(self, path):
+        return os.path.lexists(self.root / path)
+
+    def read(self, path):
+        return (self.root / path).read_text()
+
+    def edit(self, path, old, new):
+        text = self.read(path)
+        if old not in text:
+            raise AssertionError(f"no '{old}' in {path}")
+        (self.root / path).write_text(text.replace(old, new, 1))
+
+    @contextlib.contextmanager
+    def other_role(self):
+        """The role is as before afterwards."""
+        role = copy.deepcopy(self.role)
+        try:
+            yield self.role
+        finally:
+            self.role = role
+
+    def close(self):
+        self.stop()
+        self.holder.kill()
+        self.holder.wait()
+        self.holder.stdout.close()
+
+
+class Fleet:
+    """Machines with blank disks, by name: cp1 makes the cluster, cp2 and on join it, all others are workers. The thread
+    that makes it moves into the namespace of the bridge until close()."""
+
+    def __init__(self, *names):
+        if os.environ.get("UPGRADE") == "minor":
+            self.old, self.new = Release("previous"), Release("newest")
+        else:
+            self.old, self.new = Release("newest"), Release("patch", "newest")
+        self.releases, self.lock, self.machines = [self.old, self.new], threading.Lock(), {}
+        self.control_planes = sum(name.startswith("cp") for name in names)
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="fleet."))
+        facts = subprocess.run([AGENT, "facts"], capture_output=True, text=True, check=True).stdout
+        self.mac = re.search("mac=(.*)", facts).group(1)
+        (self.folder / "cluster.yaml").write_text(DOCUMENT.format(version=self.old.version, machines="".join(
+            f"- {{name: {name}, match: {{serial: {name}}}, role: {'control-plane' if name.startswith('cp') else 'worker'}, "
+            f"bootstrap: {str(name == 'cp1').lower()}}}\n" for name in names)))
+        subprocess.run([AGENT, "render", "--cluster", self.folder / "cluster.yaml", "--out", self.folder / "out"],
+                       check=True, capture_output=True)
+        self.pin = lab.ca_hash(self.folder / "out/pki/ca.crt")
+        (self.folder / "admin.pem").write_bytes(lab.client_of(self.folder / "out/admin.conf"))
+        self.home = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
+        if ctypes.CDLL(None).unshare(CLONE_NEWNET):
+            raise lab.LabError("no network namespace: these tests need root")
+        subprocess.run(["sh", "-ec", f"ip link set lo up; ip link add br0 up type bridge; ip addr add {HUB}/24 dev br0;"
+                        "ip link set br0 address 02:00:00:00:00:01"], check=True)
+        self.provision = Provision(self.folder, HUB)
+        for i, name in enumerate(names):
+            self.machines[name] = Machine(self, name, 10 + int(name[2:]) if name.startswith("cp") else 100 + i)
+
+    def request(self, method, path, body=None, *, at=None, pem=None, limit=20):
+        """(status, object or text) from the API server of a machine, or from any that answers; status 0: none does."""
+        context = ssl.create_default_context(cafile=self.folder / "out/pki/ca.crt")
+        context.load_cert_chain(pem or self.folder / "admin.pem")
+        kind = "application/strategic-merge-patch+json" if method == "PATCH" else "application/json"
+        for machine in [at] if at else [m for m in list(self.machines.values()) if "kube-apiserver" in m.processes]:
+            server = http.client.HTTPSConnection(machine.address, 6443, timeout=limit, context=context)
+            with contextlib.suppress(OSError, http.client.HTTPException), contextlib.closing(server):
+                server.request(method, path, None if body is None else json.dumps(body), {"Content-Type": kind})
+                answer = server.getresponse()
+                text = answer.read().decode()
+                return answer.status, json.loads(text) if text.startswith("{") else text
+        return 0, None
+
+    def api(self, method, path, body=None):
+        """The object of a request that must succeed."""
+        status, found = self.request(method, path, body)
+        if status not in (200, 201):
+            raise AssertionError(f"{method} {path}: {status} {found}")
+        return found
+
+    def close(self):
+        for machine in self.machines.values():
+            machine.close()
+        self.provision.close()
+        ctypes.CDLL(None).setns(self.home, CLONE_NEWNET)
+        os.close(self.home)
+        shutil.rmtree(self.folder)
+
+
+class FleetCase(unittest.TestCase):
+    """Tests on one cluster of MACHINES, which have joined. Its machines are attributes by their names. The tests run in
+    the order of their names, and each leaves the cluster so that any later one can run."""
+    MACHINES = ()
+
+    @classmethod
+    def setUpClass(cls):
+        cls.fleet = Fleet(*cls.MACHINES)
+        cls.addClassCleanup(cls.fleet.close)
+        for name, machine in cls.fleet.machines.items():
+            setattr(cls, name, machine.join())
