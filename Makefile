@@ -26,7 +26,7 @@ WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wstrict-prototypes \
 CPPFLAGS_all := -D_GNU_SOURCE -Iagent -I$(BUILD)/generated
 CFLAGS_all := -std=c11 $(WARNINGS) -fstack-protector-strong \
 	-ffile-prefix-map=$(CURDIR)/= -fno-common
-CFLAGS_musl := -Os -g0 -fPIE -ffunction-sections -fdata-sections -D_FORTIFY_SOURCE=0
+CFLAGS_musl := -Os -g0 -fPIE -ffunction-sections -fdata-sections -fno-asynchronous-unwind-tables -D_FORTIFY_SOURCE=0
 CFLAGS_host := -O1 -g -fsanitize=address,undefined -fno-sanitize-recover=undefined \
 	-fno-omit-frame-pointer
 # Truncation of texts for people is meant, and the compiler's guess at it depends on -O.
