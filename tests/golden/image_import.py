@@ -24,7 +24,7 @@ cluster:
   archives:
 {archives}
 """
-# $1 the node's folder. Two runs: the second one has nothing to do.
+# $1 the node's folder. Three runs: the second one has nothing to do, and the list of the third lacks an image.
 IMPORT = """
 mount --bind "$1/var/lib/promenade" /mnt
 for d in /var/lib /run /opt; do mount -t tmpfs none "$d"; done
@@ -35,6 +35,9 @@ for i in $(seq 300); do [ ! -S /run/containerd/containerd.sock ] || break; sleep
 sh "$1/etc/promenade/import-images" >&2
 sh "$1/etc/promenade/import-images" >&2
 ctr -n k8s.io images check
+grep -v /plain: /var/lib/promenade/images/list >/run/list && mount --bind /run/list /var/lib/promenade/images/list
+sh "$1/etc/promenade/import-images" >&2
+ctr -n k8s.io images ls | grep -v pinned=pinned | sed '1d; s/ .*//; s/^/not pinned: /' >&2
 kill $!
 wait
 """
@@ -189,7 +192,8 @@ def check_import(tree, node):
                           env={**os.environ, "PATH": f"{tree / 'usr/bin'}:{os.environ['PATH']}"})
     rows = [line.split() for line in done.stdout.splitlines()[1:]]
     want = {f"a.example/{name}:1" for _, names, _ in CASES for name in names}
-    if {row[0] for row in rows} != want or {row[3] for row in rows} != {"complete"}:
+    if {row[0] for row in rows} != want or {row[3] for row in rows} != {"complete"} or [
+            line for line in done.stderr.splitlines() if "not pinned" in line] != ["not pinned: a.example/plain:1"]:
         raise AssertionError(done.stdout + done.stderr)
 
 

@@ -69,6 +69,13 @@ static const char script_text[] =
 	"	[ $failed = 0 ] || drop \"$name\"\n"
 	"	ctr --namespace k8s.io images label \"$name\" io.cri-containerd.pinned=pinned </dev/null >/dev/null || failed=1\n"
 	"done <\"$dir/list\"\n"
+	"\n"
+	"# Those of an earlier list are left to the garbage collection, or each upgrade would fill the disk.\n"
+	"[ ! -f \"$dir/pinned\" ] || while read -r archive digest name; do\n"
+	"	cut -d ' ' -f 3 \"$dir/list\" | grep -qxF -- \"$name\" ||\n"
+	"		ctr --namespace k8s.io images label \"$name\" io.cri-containerd.pinned= </dev/null >/dev/null\n"
+	"done <\"$dir/pinned\"\n"
+	"cmp -s \"$dir/list\" \"$dir/pinned\" || cp \"$dir/list\" \"$dir/pinned\"\n"
 	"exit $failed\n";
 
 /* kubelet starts after it, also when it fails: images that could not be imported may still be
