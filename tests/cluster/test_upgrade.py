@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: MIT
 """Upgrades by a new role and a boot, on the machines of fleet.py."""
 import contextlib
+import copy
 import json
 import os
 import re
 import shutil
 import signal
+import subprocess
 import time
 
+import debian
 import fleet
+import lab
 from fleet import KUBELET, until
 
 RECORD, COPY = "etc/promenade/upgrade", "var/lib/promenade/upgrade"
@@ -184,6 +188,61 @@ class Three(UpgradeCase):
         self.assertIn("workers may follow", cp3.run("settle"))
         self.assertTrue(self.image_of(PROXY).endswith(f":v{new.version}"))
         self.upgrade(self.w1)
+
+
+class Etcd(UpgradeCase):
+    """From etcd 3.5 to 3.7, by Debian's 3.5.16, whose program also runs under the tag 3.5.24."""
+
+    def release(self, folder, tag):
+        release = copy.copy(self.fleet.old)
+        release.folders, release.etcd = [folder, *release.folders], f"registry.k8s.io/etcd:{tag}-0"
+        self.fleet.releases.append(release)
+        return release
+
+    @classmethod
+    def setUpClass(cls):
+        cls.folders = debian.package("trixie", "etcd-server") / "usr/bin", lab.binaries("previous"), lab.binaries("newest")
+        cls.fleet = fleet.Fleet("cp1")
+        cls.addClassCleanup(cls.fleet.close)
+
+    def test_minor_by_minor(self):
+        cp1, (debian_bin, previous, newest) = self.fleet.machines["cp1"], self.folders
+        self.fleet.releases[:] = []
+        v3_5_16, v3_5_24, v3_6, v3_7 = (self.release(folder, tag) for folder, tag in (
+            (debian_bin, "3.5.16"), (debian_bin, "3.5.24"), (previous, "3.6.17"), (newest, "3.7.3")))
+        for library in re.findall(r"/\S+", subprocess.run(["ldd", debian_bin / "etcd"], capture_output=True, text=True,
+                                                          check=False).stdout):
+            (cp1.root / library[1:]).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(library, cp1.root / library[1:])
+        self.fleet.old = v3_5_16
+        cp1.ask_for(v3_5_16)
+        cp1.join().etcdctl("put", "from", "3.5")
+
+        def go(release, refusal=None):
+            cp1.ask_for(release)
+            said = cp1.boot()
+            if refusal:
+                self.keeps(cp1, said, refusal)
+            else:
+                self.assertIn("step=upgrade state=done", said)
+                self.assertIn("step=settle state=done", cp1.run("settle"))
+            cp1.await_api()
+
+        go(v3_6, "with a member on etcd 3.5.16")
+        go(v3_5_24)
+        go(v3_7, "cannot go from 3.5 to 3.7 at once")
+        go(v3_6)
+        self.assertNotIn("--experimental-", cp1.read(ETCD))
+        cp1.stop()
+        # What the next refusal prevents.
+        data = shutil.copytree(cp1.root / "var/lib/etcd", self.fleet.folder / "data")
+        crash = subprocess.run(cp1.inside(v3_7.program("etcd"), *cp1.pod("etcd")[1:], f"--data-dir={data}"),
+                               capture_output=True, text=True, timeout=60, check=False)
+        self.assertIn("panic", crash.stderr)
+        cp1.edit(ETCD, "--snapshot-count=10000", "--snapshot-count=50")
+        go(v3_7, "etcd's log still has entries of 3.5")
+        go(v3_7)
+        self.assertEqual(cp1.etcdctl("get", "--print-value-only", "from"), "3.5\n")
 
 
 class Killed(UpgradeCase):

@@ -98,6 +98,9 @@ static int make_client(struct env *env, struct local_etcd *local, struct err *er
 
 int local_etcd_open(struct env *env, struct local_etcd *local, struct err *err)
 {
+	if (!fs_exists(env->target_fd, MANIFEST_DIR "/etcd.yaml"))
+		return err_set(err, E_UNSUPPORTED,
+			"this machine has no static pod of etcd, and the agent looks after no external etcd: use kubeadm and etcdctl");
 	TRY(manifest_read(env->target_fd, "", COMPONENT_ETCD, &local->pod, err));
 	local->image = json_text_at(manifest_container(local->pod), "image");
 	local->name = manifest_flag(local->pod, "name");

@@ -29,7 +29,7 @@ struct local_etcd {
 
 /* Reads pod, data and certificates; connects to nothing yet. While the member runs, its data may
  * seem damaged for a moment. Caller local_etcd_done()s, also on failure. Errors: E_UNSUPPORTED
- * (the data are not in CLAIM_DATA_DIR), E_FORMAT, errno. */
+ * (there is no pod, or the data are not in CLAIM_DATA_DIR), E_FORMAT, errno. */
 int local_etcd_open(struct env *env, struct local_etcd *local, struct err *err) MUST_USE;
 
 /* Wipes and frees; takes one that is all zero. */
