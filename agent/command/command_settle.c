@@ -1,18 +1,28 @@
 /* SPDX-License-Identifier: MIT */
 /* `promenade settle`: run by a unit after the boot of an upgrade (kube/upgrade/settle.h). */
-#include <stdio.h>
+#include <string.h>
 
 #include "base/fs.h"
 #include "command/service.h"
 #include "kube/upgrade/settle.h"
 #include "steps/kube/member_version.h"
 
-/* The files are put back here, because the next boot may not be a netboot. */
+/* The files are put back here, because the next boot may not be a netboot. Where /usr is
+ * read-only, only a netboot can do it. The boot in which the upgrade has failed ends with a
+ * reboot, however often this is killed, and no later one does. */
 static int go_back(
 	struct service *service, const struct upgrade_record *record, struct err *err)
 {
-	TRY(upgrade_go_back(&service->node.env, record, err));
-	TRY(upgrade_forget_policies(&service->node.env, err));
+	const struct env *env = &service->node.env;
+	int rc = upgrade_go_back(env, record, err);
+
+	if (rc == 0)
+		rc = upgrade_forget_policies(env, err);
+	if (strcmp(record->boot, service->journal.boot_id) != 0)
+		return rc < 0 ? err_wrap(err, "boot from the network to go back") : 0;
+	if (rc < 0)
+		service_tell(
+			service, REPORT_WARN, "%s; a netboot does the rest", err->text);
 	service_tell(service, REPORT_FAIL,
 		"the upgrade to %s has failed, and the machine reboots into the version that it had: %s; a role that is changed is tried again",
 		record->to.kubernetes, record->reason);
@@ -31,6 +41,7 @@ static int judge(struct service *service, struct upgrade_record *record, struct 
 		why = (struct err)ERR_INIT;
 	record->state = why.code ? UPGRADE_FAILED : UPGRADE_PROVEN;
 	(void)str_copy(record->reason, sizeof(record->reason), why.text);
+	(void)str_copy(record->boot, sizeof(record->boot), service->journal.boot_id);
 	return upgrade_write(&node->env, record, err);
 }
 
@@ -42,8 +53,11 @@ static int finish(struct service *service, struct upgrade_record *record, struct
 	int rc = 1;
 
 	TRY(fs_remove_tree(env->sys, env->target_fd, UPGRADE_DIR, err));
-	TRY(fs_remove(env->sys, env->target_fd, VERSION_ROLE_PATH, err));
-	if (*record->to.etcd)
+	/* A later boot may have brought a role that the machine does not have yet. */
+	if (node->role.cluster.version &&
+		strcmp(node->role.cluster.version, record->to.kubernetes) == 0)
+		TRY(fs_remove(env->sys, env->target_fd, VERSION_ROLE_PATH, err));
+	if (node->role.cluster.role != ROLE_NODE_WORKER)
 		rc = settle_cluster(&node->env, &node->role, record, &kept, err);
 	if (rc < 0)
 		return rc;
@@ -66,8 +80,14 @@ static int settle(
 	TRY(upgrade_read(env, &record, err));
 	if (record.state == UPGRADE_BEGUN || record.state == UPGRADE_TRIAL)
 		TRY(judge(service, &record, err));
-	if (record.state == UPGRADE_FAILED && fs_exists(env->target_fd, UPGRADE_FILES))
+	if (record.state == UPGRADE_FAILED &&
+		(fs_exists(env->target_fd, UPGRADE_FILES) ||
+			strcmp(record.boot, service->journal.boot_id) == 0))
 		return go_back(service, &record, err);
+	if (record.state == UPGRADE_NONE &&
+		service->node.role.cluster.role != ROLE_NODE_WORKER &&
+		settle_find_rest(&service->node.env, &record, err) < 0)
+		return err->code;
 	return record.state == UPGRADE_PROVEN ? finish(service, &record, err) : 0;
 }
 

@@ -14,6 +14,7 @@
 #include "base/fs.h"
 #include "kube/images/image_archive.h"
 #include "kube/control/promote.h"
+#include "kube/upgrade/settle.h"
 #include "host/systemd.h"
 #include "steps/artifact_step.h"
 #include "steps/containers/engine_parts.h"
@@ -21,7 +22,7 @@
 #include "steps/time.h"
 
 /* Beside the role's units. */
-#define OWN_SERVICES 7
+#define OWN_SERVICES 8
 
 /* A unit and the file that it reads when it starts. */
 struct service {
@@ -100,6 +101,8 @@ static int list_services(
 		add_service(ret, unit, ret->time_config);
 		ret->items[ret->count - 1].starts_alone = true;
 	}
+	if (context->role->cluster.upgrades)
+		add_service(ret, SETTLE_UNIT, NULL);
 	if (fs_exists(env->target_fd, PROMOTE_PATH))
 		add_service(ret, PROMOTE_UNIT, NULL);
 	if (has_kubelet(env))

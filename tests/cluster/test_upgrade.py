@@ -57,6 +57,9 @@ class One(UpgradeCase):
         with self.cp1.other_role():
             self.cp1.ask_for(self.fleet.new)
             self.keeps(self.cp1, self.cp1.apply(), "while kubelet and etcd do not run: reboot")
+        with self.w1.other_role():
+            self.w1.bring("kubelet", self.fleet.provision.serve("/v1.99.0/kubelet", "v1.99.0"), fleet.sha256(b"v1.99.0"))
+            self.keeps(self.w1, self.w1.apply(), "is of 1.99 by its URL")
 
     def test_2_refused_before_any_write(self):
         old, cp1, before = self.fleet.old, self.cp1, files_of(self.cp1)
@@ -90,6 +93,9 @@ class One(UpgradeCase):
             cp1.apply()
             cp1.start(("etcd",))
             until("a write", lambda: cp1.etcdctl("put", "during", "the trial", check=False))
+            with cp1.other_role():
+                cp1.ask_for(self.fleet.old)
+                self.assertIn("reboot the machine with this role", cp1.apply(status=3))
             self.assertRegex(cp1.run("settle"), "has failed, and the machine reboots into .*: kube-apiserver: ")
             after = files_of(cp1)
             if self.fleet.new.etcd != self.fleet.old.etcd:
@@ -185,7 +191,16 @@ class Three(UpgradeCase):
         cp2.start()
         cp3.role["cluster"]["timeouts"]["ready"] = 120
         cp3.boot()
-        self.assertIn("workers may follow", cp3.run("settle"))
+        # As if cp1 could still go back; and cp3 dies before it has upgraded the add-ons.
+        cp1.await_api()
+        self.fleet.api("PATCH", "/api/v1/nodes/cp1", {"metadata": {"annotations": {"promenade/on-trial": new.version}}})
+        settle = cp3.begin("settle")
+        until("its proof", lambda: "state=proven" in cp3.read(RECORD))
+        time.sleep(3)
+        settle.kill()
+        cp3.finish(settle, None)
+        self.assertTrue(self.image_of(PROXY).endswith(f":v{old.version}"))
+        self.assertIn("workers may follow", cp1.run("settle"))
         self.assertTrue(self.image_of(PROXY).endswith(f":v{new.version}"))
         self.upgrade(self.w1)
 
@@ -300,9 +315,11 @@ class Killed(UpgradeCase):
 
         def has_gone_back():
             if "state=trial" not in cp1.read(RECORD):
+                self.assertIn("reboots into", cp1.run("settle"))
                 self.keeps(cp1, cp1.apply(), "it went back from there")
                 self.assertEqual(files_of(cp1), old_files)
 
+        (cp1.folder / "boot_id").write_text("one boot\n")
         for first, second in ((goes_on, is_taken_back), (is_taken_back, goes_on)):
             self.at_each_effect(old_disk, lambda n: cp1.begin("apply", role, agent=fleet.FAULT, FAULT_KILL_AT=n), first, second)
         self.at_each_effect(new_disk, lambda n: cp1.begin("settle", agent=fleet.FAULT, FAULT_KILL_AT=n), has_gone_back)

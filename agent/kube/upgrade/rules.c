@@ -24,7 +24,7 @@ static int judge_worker(const struct rules_facts *facts, struct err *err)
 {
 	if (facts->to > facts->api.oldest)
 		return err_set(err, E_NOT_YET,
-			"the cluster is on 1.%u, and kubelet must not be newer: upgrade all control planes first",
+			"the cluster is on 1.%u, and kubelet must not be newer: upgrade all control planes first; if they are, run 'promenade settle' on one",
 			facts->api.oldest);
 	if (facts->to < facts->from &&
 		facts->to + kubelet_lag(facts->to) < facts->api.newest)

@@ -8,6 +8,7 @@
 #include "base/fs.h"
 #include "formats/json.h"
 #include "kube/api/client.h"
+#include "kube/api/shared_config.h"
 #include "kube/etcd/local_etcd.h"
 
 #define PAUSE_MS 1000U
@@ -17,28 +18,58 @@
 /* What a look finds, beside 0 and the error of a fault of this machine. */
 #define FAULT_ELSEWHERE 1
 
-static const char unit_text[] = "[Unit]\n"
-				"Description=Whether the node works after its upgrade\n"
-				"Documentation=man:promenade(8)\n"
-				"ConditionPathExists=|" UPGRADE_RECORD_PATH "\n"
-				"After=kubelet.service\n"
-				"StartLimitIntervalSec=0\n"
-				"\n"
-				"[Service]\n"
-				"ExecStart=/usr/local/sbin/promenade settle\n"
-				"Restart=on-failure\n"
-				"RestartSec=60\n"
-				"\n"
-				"[Install]\n"
-				"WantedBy=multi-user.target\n";
+/* On the Node of a control plane that may still go back: workers must not follow it yet. */
+#define ON_TRIAL "promenade/on-trial"
+
+/* Not after kubelet.service: its start may wait for ever, for the import of images. */
+static const char unit_text[] =
+	"[Unit]\n"
+	"Description=Whether the node works after its upgrade\n"
+	"Documentation=man:promenade(8)\n"
+	"ConditionPathExists=|" UPGRADE_RECORD_PATH "\n"
+	"After=network.target promenade.service promenade-behind.service\n"
+	"StartLimitIntervalSec=0\n"
+	"\n"
+	"[Service]\n"
+	"ExecStart=/usr/local/sbin/promenade settle\n"
+	"Restart=on-failure\n"
+	"RestartSec=60\n"
+	"\n"
+	"[Install]\n"
+	"WantedBy=multi-user.target\n";
 
 int settle_install(const struct env *env, struct err *err)
 {
-	TRY(fs_replace(env->sys, env->target_fd, "/etc/systemd/system/" SETTLE_UNIT,
+	TRY(fs_replace(env->sys, env->target_fd, SETTLE_UNIT_PATH,
 		&(struct fs_content){unit_text, strlen(unit_text), 0644}, err));
-	return fs_replace_link(env->sys, env->target_fd,
-		"/etc/systemd/system/multi-user.target.wants/" SETTLE_UNIT,
-		"../" SETTLE_UNIT, err);
+	return fs_replace_link(
+		env->sys, env->target_fd, SETTLE_LINK_PATH, "../" SETTLE_UNIT, err);
+}
+
+/* An administrator's client of all API servers of a control plane's cluster; the last URL is its own. */
+static int open_servers(struct env *env, struct client *client, struct err *err)
+{
+	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
+	struct strlist urls CLEANUP(strlist_done) = STRLIST_INIT;
+
+	TRY(local_etcd_open(env, &local, err));
+	TRY(local_etcd_api_urls(env, &local, &urls, err));
+	return client_open(env, CLIENT_ADMIN, urls.items, urls.count, client, err);
+}
+
+/* version NULL takes the mark away. */
+static int mark_trial(
+	struct env *env, const char *name, const char *version, struct err *err)
+{
+	struct client client CLEANUP(client_done) = {.api = NULL};
+	json_t *patch CLEANUP(json_done) =
+		json_pack("{s:{s:{s:s?}}}", "metadata", "annotations", ON_TRIAL, version);
+	char path[128];
+
+	(void)snprintf(path, sizeof(path), "/api/v1/nodes/%s", name);
+	TRY(open_servers(env, &client, err));
+	return patch ? api_patch(client.api, API_PATCH_MERGE, path, patch, NULL, err)
+		     : err_errno(err, ENOMEM, "mark the Node");
 }
 
 static bool is_ready(const json_t *status)
@@ -177,12 +208,16 @@ int settle_await_node(struct env *env, const struct role *role,
 		.since_ms = env->now_ms(),
 		.seen = err->text};
 	uint64_t left_ms = 1000ULL * role->cluster.timeouts.ready, bad_ms = wait.since_ms;
+	bool is_unmarked = record && role->cluster.role != ROLE_NODE_WORKER;
 
 	for (uint64_t last_ms = wait.since_ms, now_ms;; last_ms = now_ms) {
 		int rc = role->cluster.role == ROLE_NODE_WORKER
 				 ? 0
 				 : look_at_control_plane(env, record, err);
 
+		if (is_unmarked)
+			is_unmarked = mark_trial(env, role->name, record->to.kubernetes,
+					      &(struct err)ERR_INIT) < 0;
 		if (rc == 0)
 			rc = look_at_node(env, role, record, err);
 		now_ms = env->now_ms();
@@ -200,28 +235,66 @@ int settle_await_node(struct env *env, const struct role *role,
 	}
 }
 
+static int refuse_trial(void *version, const json_t *node, struct err *err)
+{
+	const json_t *metadata = json_object_get(node, "metadata");
+	const char *name = json_text_at(metadata, "name");
+
+	if (strcmp(json_text_at(json_object_get(metadata, "annotations"), ON_TRIAL),
+		    version) != 0)
+		return 0;
+	return err_set(err, E_NOT_YET,
+		"'%.63s' has not proved itself yet; if it is gone, run 'kubectl delete node %.63s'",
+		name, name);
+}
+
 static int try_cluster(struct env *env, const struct role *role,
 	const struct upgrade_record *record, struct strlist *ret_kept, struct err *err)
 {
-	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
-	struct strlist urls CLEANUP(strlist_done) = STRLIST_INIT;
 	struct client client CLEANUP(client_done) = {.api = NULL};
 	int rc = 0;
 
-	TRY(local_etcd_open(env, &local, err));
-	TRY(local_etcd_api_urls(env, &local, &urls, err));
-	TRY(client_open(env, CLIENT_ADMIN, &urls.items[urls.count - 1], 1, &client, err));
+	TRY(open_servers(env, &client, err));
+	TRY(mark_trial(env, role->name, NULL, err));
 	TRY(upgrade_rights(client.api, role, record, err));
-	for (size_t i = 0; i + 1 < urls.count; i++) {
+	for (size_t i = 0; i + 1 < client.urls.count; i++) {
 		char version[API_VERSION_SIZE];
 
-		if (client_version_at(env, CLIENT_ADMIN, urls.items[i], version, err) < 0)
+		if (client_version_at(
+			    env, CLIENT_ADMIN, client.urls.items[i], version, err) < 0)
 			rc = err->code;
 		else if (!params_is_version(version, record->to.kubernetes))
 			return 1;
 	}
+	if (rc < 0)
+		return rc;
+	TRY(api_each(client.api,
+		"/api/v1/nodes?labelSelector=node-role.kubernetes.io%2Fcontrol-plane",
+		refuse_trial, (void *)(uintptr_t)record->to.kubernetes, err));
 	strlist_done(ret_kept);
-	return rc < 0 ? rc : upgrade_objects(client.api, role, record, ret_kept, err);
+	return upgrade_objects(client.api, role, record, ret_kept, err);
+}
+
+int settle_find_rest(struct env *env, struct upgrade_record *ret, struct err *err)
+{
+	struct client client CLEANUP(client_done) = {.api = NULL};
+	json_t *config CLEANUP(json_done) = NULL;
+	struct cluster_params from, to;
+	char own[API_VERSION_SIZE];
+
+	TRY(open_servers(env, &client, err));
+	TRY(client_version_at(
+		env, CLIENT_ADMIN, client.urls.items[client.urls.count - 1], own, err));
+	if (shared_config_cluster(client.api, &config, err) < 0)
+		return err->code;
+	if (params_init(&from, json_text_at(config, "kubernetesVersion"), NULL) < 0 ||
+		params_init(&to, own, NULL) < 0 || from.minor > to.minor ||
+		(from.minor == to.minor && from.patch >= to.patch))
+		return 0;
+	*ret = (struct upgrade_record){.state = UPGRADE_PROVEN};
+	(void)str_copy(ret->from.kubernetes, sizeof(ret->from.kubernetes), from.version);
+	(void)str_copy(ret->to.kubernetes, sizeof(ret->to.kubernetes), to.version);
+	return 1;
 }
 
 int settle_cluster(struct env *env, const struct role *role,

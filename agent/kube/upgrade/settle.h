@@ -17,6 +17,8 @@
 #include "role/role.h"
 
 #define SETTLE_UNIT "promenade-settle.service"
+#define SETTLE_UNIT_PATH "/etc/systemd/system/" SETTLE_UNIT
+#define SETTLE_LINK_PATH "/etc/systemd/system/multi-user.target.wants/" SETTLE_UNIT
 
 /* Writes the unit to the target and enables it. It stays there, and starts only where there is
  * something to settle. Errors: errno. */
@@ -31,10 +33,16 @@ int settle_await_node(struct env *env, const struct role *role,
 
 /* For a control plane that has proved itself: upgrades the objects of the cluster, unless another
  * API server has another version, whose machine will then do so. Blocks until all others have
- * answered, without a limit. ret_kept is as for upgrade_objects(). 1: this was not the last one.
+ * answered and none of them is on trial, without a limit. ret_kept is as for upgrade_objects(). 1: this was not the last one.
  * Errors: those of upgrade_objects() that do not pass by themselves. */
 int settle_cluster(struct env *env, const struct role *role,
 	const struct upgrade_record *record, struct strlist *ret_kept,
 	struct err *err) MUST_USE;
+
+/* For a control plane without a record: 1 when the cluster's objects are of an older version than
+ * its API server, with the record by which settle_cluster() upgrades them. The machine that was to
+ * do that may have died. Blocks up to 20 s. Errors: those of api_get(). */
+int settle_find_rest(
+	struct env *env, struct upgrade_record *ret, struct err *err) MUST_USE;
 
 #endif

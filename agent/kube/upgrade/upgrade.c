@@ -44,6 +44,7 @@ int upgrade_read(const struct env *env, struct upgrade_record *ret, struct err *
 	READ("to", to.kubernetes);
 	READ("toEtcd", to.etcd);
 	READ("role", role);
+	READ("boot", boot);
 	READ("reason", reason);
 	return 0;
 }
@@ -56,10 +57,10 @@ int upgrade_write(
 	if (record->state == UPGRADE_NONE)
 		return fs_remove(env->sys, env->target_fd, UPGRADE_RECORD_PATH, err);
 	if (buf_printf(&text,
-		    "state=%s\nfrom=%s\nfromEtcd=%s\nto=%s\ntoEtcd=%s\nnewKubelet=%d\nrole=%s\nreason=%s\n",
+		    "state=%s\nfrom=%s\nfromEtcd=%s\nto=%s\ntoEtcd=%s\nnewKubelet=%d\nrole=%s\nboot=%s\nreason=%s\n",
 		    state_names[record->state], record->from.kubernetes,
 		    record->from.etcd, record->to.kubernetes, record->to.etcd,
-		    record->new_kubelet, record->role, record->reason) < 0)
+		    record->new_kubelet, record->role, record->boot, record->reason) < 0)
 		return err_errno(err, ENOMEM, "write '" UPGRADE_RECORD_PATH "'");
 	return fs_replace(env->sys, env->target_fd, UPGRADE_RECORD_PATH,
 		&(struct fs_content){text.bytes, text.len, 0644}, err);
@@ -209,12 +210,15 @@ int upgrade_forget_policies(const struct env *env, struct err *err)
 
 static bool etcd_has_moved_on(const struct env *env, const struct upgrade_record *record)
 {
+	const unsigned int minor = ETCD_MINOR(etcd_version_of(record->from.etcd));
 	struct etcd_database database;
 
-	if (!*record->from.etcd || local_etcd_read_database(env, &database, NULL) < 0)
+	if (ETCD_MINOR(etcd_version_of(record->to.etcd)) <= minor)
 		return false;
+	if (local_etcd_read_database(env, &database, NULL) < 0)
+		return true;
 	etcd_members_done(&database.members);
-	return database.cluster_minor > ETCD_MINOR(etcd_version_of(record->from.etcd));
+	return database.cluster_minor > minor;
 }
 
 int upgrade_go_back(

@@ -48,8 +48,9 @@ struct upgrade_version {
 struct upgrade_record {
 	enum upgrade_state state;
 	struct upgrade_version from, to;
-	bool new_kubelet;          /* the role brings the kubelet of to */
-	char role[65];             /* upgrade_digest() of the role that asks for it */
+	bool new_kubelet; /* the role brings the kubelet of to */
+	char role[65];    /* upgrade_digest() of the role that asks for it */
+	char boot[40];    /* the kernel's ID of the boot in which it has failed */
 	char reason[ERR_TEXT_MAX]; /* why it has failed */
 };
 
@@ -93,7 +94,7 @@ int upgrade_control_plane(const struct control_plane *node,
 int upgrade_forget_policies(const struct env *env, struct err *err) MUST_USE;
 
 /* Puts the copy back, where there is one, and removes it. A new etcd stays where the members have
- * agreed on its minor: the older one could not open its data, and older API servers work with
+ * agreed on its minor, or may have: the older one could not open its data, and older API servers work with
  * it. May be killed and repeated. Errors: errno. */
 int upgrade_go_back(const struct env *env, const struct upgrade_record *record,
 	struct err *err) MUST_USE;

@@ -107,7 +107,7 @@ static bool brings_kubelet(const struct role *role)
 }
 
 /* True when the role asks for another version than this. Where one of the two is not known,
- * another kubelet counts as another version. */
+ * or kubelet's URL names a newer minor, another kubelet counts as another version. */
 static bool wants_other_version(const struct role *role,
 	const struct upgrade_version *version, const struct role *earlier)
 {
@@ -115,8 +115,11 @@ static bool wants_other_version(const struct role *role,
 
 	if (etcd && *version->etcd && strcmp(etcd, version->etcd) != 0)
 		return true;
-	if (wanted && *version->kubernetes)
-		return strcmp(wanted, version->kubernetes) != 0;
+	if (wanted && *version->kubernetes && strcmp(wanted, version->kubernetes) != 0)
+		return true;
+	if (wanted && *version->kubernetes &&
+		params_kubelet_minor(role) <= params_minor_of(wanted))
+		return false;
 	return earlier->name && brings_other_kubelet(role, earlier);
 }
 
@@ -299,6 +302,12 @@ static int keep_version(struct env *env, struct role *role, struct member *membe
 	if (member->earlier.name &&
 		(is_whole ? take_node : take_parts)(env, role, &member->earlier) < 0)
 		return err_errno(err, ENOMEM, "keep the Kubernetes version");
+	/* Without an earlier role, a kubelet at another path is the OS's, with a unit of its own. */
+	if (!member->earlier.name && role->node.kubelet.binary &&
+		!fs_exists(env->target_fd, role->node.kubelet.binary)) {
+		role->node.kubelet.present = false;
+		IGNORE_RESULT(take_kubelet(role, &member->earlier)); /* adds nothing */
+	}
 	if (!is_whole)
 		TRY(pin_kubelet(env, role, err));
 	return set_version(role, member, err);
@@ -320,11 +329,21 @@ static int make_record(const struct role *role, const struct member *member,
 static int check_role(
 	const struct role *role, const struct member *member, struct err *err)
 {
+	const char *own = member->version.kubernetes,
+		   *had = member->earlier.cluster.version;
+
 	if (!role->cluster.version)
 		return err_set(err, E_ROLE, "name its version in cluster.version");
 	if (member->control_plane != cluster_is_control_plane(&role->cluster))
 		return err_set(err, E_ROLE,
 			"it is a control plane: give the role 'cluster.role: control-plane'");
+	if (params_kubelet_minor(role) > params_minor_of(role->cluster.version))
+		return err_set(err, E_ROLE,
+			"its kubelet is of 1.%u by its URL: name that version in cluster.version",
+			params_kubelet_minor(role));
+	if (!member->earlier.name || (had && *own && strcmp(had, own) != 0))
+		return err_set(err, E_ROLE,
+			"the way back needs a role of the version that it has: boot it once with such a role first");
 	if (!role->node.install_agent)
 		return err_set(err, E_ROLE,
 			"the agent judges an upgrade after the boot: take node.installAgent out of the role");
@@ -351,25 +370,23 @@ static int check_upgrade(struct env *env, const struct role *role,
 	if (last.state != UPGRADE_NONE &&
 		(last.state != UPGRADE_FAILED ||
 			fs_exists(env->target_fd, UPGRADE_FILES)))
-		return err_set(err, E_NOT_YET,
-			"the upgrade to %s is not finished: see 'journalctl -u " SETTLE_UNIT
-			"', and reboot when it is",
-			last.to.kubernetes);
+		return err_set(err, E_NOT_YET, "the upgrade to %s is not finished: %s",
+			last.to.kubernetes,
+			last.state == UPGRADE_PROVEN
+				? "see 'journalctl -u " SETTLE_UNIT "'"
+				: "one boot takes it back, and the next one goes on");
 	return upgrade_check(env, role, &next, err);
 }
 
-static int check_idle(struct env *env, bool is_stale, struct err *err)
+static int check_idle(struct env *env, struct err *err)
 {
 	struct systemd_unit kubelet = {.running = false};
 
-	if (is_stale)
-		return err_set(err, E_NOT_YET,
-			"an upgrade begins only with a role that a server has just given: reboot when one answers");
 	if (!env->initramfs && probe_is_own_kernel(env) && systemd_runs(env))
 		TRY(systemd_look(env, "kubelet.service", &kubelet, err));
 	if (kubelet.running || local_etcd_runs(env))
 		return err_set(err, E_NOT_YET,
-			"an upgrade begins only while kubelet and etcd do not run: reboot the machine");
+			"the version changes only while kubelet and etcd do not run: reboot the machine with this role");
 	return 0;
 }
 
@@ -410,11 +427,17 @@ int version_choose(struct env *env, struct role *role, const struct buf *text,
 	if (cluster->upgrades)
 		return 0;
 	cluster->goes_back = last.state != UPGRADE_NONE && last.state != UPGRADE_PROVEN;
-	if (cluster->goes_back && fs_exists(env->target_fd, UPGRADE_FILES))
+	if (cluster->goes_back && fs_exists(env->target_fd, UPGRADE_FILES)) {
+		TRY(check_idle(env, err));
 		member.version = last.from;
+	}
 	if (!wants_other_version(role, &member.version, &member.earlier))
 		return set_version(role, &member, err);
-	if (check_idle(env, is_stale, &why) < 0 ||
+	if (is_stale)
+		return keep_version(env, role, &member,
+			"an upgrade begins only with a role that a server has just given: reboot when one answers",
+			err);
+	if (check_idle(env, &why) < 0 ||
 		check_upgrade(env, role, &member, text, &why) < 0)
 		return keep_version(env, role, &member, why.text, err);
 	cluster->upgrades = true;

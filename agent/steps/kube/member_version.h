@@ -27,7 +27,7 @@
  * role->cluster; with kept the role becomes one for the version that the machine has. text is the
  * role's; is_stale says that it is an earlier boot's. A machine without kubelet.conf is refused a
  * version that it cannot join or bootstrap with, before anything is written. Reads the target,
- * and asks the cluster, for at most 10 s a call. Errors: -ENOMEM, errno of reading, those of
+ * and asks the cluster, for at most 10 s a call. Errors: E_NOT_YET (a node that runs would have to go back), -ENOMEM, errno of reading, those of
  * join_check_version() and params_check_role(). */
 int version_choose(struct env *env, struct role *role, const struct buf *text,
 	bool is_stale, struct err *err) MUST_USE;

@@ -11,11 +11,16 @@
 #include "steps/kube/member_version.h"
 #include "steps/ops.h"
 
-static void upgrade_places(const struct step_context *context UNUSED, struct strlist *ret)
+/* The way back writes kubelet, which may be on a file system that is mounted read-only. */
+static void upgrade_places(const struct step_context *context, struct strlist *ret)
 {
+	const struct role *role = context->role;
+
 	strlist_add(ret, UPGRADE_DIR);
 	strlist_add(ret, UPGRADE_RECORD_PATH);
 	strlist_add(ret, "/var/lib/kubelet");
+	for (size_t i = 0; role->cluster.goes_back && i < role->artifact_count; i++)
+		strlist_add(ret, role->artifacts[i].path);
 }
 
 static bool is_under_way(const struct upgrade_record *record)

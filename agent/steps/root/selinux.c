@@ -10,6 +10,8 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "report/journal.h"
+#include "kube/assets/manifests.h"
+#include "kube/upgrade/settle.h"
 #include "steps/artifact_step.h"
 #include "steps/made.h"
 #include "steps/root/kexec.h"
@@ -168,6 +170,15 @@ static int list_unlabelled(
 		strlist_add(&paths, "/etc/kubernetes");
 		strlist_add(&paths, "/var/lib/etcd");
 		strlist_add(&paths, "/var/lib/kubelet");
+	}
+	/* An upgrade and its way back replace files in folders that have their label. */
+	if (context->role->cluster.upgrades || context->role->cluster.goes_back) {
+		IGNORE_RESULT(
+			fs_glob(context->env->target_fd, MANIFEST_DIR "/*.yaml", &paths));
+		strlist_add(&paths, SETTLE_UNIT_PATH);
+		strlist_add(&paths, SETTLE_LINK_PATH);
+		strlist_add(&paths, UPGRADE_RECORD_PATH);
+		strlist_add(&paths, UPGRADE_DIR);
 	}
 	if (paths.failed)
 		return err_errno(err, ENOMEM, "list what to label");
