@@ -143,6 +143,8 @@ int step_verify(struct step_context *context, const struct step *step,
 	report->reason[0] = '\0';
 	TRY(compare_step(context, step, report, err));
 	edits_warn(&report->edits, &report->warnings);
+	if (report->state == STEP_WARN)
+		strlist_add(&report->warnings, report->reason);
 	if (report->warnings.failed)
 		return err_errno(err, ENOMEM, "list the warnings");
 	if (report->state != STEP_TODO && report->state != STEP_REFUSED)

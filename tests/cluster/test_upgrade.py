@@ -261,7 +261,7 @@ class Etcd(UpgradeCase):
 
 
 class Killed(UpgradeCase):
-    """A kill before each effect, and then the new role again, or the old one."""
+    """A kill before each effect, and then the new role again, or the old one. STRIDE=N: before each N-th."""
     MACHINES = ("cp1",)
 
     @contextlib.contextmanager
@@ -274,7 +274,7 @@ class Killed(UpgradeCase):
         return shutil.copytree(self.cp1.root, self.fleet.folder / name, symlinks=True)
 
     def at_each_effect(self, saved, killed, *afterwards):
-        for number in range(1, 10000):
+        for number in range(1, 10000, int(os.environ.get("STRIDE", "1"))):
             with self.disk(saved):
                 process = killed(number)
                 self.cp1.finish(process, None)
@@ -315,11 +315,14 @@ class Killed(UpgradeCase):
 
         def has_gone_back():
             if "state=trial" not in cp1.read(RECORD):
-                self.assertIn("reboots into", cp1.run("settle"))
                 self.keeps(cp1, cp1.apply(), "it went back from there")
                 self.assertEqual(files_of(cp1), old_files)
+
+        def reboots():
+            self.assertIn("reboots into", cp1.run("settle"))
+            self.assertEqual(files_of(cp1), old_files)
 
         (cp1.folder / "boot_id").write_text("one boot\n")
         for first, second in ((goes_on, is_taken_back), (is_taken_back, goes_on)):
             self.at_each_effect(old_disk, lambda n: cp1.begin("apply", role, agent=fleet.FAULT, FAULT_KILL_AT=n), first, second)
-        self.at_each_effect(new_disk, lambda n: cp1.begin("settle", agent=fleet.FAULT, FAULT_KILL_AT=n), has_gone_back)
+        self.at_each_effect(new_disk, lambda n: cp1.begin("settle", agent=fleet.FAULT, FAULT_KILL_AT=n), has_gone_back, reboots)
