@@ -63,7 +63,7 @@ SRC_kube/control := \
 	control_plane_join_etcd control_plane_join_keys control_plane_renew join_record \
 	promote temporary temporary_child
 SRC_kube/upgrade := \
-	merge rules settle upgrade upgrade_check upgrade_objects
+	drain merge rules settle turn upgrade upgrade_check upgrade_objects
 SRC_kube/render := \
 	render render_credential render_files render_review render_role render_write seal
 SRC_report := \
@@ -89,7 +89,7 @@ SRC_steps/network := \
 	network network_ifupdown network_os network_os_ifupdown network_os_address network_os_link \
 	network_map network_map_adopt network_map_aside network_map_write network_os_netplan
 SRC_steps/kube := \
-	cluster cluster_control_plane kubelet kubelet_unit member_version node_ip upgrade_steps
+	cluster cluster_control_plane kubelet kubelet_unit member_version node_ip update_source upgrade_steps
 SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network \
 	boot_options boot_role
@@ -97,7 +97,7 @@ SRC_serve := \
 	ask ask_explain nodes page pxe rack rack_view screen seal_follow servers site site_artifacts site_boot site_link site_roles site_trust watch
 SRC_command := \
 	command_check command_first_boot command_network command_node command_parts command_promote \
-	command_render command_role command_seal command_serve command_settle command_status first_boot_notice main \
+	command_render command_role command_seal command_serve command_settle command_status command_update first_boot_notice main \
 	node service uplink
 FOLDERS := \
 	base formats role pid1 crypto model host host/module host/volume host/probe net net/ipv6 net/wire fetch \

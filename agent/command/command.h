@@ -67,6 +67,10 @@ int command_network(const struct options *options) MUST_USE;
 /* Judges an upgrade after its boot, and finishes it or goes back. Blocks. */
 int command_settle(const struct options *options) MUST_USE;
 
+/* Asks for the role, and reboots in its turn where that needs a boot. Blocks while it waits for
+ * the turn, up to the role's everyMinutes, and for the drain. */
+int command_update(const struct options *options) MUST_USE;
+
 /* Gives the etcd of a control plane that has joined its vote. Blocks. */
 int command_promote(const struct options *options) MUST_USE;
 

@@ -19,6 +19,7 @@
 #include "report/wait_news.h"
 #include "host/probe/probe.h"
 #include "host/systemd.h"
+#include "kube/upgrade/turn.h"
 #include "model/template.h"
 #include "command/node.h"
 #include "steps/kube/member_version.h"
@@ -31,6 +32,8 @@
 /* How long what may heal by itself is tried again before the boot goes on without;
  * promenade.service tries anew after some minutes, and so does the next boot. */
 #define PATIENCE_MS (15U * 60U * 1000U)
+/* Likewise for an instance that is prepared, whose kubelet waits meanwhile. */
+#define AGAIN_MS (60U * 1000U)
 /* The first and the last pause between two tries. */
 #define PAUSE_MS 5000U
 #define PAUSE_MAX_MS 60000U
@@ -64,7 +67,7 @@ static bool line_is(const struct env *env, const char *path, const char *line)
 static int forget_other(const struct env *env, struct err *err)
 {
 	static const char *const paths[] = {"/etc/promenade/serial", STATE_ROLE_PATH,
-		VERSION_ROLE_PATH, UPGRADE_RECORD_PATH};
+		VERSION_ROLE_PATH, UPGRADE_RECORD_PATH, TURN_NOTE_PATH};
 	char other[200];
 	int rc = 0;
 
@@ -155,7 +158,8 @@ static int attempt(const struct options *options, uint64_t last_ms, struct err *
 }
 
 /* Until it is done, a person must fix something, or the time is up. */
-static int prepare(struct env *env, const struct options *options, struct err *err)
+static int prepare(struct env *env, const struct options *options,
+	unsigned int patience_ms, struct err *err)
 {
 	struct backoff backoff = {.first_ms = PAUSE_MS, .last_ms = PAUSE_MAX_MS};
 	struct wait wait = {.step = "boot",
@@ -165,7 +169,7 @@ static int prepare(struct env *env, const struct options *options, struct err *e
 		.next = "trying again"};
 	int rc;
 
-	wait.end_ms = wait.since_ms + PATIENCE_MS;
+	wait.end_ms = wait.since_ms + patience_ms;
 	for (;;) {
 		unsigned int pause = env_back_off(env, &backoff);
 
@@ -180,12 +184,39 @@ static int prepare(struct env *env, const struct options *options, struct err *e
 	return rc;
 }
 
-static int run(struct env *env, struct facts *facts, struct err *err)
+/* With the role of the user-data. */
+static int apply(struct env *env, const struct facts *facts, unsigned int patience_ms,
+	struct err *err)
 {
 	struct buf role CLEANUP(buf_done) = BUF_INIT;
+	struct options options = {.root = "/", .system_cas = true};
+
+	TRY(find_role(env, facts, &role, err));
+	options.role = role.bytes;
+	options.ca =
+		fs_exists(env->target_fd, FOLDER "/ca.pem") ? FOLDER "/ca.pem" : NULL;
+	return prepare(env, &options, patience_ms, err);
+}
+
+/* The boot that `promenade update` has asked for applies the role again. A failure is none of the
+ * unit, which would try again beside a kubelet that runs: `promenade settle` reports it. */
+static int go_on(struct env *env, const struct facts *facts, struct err *err)
+{
+	struct turn turn = {.env = env};
+
+	TRY(turn_read(env, &turn.note, err));
+	if (turn.note.state != TURN_REBOOTS || !turn_has_rebooted(&turn))
+		log_event(LOG_LEVEL_NOTICE, "instance", "already",
+			"instance '%s' is prepared", id_of(facts));
+	else if (apply(env, facts, AGAIN_MS, err) < 0)
+		log_event(LOG_LEVEL_ERROR, "instance", "failed", "%s", err->text);
+	return 0;
+}
+
+static int run(struct env *env, struct facts *facts, struct err *err)
+{
 	struct journal journal;
 	struct wait_news_sink news = {.journal = &journal};
-	struct options options = {.root = "/", .system_cas = true};
 	int rc;
 
 	TRY(env_set_target(env, "/", err));
@@ -193,22 +224,14 @@ static int run(struct env *env, struct facts *facts, struct err *err)
 	if (!id_of(facts)[0])
 		return err_set(err, E_UNSUPPORTED,
 			"this instance has no name: cloud-init has no instance-id (see 'cloud-init status --long'), and the firmware no UUID");
-	if (line_is(env, RECORD_PATH, id_of(facts))) {
-		log_event(LOG_LEVEL_NOTICE, "instance", "already",
-			"instance '%s' is prepared", id_of(facts));
-		return 0;
-	}
+	if (line_is(env, RECORD_PATH, id_of(facts)))
+		return go_on(env, facts, err);
 	first_boot_notice(env, "it has not finished; see 'journalctl -u promenade'");
 	journal_init(&journal, env);
 	wait_news_connect(&env->waits, &news);
 	rc = forget_other(env, err);
 	if (rc == 0)
-		rc = find_role(env, facts, &role, err);
-	options.role = role.bytes;
-	options.ca =
-		fs_exists(env->target_fd, FOLDER "/ca.pem") ? FOLDER "/ca.pem" : NULL;
-	if (rc == 0)
-		rc = prepare(env, &options, err);
+		rc = apply(env, facts, PATIENCE_MS, err);
 	if (rc == 0)
 		rc = write_line(env, RECORD_PATH, id_of(facts), err);
 	first_boot_notice(env, rc < 0 ? err->text : NULL);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "command/command_update.h"
 #include "command/service.h"
 #include "kube/upgrade/settle.h"
 #include "steps/kube/member_version.h"
@@ -84,6 +85,13 @@ static int settle(
 		(fs_exists(env->target_fd, UPGRADE_FILES) ||
 			strcmp(record.boot, service->journal.boot_id) == 0))
 		return go_back(service, &record, err);
+	if (record.state == UPGRADE_FAILED) {
+		(void)err_set(err, E_VERIFY,
+			"this machine went back from Kubernetes %s: %s",
+			record.to.kubernetes, record.reason);
+		service_tell_fallback(service, err->text);
+	}
+	TRY(update_settle(service, &record, err));
 	if (record.state == UPGRADE_NONE &&
 		service->node.role.cluster.role != ROLE_NODE_WORKER &&
 		settle_find_rest(&service->node.env, &record, err) < 0)

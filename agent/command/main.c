@@ -40,6 +40,7 @@ static const struct command commands[] = {
 	{"seal", command_seal, NAME_AND_KEY, {"--from", "--out", "--follow"}},
 	{"promote", command_promote, NO_ROLE, {"--root"}},
 	{"settle", command_settle, NO_ROLE, {"--root", "--ca"}},
+	{"update", command_update, NO_ROLE, {"--root", "--ca"}},
 	{"network", command_network, NAME_AND_KEY, {NULL}},
 };
 

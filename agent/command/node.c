@@ -86,6 +86,8 @@ int node_prepare(struct node *node, const struct options *options, struct err *e
 		end = PLAN_END_SERVICES;
 	TRY(plan_make(&node->facts, &node->role, end, &node->plan, err));
 	fill_context(node);
+	if (str_has_prefix(options->role, "https://"))
+		node->context.role_url = options->role;
 	return 0;
 }
 

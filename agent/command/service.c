@@ -86,7 +86,7 @@ int service_run(const struct options *options, const char *step,
 	if (rc < 0)
 		service_tell(&service, REPORT_FAIL, "%s", err.text);
 	deliver(&service);
-	return rc < 0 ? err_exit_status(rc) : 0;
+	return rc < 0 ? err_exit_status(rc) : service.status;
 }
 
 void service_tell(
@@ -107,6 +107,13 @@ void service_tell(
 	log_event(kinds[result].level, service->step, kinds[result].state, "%s", text);
 	journal_add(&service->journal, service->step, kinds[result].state, text);
 	report_finish(service->report, service->step, result, text);
+}
+
+void service_tell_fallback(struct service *service, const char *text)
+{
+	log_event(LOG_LEVEL_ERROR, service->step, "failed", "%s", text);
+	journal_add(&service->journal, service->step, "failed", text);
+	report_fallback(service->report, service->step, text);
 }
 
 int service_reboot(struct service *service, struct err *err)

@@ -16,6 +16,7 @@ struct service {
 	struct journal journal;
 	struct report *report;
 	struct wait_news_sink news;
+	int status; /* to exit with, of work that has told its failure itself */
 };
 
 /* Runs work on the OS at options->root. Waits are shown and reported; so is the error of work,
@@ -28,6 +29,9 @@ int service_run(const struct options *options, const char *step,
 /* Tells the log, the journal of `promenade status` and whoever gets the events. */
 void service_tell(struct service *service, enum report_result result, const char *fmt,
 	...) PRINTF(3, 4);
+
+/* As service_tell(), of a failure after which the machine runs without what its role asks for. */
+void service_tell_fallback(struct service *service, const char *text);
 
 /* Delivers the events and has systemd reboot the machine. An OS that does not run here is left
  * to the person who has named it, who is told so. Errors: those of systemd_call(). */

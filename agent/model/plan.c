@@ -28,6 +28,7 @@ static const char *const kind_names[STEP_KIND_COUNT] = {
 	[STEP_KIND_IMAGES] = "images",
 	[STEP_KIND_KUBELET] = "kubelet",
 	[STEP_KIND_AGENT] = "agent",
+	[STEP_KIND_TIMER] = "timer",
 	[STEP_KIND_NETWORK] = "network",
 	[STEP_KIND_FILES] = "files",
 	[STEP_KIND_UNITS] = "units",
@@ -235,6 +236,10 @@ static void add_os_files(
 			node->kubelet.binary);
 	if (node->install_agent)
 		add_step(plan, STEP_KIND_AGENT, "the agent itself");
+	if (node->install_agent && role->cluster.update.present &&
+		role->cluster.action != ROLE_CLUSTER_NONE)
+		add_step(plan, STEP_KIND_TIMER, "asks for the role every %u min",
+			role->cluster.update.every_minutes);
 	if (role->network.present)
 		add_step(plan, STEP_KIND_NETWORK, "as the role's 'network' has it (%s)",
 			network_names[facts->target.network_manager]);

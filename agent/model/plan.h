@@ -37,6 +37,7 @@ enum step_kind {
 	STEP_KIND_IMAGES, /* archives, and the unit that imports them */
 	STEP_KIND_KUBELET,
 	STEP_KIND_AGENT,
+	STEP_KIND_TIMER, /* of `promenade update` */
 	STEP_KIND_NETWORK,
 	STEP_KIND_FILES,
 	STEP_KIND_UNITS,

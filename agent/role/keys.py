@@ -489,6 +489,22 @@ ROLE = [
     Key("cluster.timeouts.etcd", SECONDS.default(600), "etcd", "Until etcd answers, or has taken this member."),
     Key("cluster.timeouts.ready", SECONDS.default(900), "ready", """
         Until the node works after an upgrade; then it goes back. Time in which the cluster is away does not count."""),
+    Key("cluster.update", map_with("role_update", present=True), "update", """
+        The machine asks for its role from time to time. Where that has another version or a higher `generation`, it
+        waits for its turn, drains its node and reboots. `{}` is enough. See `update` in promenade(8)."""),
+    Key("cluster.update.everyMinutes", number(1, 10080).default(30), "every_minutes", "How often it asks, on average."),
+    Key("cluster.update.generation", number(0, 2**31 - 1).default(0), "generation", """
+        Raise it to have any other change of the role applied, or to try again what has failed."""),
+    Key("cluster.update.atOnce", number(1, 1000).default(1), "at_once", """
+        How many workers may have a turn at the same time. A control plane always has it alone."""),
+    Key("cluster.update.drainSeconds", number(0, 86400).default(300), "drain_seconds", """
+        How long the pods may take to leave; then the machine stays as it runs. With 0 it reboots without a drain,
+        whatever PodDisruptionBudgets say."""),
+    Key("cluster.update.fleetLock", URL, "fleet_lock", """
+        A FleetLock server that gives the turns, in the place of `atOnce`. Default: a ConfigMap of the cluster."""),
+    Key("cluster.update.group", DNS_NAME, "group", "The machine's group at that server. Default: `default`."),
+    Key("cluster.update.kured", BOOL, "kured", """
+        In its turn the machine makes /run/reboot-required, and leaves drain and reboot to kured."""),
     Key("cluster.probes", map_with(), None, "Probes of the static pods."),
     Key("cluster.probes.factor", number(1, 100).default(1), "probe_factor", """
         How many times slower the probes are, for slow machines."""),
@@ -572,7 +588,7 @@ CLUSTER = [
     Member("", "struct role_cluster shared", "what all machines have in section cluster of their roles"),
     # kube/render/render_role.c copies these keys to each role.
     *(LikeRole(key, f"shared.{key}", f"cluster.{key}")
-      for key in ("networking", "images", "archives", "manifests", "addons", "keys", "timeouts")),
+      for key in ("networking", "images", "archives", "manifests", "addons", "keys", "timeouts", "update")),
     LikeRole("probes", "shared", "cluster.probes"),
     LikeRole("leases", "shared.leases", "cluster.leases"),
     LikeRole("exposeCAKeys", "shared.expose_ca_keys", "cluster.exposeCAKeys"),

@@ -321,6 +321,16 @@ static const struct field_section map_cluster_timeouts = {.fields = (const struc
 	{.key = "ready", .type = FIELD_NUMBER, .min = 1, .max = 86400, .absent = 900, .offset = offsetof(struct role_timeouts, ready)},
 	{.key = NULL}}};
 
+static const struct field_section map_cluster_update = {.fields = (const struct field[]){
+	{.key = "everyMinutes", .type = FIELD_NUMBER, .min = 1, .max = 10080, .absent = 30, .offset = offsetof(struct role_update, every_minutes)},
+	{.key = "generation", .type = FIELD_NUMBER, .min = 0, .max = 2147483647, .offset = offsetof(struct role_update, generation)},
+	{.key = "atOnce", .type = FIELD_NUMBER, .min = 1, .max = 1000, .absent = 1, .offset = offsetof(struct role_update, at_once)},
+	{.key = "drainSeconds", .type = FIELD_NUMBER, .min = 0, .max = 86400, .absent = 300, .offset = offsetof(struct role_update, drain_seconds)},
+	{.key = "fleetLock", .type = FIELD_TEXT, .check = value_url, .hidden = true, .offset = offsetof(struct role_update, fleet_lock)},
+	{.key = "group", .type = FIELD_TEXT, .check = value_dns_name, .offset = offsetof(struct role_update, group)},
+	{.key = "kured", .type = FIELD_BOOL, .offset = offsetof(struct role_update, kured)},
+	{.key = NULL}}, .has_present = true};
+
 static const struct field_section map_cluster_probes = {.fields = (const struct field[]){
 	{.key = "factor", .type = FIELD_NUMBER, .min = 1, .max = 100, .absent = 1, .offset = offsetof(struct role_cluster, probe_factor)},
 	{.key = NULL}}};
@@ -351,6 +361,7 @@ static const struct field_section map_cluster = {.fields = (const struct field[]
 	{.key = "addons", .type = FIELD_SECTION, .section = &map_cluster_addons, .offset = offsetof(struct role_cluster, addons)},
 	{.key = "keys", .type = FIELD_CHOICE, .absent = ROLE_KEYS_ECDSA_P256, .choices = (const struct field_choice[]){{"ecdsa-p256", ROLE_KEYS_ECDSA_P256}, {"rsa-2048", ROLE_KEYS_RSA_2048}, {NULL, 0}}, .offset = offsetof(struct role_cluster, keys)},
 	{.key = "timeouts", .type = FIELD_SECTION, .section = &map_cluster_timeouts, .offset = offsetof(struct role_cluster, timeouts)},
+	{.key = "update", .type = FIELD_SECTION, .section = &map_cluster_update, .offset = offsetof(struct role_cluster, update)},
 	{.key = "probes", .type = FIELD_SECTION, .section = &map_cluster_probes},
 	{.key = "leases", .type = FIELD_SECTION, .section = &map_cluster_leases, .offset = offsetof(struct role_cluster, leases)},
 	{.key = NULL}}};
@@ -457,6 +468,7 @@ const struct field_section cluster_fields = {.fields = (const struct field[]){
 	{.key = "addons", .type = FIELD_SECTION, .section = &map_cluster_addons, .offset = offsetof(struct cluster_document, shared.addons)},
 	{.key = "keys", .type = FIELD_CHOICE, .absent = ROLE_KEYS_ECDSA_P256, .choices = (const struct field_choice[]){{"ecdsa-p256", ROLE_KEYS_ECDSA_P256}, {"rsa-2048", ROLE_KEYS_RSA_2048}, {NULL, 0}}, .offset = offsetof(struct cluster_document, shared.keys)},
 	{.key = "timeouts", .type = FIELD_SECTION, .section = &map_cluster_timeouts, .offset = offsetof(struct cluster_document, shared.timeouts)},
+	{.key = "update", .type = FIELD_SECTION, .section = &map_cluster_update, .offset = offsetof(struct cluster_document, shared.update)},
 	{.key = "probes", .type = FIELD_SECTION, .section = &map_cluster_probes, .offset = offsetof(struct cluster_document, shared)},
 	{.key = "leases", .type = FIELD_SECTION, .section = &map_cluster_leases, .offset = offsetof(struct cluster_document, shared.leases)},
 	{.key = "exposeCAKeys", .type = FIELD_BOOL, .offset = offsetof(struct cluster_document, shared.expose_ca_keys)},

@@ -179,6 +179,17 @@ struct role_timeouts {
 	unsigned int ready; /* cluster.timeouts.ready */
 };
 
+struct role_update {
+	bool present;
+	unsigned int every_minutes; /* cluster.update.everyMinutes */
+	unsigned int generation; /* cluster.update.generation */
+	unsigned int at_once; /* cluster.update.atOnce */
+	unsigned int drain_seconds; /* cluster.update.drainSeconds */
+	char *fleet_lock; /* cluster.update.fleetLock */
+	char *group; /* cluster.update.group */
+	bool kured; /* cluster.update.kured */
+};
+
 struct role_leases {
 	unsigned int duration; /* cluster.leases.durationSeconds */
 	unsigned int renew_deadline; /* cluster.leases.renewDeadlineSeconds */
@@ -210,6 +221,7 @@ struct role_cluster {
 	struct role_addons addons; /* cluster.addons */
 	enum role_keys keys; /* cluster.keys */
 	struct role_timeouts timeouts; /* cluster.timeouts */
+	struct role_update update; /* cluster.update */
 	unsigned int probe_factor; /* cluster.probes.factor */
 	struct role_leases leases; /* cluster.leases */
 };

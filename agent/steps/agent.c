@@ -12,6 +12,7 @@
 #include "fetch/fetch.h"
 #include "steps/edit/trial.h"
 #include "steps/edit/unit_file.h"
+#include "steps/kube/update_source.h"
 #include "steps/network/network_map.h"
 #include "steps/ops.h"
 #include "steps/root/kexec.h"
@@ -61,11 +62,14 @@ static void add_server(const struct fetch_config *config, struct buf *text)
 
 /* At the first boot of an image systemd disables what the presets of Fedora, RHEL and others do
  * not name (systemd.preset(5)). */
-static void add_preset(const struct role_node *node, struct edits *ret)
+static void add_preset(const struct role *role, struct edits *ret)
 {
+	const struct role_node *node = &role->node;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	buf_add_str(&text, "enable promenade-*.service\nenable kubelet.service\n");
+	if (role->cluster.update.present)
+		buf_add_str(&text, "enable " UPDATE_TIMER "\n");
 	if (node->engine != ROLE_ENGINE_NONE)
 		buf_printf(&text, "enable %s.service\n",
 			node->engine == ROLE_ENGINE_DOCKER ? "docker" : "containerd");
@@ -111,7 +115,7 @@ static void add_unit(const struct step_context *context, struct edits *ret)
 		edits_add_file(ret, path, &unit, 0644, "looks after the network");
 	edits_add_link(ret, UNIT_DIR "/multi-user.target.wants/" TRIAL_UNIT,
 		"../" TRIAL_UNIT, "started at each boot");
-	add_preset(&context->role->node, ret);
+	add_preset(context->role, ret);
 	if (!config || config->trust != FETCH_TRUST_POLICY || !config->ca_pem)
 		return;
 	buf_add(&ca, config->ca_pem, config->ca_len);

@@ -24,6 +24,7 @@ extern const struct step_ops step_cni_ops;
 extern const struct step_ops step_images_ops;
 extern const struct step_ops step_kubelet_ops;
 extern const struct step_ops step_agent_ops;
+extern const struct step_ops step_timer_ops;
 extern const struct step_ops step_network_ops;
 extern const struct step_ops step_files_ops;
 extern const struct step_ops step_units_ops;

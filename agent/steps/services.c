@@ -18,11 +18,12 @@
 #include "host/systemd.h"
 #include "steps/artifact_step.h"
 #include "steps/containers/engine_parts.h"
+#include "steps/kube/update_source.h"
 #include "steps/ops.h"
 #include "steps/time.h"
 
 /* Beside the role's units. */
-#define OWN_SERVICES 8
+#define OWN_SERVICES 9
 
 /* A unit and the file that it reads when it starts. */
 struct service {
@@ -105,6 +106,8 @@ static int list_services(
 		add_service(ret, SETTLE_UNIT, NULL);
 	if (fs_exists(env->target_fd, PROMOTE_PATH))
 		add_service(ret, PROMOTE_UNIT, NULL);
+	if (context->role->cluster.update.present)
+		add_running(ret, UPDATE_TIMER, NULL);
 	if (has_kubelet(env))
 		add_running(ret, "kubelet.service", "/var/lib/kubelet/config.yaml");
 	return 0;

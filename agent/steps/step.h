@@ -49,6 +49,7 @@ struct step_context {
 	/* The accepted role's exact bytes, for the state kept on the root. */
 	const char *role_text;
 	size_t role_len;
+	const char *role_url; /* that a person or user-data has named; NULL: none */
 	const struct buf *role_signature; /* as it came with the role; NULL: none */
 	const struct fetch_config *posts; /* of a client that only posts; NULL: none */
 	const struct buf *behind; /* archive for the OS's own initramfs, which opens its

@@ -20,6 +20,7 @@ static const struct step_ops *const table[STEP_KIND_COUNT] = {
 	[STEP_KIND_IMAGES] = &step_images_ops,
 	[STEP_KIND_KUBELET] = &step_kubelet_ops,
 	[STEP_KIND_AGENT] = &step_agent_ops,
+	[STEP_KIND_TIMER] = &step_timer_ops,
 	[STEP_KIND_NETWORK] = &step_network_ops,
 	[STEP_KIND_FILES] = &step_files_ops,
 	[STEP_KIND_UNITS] = &step_units_ops,

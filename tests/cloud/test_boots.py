@@ -105,6 +105,21 @@ class Boots(unittest.TestCase):
         self.check_prepared(clone, clone.wait())
         self.assertEqual(len(clone.requests("GET /role.yaml.id=i-2&at=r1,r1-a ")), 1, "it took the other one's role")
 
+    def test_the_boot_of_an_update_applies_the_role_again(self):
+        """A role that is refused then holds nothing back."""
+        machine = self.machine()
+        machine.boot()
+        self.check_prepared(machine, machine.wait())
+        for role in (ROLE.replace("prepared", "updated"), "nmae: x\n"):
+            machine.kill()
+            machine.write("etc/promenade/turn", '{"state": "reboots", "boot": "an earlier one"}')
+            machine.serve("role.yaml", role)
+            machine.boot()
+            machine.wait()
+            self.assertEqual(machine.read("etc/motd"), "updated\n")
+            self.assertEqual(states(machine, "promenade", *GATED), ["active"] * 4)
+            self.assertGreater(machine.times("kubelet")[0], machine.times("promenade")[1])
+
     def test_the_agent_tells_its_servers(self):
         """How it ended, in cloud-init's form; every step, as cloud-init's events."""
         machine = self.machine()

@@ -160,7 +160,12 @@ class Machine:
     def apply(self, agent=FAULT, **how):
         """The fault agent without a fault is the agent, but installs a small file for itself."""
         (self.folder / "role.yaml").write_text(json.dumps(self.role, indent=1))
-        return self.run("apply", self.folder / "role.yaml", agent=agent, **how)
+        source = self.publish() if "update" in self.role["cluster"] else self.folder / "role.yaml"
+        return self.run("apply", source, agent=agent, **how)
+
+    def publish(self):
+        """Serves the role as it is now, and returns its URL."""
+        return self.fleet.provision.serve(f"/roles/{self.name}.yaml", json.dumps(self.role, indent=1))
 
     def boot(self, **how):
         """Cuts the power, applies the role, and starts the OS. Returns what the agent has said."""

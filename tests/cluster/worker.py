@@ -76,13 +76,17 @@ class Provision:
 
     def __init__(self, folder, address="127.0.0.1"):
         self.folder, self.address = folder, address
-        self.answers, self.asked = {}, []
+        self.answers, self.asked, self.posted = {}, [], []
         openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days",
                 "2", "-keyout", folder / "https.key", "-out", folder / "https.crt", "-subj", "/CN=prov",
                 "-addext", f"subjectAltName=IP:{address}")
         outer = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                outer.posted.append(self.rfile.read(int(self.headers["Content-Length"])))
+                self.do_GET()
+
             def do_GET(self):
                 outer.asked.append(self.path)
                 status, text = outer.answers.get(self.path, lambda: (404, "nothing"))()

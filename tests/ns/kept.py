@@ -154,6 +154,28 @@ class KeptRoles:
         self.addCleanup(lambda: os.path.exists(role + ".sig") and os.remove(role + ".sig"))
         return role
 
+    def test_source_is_left_for_updates(self):
+        """No cluster answers, but that step comes later."""
+        put(self.machine.folder, "policy.conf", f"role-server {rig.SERVER}\nunsigned-http yes\n")
+        os.mkdir(self.machine.path("keys"))
+        rig.run("sh", "-ec", 'openssl ecparam -name prime256v1 -genkey | openssl ec -pubout -out "$0"', self.machine.path("keys/a.pem"))
+        with open(os.path.join(self.servers.files, "role.yaml"), "r+", encoding="ascii") as out:
+            text = out.read().replace("\nnode:\n", "\nnode:\n  kubelet: {binary: /usr/local/bin/tool}\n")
+            out.seek(0)
+            out.write(text + f"cluster: {{action: join, endpoint: 'https://{rig.SERVER}:1', update: {{}}, "
+                      f"caCertHashes: ['sha256:{64 * '0'}']}}\n")
+        self.machine.query = "?arch={arch}"
+        boot = self.boot()
+        self.assertTrue(boot.await_text("step=timer state=done", 30), boot.console)
+        boot.cut()
+        left = {path.removeprefix("etc/promenade/source/"): found for path, found in self.machine.texts().items() if "/source/" in path}
+        self.assertEqual({mode for mode, _ in left.values()}, {0o600})
+        self.assertIn(f"url {self.servers.base}/role.yaml?arch={os.uname().machine}\n", left["request"][1])
+        self.assertRegex(left["policy.conf"][1], f"(?s)unsigned-http yes.*role-server {rig.SERVER}")
+        for copy, original in (("ca.pem", "ca/ca.pem"), ("keys/all.pem", "keys/a.pem")):
+            with open(self.machine.path(original), encoding="ascii") as text:
+                self.assertIn(text.read(), left[copy][1])
+
     def test_data_disk_with_signed_roles(self):
         """The image requires signatures. The tenant has old roles of this machine and those of its neighbours."""
         key, keys = self.machine.path("key"), self.machine.path("keys")

@@ -10,6 +10,7 @@
 #include "kube/api/client.h"
 #include "kube/api/shared_config.h"
 #include "kube/etcd/local_etcd.h"
+#include "kube/upgrade/turn.h"
 
 #define PAUSE_MS 1000U
 /* A server that ends soon after each start may be seen running once. */
@@ -27,6 +28,7 @@ static const char unit_text[] =
 	"Description=Whether the node works after its upgrade\n"
 	"Documentation=man:promenade(8)\n"
 	"ConditionPathExists=|" UPGRADE_RECORD_PATH "\n"
+	"ConditionPathExists=|" TURN_NOTE_PATH "\n"
 	"After=network.target promenade.service promenade-behind.service\n"
 	"StartLimitIntervalSec=0\n"
 	"\n"

@@ -1,0 +1,336 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * `promenade update`: run by a timer. It asks for the role, and where that needs a boot it takes a
+ * turn (kube/upgrade/turn.h), drains the node and reboots. The boot applies the role, and
+ * `promenade settle` ends the turn by update_settle().
+ */
+#include "command/command_update.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <time.h>
+
+#include "base/fs.h"
+#include "base/log.h"
+#include "host/probe/probe.h"
+#include "kube/upgrade/drain.h"
+#include "kube/upgrade/settle.h"
+#include "kube/upgrade/turn.h"
+#include "steps/kube/member_version.h"
+#include "steps/kube/update_source.h"
+
+/* What was last told in this boot. */
+#define TOLD_PATH "run/promenade/update-told"
+#define KURED_PATH "run/reboot-required"
+
+/* Between two tries of a machine that waits for others. */
+#define FIRST_PAUSE_MS 2000U
+#define LAST_PAUSE_MS 60000U
+
+/* What a try comes to, beside 0, which is that nothing is to do, and an error. */
+enum { UPDATE_WAITS = 1, UPDATE_REBOOTS };
+
+/* The role that the server has now. */
+struct offer {
+	struct role_text text;
+	struct role role;
+	char digest[65];
+};
+
+static void offer_done(struct offer *offer)
+{
+	role_text_done(&offer->text);
+	role_done(&offer->role);
+}
+
+static int digest_of(const struct buf *text, char ret[65], struct err *err)
+{
+	return upgrade_digest(buf_text(text), text->len, ret, err);
+}
+
+/* With all checks that the boot will make. */
+static int get_offer(struct node *node, struct offer *ret, struct err *err)
+{
+	struct role_mistakes mistakes = {.count = 0};
+	const struct buf *bytes = &ret->text.bytes;
+	struct role *role = &ret->role;
+
+	TRY(update_source_ask(&node->env, &node->facts, &ret->text, err));
+	if (role_parse(buf_text(bytes), bytes->len, role, &mistakes, err) < 0 ||
+		(ret->text.is_signed && role_check_signed(role, err) < 0) ||
+		plan_match_role(&node->facts, role, err) < 0 ||
+		role_check_fresh(role, (int64_t)time(NULL),
+			probe_serial(node->env.target_fd), err) < 0)
+		return err_wrap(err, "role from %s", ret->text.from);
+	return digest_of(bytes, ret->digest, err);
+}
+
+/* 1 when the role needs a boot. A new generation gets none while the version would be refused. */
+static int is_due(struct node *node, const struct offer *offer, struct err *err)
+{
+	const struct role_update *update = &offer->role.cluster.update;
+
+	if (!update->present)
+		return 0;
+	TRY(version_is_due(&node->env, &offer->role, &offer->text.bytes, err));
+	return update->generation > node->role.cluster.update.generation;
+}
+
+/* Opens the turn for this process alone, for as long as *lock is open. */
+static int open_turn(struct node *node, struct turn *turn, int *lock, struct err *err)
+{
+	const struct wait wait = {
+		.what = "another 'promenade update'", .since_ms = node->env.now_ms()};
+
+	*turn = (struct turn){&node->env, &node->role, .http = &node->http.config};
+	*lock = fs_open_file(node->env.target_fd, STATE_ROLE_PATH, 0, err);
+	if (*lock < 0)
+		return *lock;
+	while (flock(*lock, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK)
+		env_wait(&node->env, FIRST_PAUSE_MS, &wait);
+	return turn_open(turn, err);
+}
+
+/* A drain takes minutes, in which the server may have gone, or a person changed his mind. */
+static int check_again(struct node *node, struct turn *turn, struct err *err)
+{
+	struct offer offer CLEANUP(offer_done) = {.digest = ""};
+
+	TRY(turn_check_etcd(turn, err));
+	TRY(get_offer(node, &offer, err));
+	if (strcmp(offer.digest, turn->note.role) != 0)
+		return err_set(err, E_NOT_YET, "the role has changed during the drain");
+	return 0;
+}
+
+/* All that a machine does between getting its turn and its reboot. */
+static int use_turn(struct service *service, struct turn *turn, const struct role *next,
+	struct err *err)
+{
+	const struct role_update *update = &next->cluster.update;
+	struct node *node = &service->node;
+	struct env *env = &node->env;
+
+	TRY(turn_check_etcd(turn, err));
+	/* A control plane has its turn and a healthy etcd here, and nothing is touched yet. */
+	if (!update->kured && update->drain_seconds) {
+		TRY(drain_node(env, turn->client.api, node->role.name,
+			update->drain_seconds, err));
+		TRY(check_again(node, turn, err));
+	}
+	TRY(settle_install(env, err));
+	TRY(turn_write(turn, TURN_REBOOTS, err));
+	service_tell(service, REPORT_SUCCESS,
+		"it is this machine's turn: %s for Kubernetes %s, generation %u",
+		update->kured ? "kured is to reboot it" : "it reboots",
+		next->cluster.version ? next->cluster.version : "as it is",
+		update->generation);
+	if (update->kured)
+		return fs_replace(env->sys, env->run_fd, KURED_PATH,
+			&(struct fs_content){"", 0, 0644}, err);
+	return service_reboot(service, err);
+}
+
+static int follow(struct service *service, struct turn *turn, const struct offer *offer,
+	struct err *err)
+{
+	int rc = is_due(&service->node, offer, err);
+
+	if (rc > 0) {
+		(void)str_copy(turn->note.role, sizeof(turn->note.role), offer->digest);
+		TRY(digest_of(&service->node.role_text, turn->note.before, err));
+		rc = turn_take(turn, &offer->role, err);
+		if (rc == 0)
+			return use_turn(service, turn, &offer->role, err) < 0
+				       ? err->code
+				       : UPDATE_REBOOTS;
+	}
+	return rc < 0 && err_class(rc) == ERR_CLASS_RETRY ? UPDATE_WAITS : rc;
+}
+
+static int say_missed(struct err *err)
+{
+	return err_set(err, E_VERIFY,
+		"the reboot has not applied the new role, and is not repeated for it: see 'promenade status', and whether the machine boots from the network first; then reboot it, or raise cluster.update.generation");
+}
+
+/* Whether the note of an earlier turn forbids another for this role. */
+static int check_note(
+	struct node *node, struct turn *turn, const struct offer *offer, struct err *err)
+{
+	const struct turn_note *note = &turn->note;
+
+	if (strcmp(note->role, offer->digest) != 0)
+		return 0;
+	if (note->state == TURN_KEPT)
+		return err_set(err, E_VERIFY,
+			"it went back from this role, and keeps its turn so that no other machine follows: correct the role, or raise cluster.update.generation to try again");
+	if (note->state == TURN_MISSED && is_due(node, offer, err) != 0)
+		return say_missed(err);
+	if (note->state == TURN_REBOOTS && offer->role.cluster.update.kured &&
+		fs_exists(node->env.run_fd, KURED_PATH))
+		return UPDATE_REBOOTS;
+	return 0;
+}
+
+static int try_update(struct service *service, struct err *err)
+{
+	struct node *node = &service->node;
+	struct offer offer CLEANUP(offer_done) = {.digest = ""};
+	struct turn turn CLEANUP(turn_done) = {.env = NULL};
+	int lock CLEANUP(fd_close) = -1, rc;
+	struct err why = ERR_INIT;
+
+	TRY(open_turn(node, &turn, &lock, err));
+	if (turn.note.state != TURN_NONE && turn.note.state < TURN_KEPT &&
+		turn_has_rebooted(&turn))
+		return err_set(err, E_NOT_YET,
+			"its last turn is not over: see 'journalctl -u " SETTLE_UNIT "'");
+	if (turn.note.state == TURN_BEGUN) /* by a run that was killed */
+		TRY(turn_end(&turn, TURN_NONE, err));
+	TRY(turn_make_lock(&turn, err));
+	if (!node->role.cluster.update.present && turn.note.state == TURN_NONE)
+		return 0;
+	TRY(get_offer(node, &offer, err));
+	TRY(check_note(node, &turn, &offer, err));
+	rc = follow(service, &turn, &offer, err);
+	if (rc == UPDATE_REBOOTS || turn_end(&turn, TURN_NONE, &why) == 0)
+		return rc;
+	if (rc < 0)
+		log_event(LOG_LEVEL_WARN, service->step, "warn", "%s", err->text);
+	*err = why;
+	return why.code;
+}
+
+/* Tells those who watch only what is news in this boot. A number that stands between blanks is
+ * none, because many count seconds. */
+static void tell_once(
+	struct service *service, enum report_result result, const char *text)
+{
+	const struct env *env = &service->node.env;
+	struct buf told CLEANUP(buf_done) = BUF_INIT, news CLEANUP(buf_done) = BUF_INIT;
+
+	for (const char *c = text; *c && result != REPORT_SUCCESS; c++) {
+		const char *end = c + 1 + strspn(c + 1, "0123456789");
+
+		buf_add(&news, c, 1);
+		if (*c == ' ' && *end == ' ')
+			c = end - 1;
+	}
+	IGNORE_RESULT(fs_read(env->run_fd, TOLD_PATH, FS_TEXT_MAX, &told, NULL));
+	if (strcmp(buf_text(&told), buf_text(&news)) == 0) {
+		log_event(LOG_LEVEL_NOTICE, service->step, "unchanged", "%s", text);
+		return;
+	}
+	service_tell(service, result, "%s", text);
+	IGNORE_RESULT(fs_replace(env->sys, env->run_fd, TOLD_PATH,
+		&(struct fs_content){buf_text(&news), news.len, 0600}, NULL));
+}
+
+/* A machine that waits for others asks more often than its timer, so that the fleet does not
+ * stand still between two turns. */
+static int update(
+	struct service *service, const struct options *options UNUSED, struct err *err)
+{
+	struct backoff backoff = {.first_ms = FIRST_PAUSE_MS, .last_ms = LAST_PAUSE_MS};
+	const struct role_update *own = &service->node.role.cluster.update;
+	struct env *env = &service->node.env;
+	const uint64_t end_ms = env->now_ms() + 60000ULL * own->every_minutes;
+	struct stat told;
+	int rc;
+
+	/* The waits of one more try would take the place of a failure that is not told again. */
+	if (fs_stat(env->run_fd, TOLD_PATH, true, &told) == 0 && told.st_size)
+		service->news.report = NULL;
+	while ((rc = try_update(service, err)) == UPDATE_WAITS) {
+		(void)err_wrap(err, "the update waits");
+		tell_once(service, REPORT_WARN, err->text);
+		if (env->now_ms() >= end_ms) {
+			service->status = err_exit_status(E_NOT_YET);
+			return 0;
+		}
+		env->sleep_ms(env_back_off(env, &backoff));
+	}
+	if (rc == 0)
+		tell_once(service, REPORT_SUCCESS,
+			own->present ? "the role asks for no reboot"
+				     : "the accepted role has no cluster.update");
+	if (rc < 0) {
+		(void)err_wrap(err, "this machine stays as it runs");
+		tell_once(service,
+			err_class(rc) == ERR_CLASS_RETRY && rc != -E_TIMEOUT
+				? REPORT_WARN
+				: REPORT_FAIL,
+			err->text);
+		/* A boot that has not brought what it should is no bug of the agent. */
+		service->status = err_exit_status(rc == -E_VERIFY ? -E_CHECK : rc);
+	}
+	return 0;
+}
+
+int command_update(const struct options *options)
+{
+	return service_run(options, "update", update);
+}
+
+/* What the boot has made of the turn. */
+static int judge_turn(struct node *node, struct turn_note *note,
+	const struct upgrade_record *record, enum turn_state *ret, struct err *err)
+{
+	char accepted[65];
+	bool is_missed;
+
+	TRY(digest_of(&node->role_text, accepted, err));
+	if (record->state == UPGRADE_FAILED &&
+		(strcmp(record->role, note->role) == 0 ||
+			strcmp(record->role, accepted) == 0)) {
+		if (note->state ==
+			TURN_KEPT) /* a person has rebooted it with another role */
+			(void)str_copy(note->role, sizeof(note->role), record->role);
+		*ret = TURN_KEPT;
+		return 0;
+	}
+	is_missed =
+		note->state == TURN_REBOOTS && record->state != UPGRADE_PROVEN &&
+		((strcmp(accepted, note->role) != 0 &&
+			 strcmp(accepted, note->before) == 0) ||
+			version_is_due(&node->env, &node->role, &node->role_text, err));
+	*ret = is_missed ? TURN_MISSED : TURN_NONE;
+	return 0;
+}
+
+int update_settle(
+	struct service *service, const struct upgrade_record *record, struct err *err)
+{
+	struct node *node = &service->node;
+	struct turn turn CLEANUP(turn_done) = {.env = &node->env};
+	int lock CLEANUP(fd_close) = -1;
+	enum turn_state state;
+
+	TRY(turn_read(&node->env, &turn.note, err));
+	if (turn.note.state == TURN_NONE || turn.note.state == TURN_MISSED ||
+		!turn_has_rebooted(&turn))
+		return 0;
+	if (record->state != UPGRADE_PROVEN &&
+		settle_await_node(&node->env, &node->role, NULL, err) < 0)
+		return err_wrap(err, "this machine keeps its turn until its node works");
+	TRY(open_turn(node, &turn, &lock, err));
+	if (turn.note.state == TURN_NONE || !turn_has_rebooted(&turn))
+		return 0; /* an update has come in between */
+	TRY(judge_turn(node, &turn.note, record, &state, err));
+	TRY(turn_end(&turn, state, err));
+	if (state == TURN_MISSED) {
+		(void)say_missed(err);
+		service_tell(service, REPORT_FAIL, "%s", err->text);
+	} else if (state == TURN_KEPT) {
+		service_tell(service, REPORT_WARN,
+			"this machine keeps its turn until its role changes, so that no other one follows");
+	} else {
+		service_tell(
+			service, REPORT_SUCCESS, "the node works, and its turn is over");
+	}
+	return 0;
+}

@@ -1,0 +1,333 @@
+# SPDX-License-Identifier: MIT
+"""`promenade update` on the machines of fleet.py: turns, drains, and a fleet that follows its roles.
+
+No systemd runs there, so that the command says "reboot the machine yourself", and the test does so."""
+import concurrent.futures
+import contextlib
+import http.server
+import itertools
+import json
+import signal
+import subprocess
+import threading
+import uuid
+
+import fleet
+from fleet import KUBELET, until
+
+NOTE, REBOOTS = "etc/promenade/turn", "reboot the machine yourself"
+MAPS = "/api/v1/namespaces/kube-system/configmaps/"
+LOCK, PODS = MAPS + "promenade-turns", "/api/v1/namespaces/default/pods"
+BUDGETS = "/apis/policy/v1/namespaces/default/poddisruptionbudgets"
+
+
+class FleetLock(http.server.BaseHTTPRequestHandler):
+    """Answers as poseidon/fleetlock did on a real cluster. The server has ids, those of the Nodes, and holders."""
+
+    def do_POST(self):
+        asker = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["client_params"]
+        holders, status = self.server.holders, 200
+        if self.headers["fleet-lock-protocol"] != "true":
+            status = 400
+        elif holders.get(asker["group"], asker["id"]) != asker["id"]:
+            status = 423
+        elif self.path == "/v1/pre-reboot":
+            holders[asker["group"]] = asker["id"]
+        elif self.path != "/v1/steady-state" or asker["id"] not in self.server.ids:
+            status = 500
+        else:
+            holders.pop(asker["group"], None)
+        self.send_response(status)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+    def log_message(self, *_):
+        pass
+
+
+class UpdateCase(fleet.FleetCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.fleet = fleet.Fleet(*cls.MACHINES)
+        cls.addClassCleanup(cls.fleet.close)
+        for name, machine in cls.fleet.machines.items():
+            machine.role["cluster"]["update"] = {"generation": 0}
+            machine.role.update(serial=5, report={"url": cls.fleet.provision.serve("/events", "")})
+            setattr(cls, name, machine.join())
+        over = threading.Event()
+        thread = threading.Thread(target=cls.end_pods, args=(over,), daemon=True)
+        thread.start()
+        cls.addClassCleanup(lambda: (over.set(), thread.join()))
+
+    @classmethod
+    def end_pods(cls, over):
+        """As kubelet does it when the containers of a pod that is deleted have ended."""
+        while not over.wait(1):
+            status, pods = cls.fleet.request("GET", "/api/v1/pods", limit=3)
+            for pod in (pod["metadata"] for pod in (pods["items"] if status == 200 else ())):
+                if "deletionTimestamp" in pod and pod["name"] != "slow":
+                    cls.fleet.request("DELETE", f"/api/v1/namespaces/{pod['namespace']}/pods/{pod['name']}?gracePeriodSeconds=0")
+
+    def turns(self):
+        return self.fleet.api("GET", LOCK).get("data", {})
+
+    def is_cordoned(self, machine):
+        return self.fleet.api("GET", f"/api/v1/nodes/{machine.name}")["spec"].get("unschedulable", False)
+
+    def is_free(self, machine):
+        self.assertNotIn(machine.name, self.turns())
+        self.assertFalse(self.is_cordoned(machine))
+
+    def roll(self, machine, **keys):
+        """Serves a role of the next generation."""
+        update = machine.role["cluster"]["update"]
+        machine.role["cluster"]["update"] = {"generation": update["generation"] + 1, **keys}
+        machine.publish()
+
+    @contextlib.contextmanager
+    def rolled(self, machine, **keys):
+        """The role is taken back afterwards, with which the machine must give up its turn."""
+        with machine.other_role():
+            self.roll(machine, **keys)
+            yield
+        machine.publish()
+        self.assertIn("the role asks for no reboot", machine.run("update"))
+        self.assertFalse(machine.exists(NOTE))
+        self.is_free(machine)
+
+    def waits(self, machine, reason):
+        """Starts an update, and returns it when it has said why it waits."""
+        process = machine.begin("update")
+        self.addCleanup(lambda: (process.kill(), process.wait(), process.stdout.close()))
+        self.assertRegex(process.stdout.readline(), f"the update waits: .*{reason}")
+        return process
+
+    def events(self, machine, text):
+        events = map(json.loads, self.fleet.provision.posted)
+        return [e for e in events if e["node"]["hostname"] == machine.name and text in e["description"]]
+
+    def pod(self, name, phase="Running", grace=0, **metadata):
+        self.fleet.api("POST", PODS, {"metadata": {"name": name, "labels": {"app": name}, **metadata}, "spec": {
+            "nodeName": "w1", "terminationGracePeriodSeconds": grace, "containers": [{"name": "a", "image": "a"}]}})
+        self.addCleanup(self.fleet.request, "DELETE", f"{PODS}/{name}?gracePeriodSeconds=0")
+        self.fleet.api("PATCH", f"{PODS}/{name}/status", {"status": {
+            "phase": phase, "conditions": [{"type": "Ready", "status": "True"}]}})
+
+
+class Turns(UpdateCase):
+    MACHINES = ("cp1", "w1", "w2")
+
+    def test_1_lock_is_made_by_a_control_plane(self):
+        w1 = self.w1
+        self.assertIn("OnUnitInactiveSec=1350\nRandomizedDelaySec=900\n", w1.read("etc/systemd/system/promenade-update.timer"))
+        self.assertEqual({p.stat().st_mode & 0o777 for p in w1.root.glob("etc/promenade/source/[!.]*")}, {0o600})
+        with self.rolled(w1):
+            update = self.waits(w1, "'promenade update' on a control plane makes it")
+            self.assertIn("the role asks for no reboot", self.cp1.run("update"))
+            self.assertIn(REBOOTS, w1.finish(update))
+            self.assertEqual(self.turns(), {"w1": "worker"})
+        pem = w1.root / (w1.root / "var/lib/kubelet/pki/kubelet-client-current.pem").readlink().relative_to("/")
+        for method, path, body in (("PATCH", MAPS + "kubeadm-config", {"data": {"a": "b"}}), ("DELETE", LOCK, None)):
+            self.assertEqual(self.fleet.request(method, path, body, pem=pem)[0], 403)
+
+    def test_2_refusals_are_told_once(self):
+        w1 = self.w1
+        self.cp1.run("update")
+        for change, reason in (({"serial": 4}, "accepted 5 before"), ({"notAfter": "2020-01-01T00:00:00Z"}, "expired"),
+                               ({"match": {"mac": "02:00:00:00:00:99"}}, "02:00:00:00:00:99")):
+            with self.rolled(w1):
+                w1.role.update(change)
+                w1.publish()
+                for _ in range(2):
+                    self.assertRegex(w1.run("update", status=None), f"stays as it runs: .*{reason}")
+                self.assertEqual([event["result"] for event in self.events(w1, reason)], ["FAIL"])
+                self.is_free(w1)
+        with self.rolled(w1):
+            w1.edit("etc/promenade/source/policy.conf", "require-signature no", "require-signature yes")
+            self.assertIn("takes signed roles only", w1.run("update", status=1))
+            w1.edit("etc/promenade/source/policy.conf", "require-signature yes", "require-signature no")
+
+    def test_3_budget_is_not_forced(self):
+        w1, api = self.w1, self.fleet.api
+        self.cp1.run("update")
+        until("the namespace has its account", lambda: self.fleet.request(
+            "GET", "/api/v1/namespaces/default/serviceaccounts/default")[0] == 200)
+        for name in ("db", "web"):
+            self.pod(name)
+        self.pod("done", "Succeeded")
+        self.pod("static", annotations={"kubernetes.io/config.mirror": "1"})
+        api("POST", BUDGETS, {"metadata": {"name": "keep-db"}, "spec": {"minAvailable": 1, "selector": {"matchLabels": {"app": "db"}}}})
+        until("the budget counts", lambda: api("GET", BUDGETS + "/keep-db")["status"]["currentHealthy"])
+
+        def pods():
+            return {pod["metadata"]["name"] for pod in api("GET", "/api/v1/pods?fieldSelector=spec.nodeName%3Dw1")["items"]}
+        # These Nodes report no room, so that the scheduler binds nothing.
+        system = "/api/v1/namespaces/kube-system/pods"
+        proxy = until("a pod of a DaemonSet", lambda: [pod["metadata"]["name"] for pod in api(
+            "GET", system + "?labelSelector=k8s-app%3Dkube-proxy")["items"] if '"w1"' in json.dumps(pod["spec"]["affinity"])])[0]
+        api("POST", f"{system}/{proxy}/binding", {"metadata": {"name": proxy}, "target": {"name": "w1"}})
+        with self.rolled(w1, drainSeconds=3):
+            self.assertRegex(w1.run("update", status=3), "not drained after 3 s.*pods/db/eviction.*429.*budget keep-db needs 1")
+            self.is_free(w1)
+            self.assertEqual(pods() & {"db", "web"}, {"db"})
+            api("DELETE", BUDGETS + "/keep-db")
+            self.pod("slow", grace=600)
+            self.assertIn("pod default/slow has not ended", w1.run("update", status=3))
+            api("DELETE", PODS + "/slow?gracePeriodSeconds=0")
+            self.assertIn(REBOOTS, w1.run("update"))
+            self.assertTrue(self.is_cordoned(w1))
+            self.assertEqual(pods() & {"db", "done", "static", proxy}, {"done", "static", proxy})
+
+    def test_4_dead_machine_holds_the_turn(self):
+        """w2 was cordoned by a person, and then boots from its disk."""
+        cp1, w1, w2 = self.cp1, self.w1, self.w2
+        cp1.run("update")
+        self.fleet.api("PATCH", "/api/v1/nodes/w2", {"spec": {"unschedulable": True}})
+        self.roll(w1)
+        self.assertIn(REBOOTS, w1.run("update"))
+        w1.stop()
+        with self.rolled(cp1, atOnce=5):
+            self.waits(cp1, "it is the turn of w1").kill()
+        self.roll(w2)
+        update = self.waits(w2, "it is the turn of w1")
+        w1.boot()
+        self.assertIn("its last turn is not over", w1.run("update", status=3))
+        self.assertIsNone(update.poll())
+        self.assertIn("its turn is over", w1.run("settle"))
+        self.is_free(w1)
+        self.assertIn("the role asks for no reboot", w1.run("update"))
+        self.assertIn(REBOOTS, w2.finish(update))
+        with self.rolled(w1, atOnce=2):
+            self.assertIn(REBOOTS, w1.run("update"))
+        w2.stop()
+        w2.start()
+        self.assertIn("has not applied the new role", w2.run("settle"))
+        self.assertIn("is not repeated", w2.run("update", status=1))
+        self.assertEqual(self.turns(), {})
+        self.assertTrue(self.is_cordoned(w2))
+        self.fleet.api("PATCH", "/api/v1/nodes/w2", {"spec": {"unschedulable": False}})
+        w2.boot()
+        self.assertIn("the role asks for no reboot", w2.run("update"))
+
+    def test_5_fleet_lock(self):
+        w1, w2 = self.w1, self.w2
+        self.cp1.run("update")
+        server = http.server.HTTPServer((fleet.HUB, 0), FleetLock)
+        server.holders, server.ids = {}, []
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(lambda: (server.shutdown(), server.server_close()))
+        for machine in (w1, w2):
+            (machine.root / "etc/machine-id").write_text(f"{uuid.uuid4().hex}\n")
+            server.ids.append(subprocess.run(
+                ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc; systemd-id128 machine-id -a "$1"',
+                 machine.root / "etc", "de35106b6ec24688b63afddaa156679b"], capture_output=True, text=True, check=True).stdout.strip())
+        keys = {"fleetLock": f"http://{fleet.HUB}:{server.server_port}", "group": "rack-1"}
+        with self.rolled(w1, fleetLock=f"http://{fleet.HUB}:1"):
+            self.waits(w1, "cluster.update.fleetLock: ").kill()
+        self.roll(w1, **keys)
+        self.assertIn(REBOOTS, w1.run("update"))
+        self.assertEqual((server.holders, self.turns()), ({"rack-1": server.ids[0]}, {}))
+        with self.rolled(w2, **keys):
+            update = self.waits(w2, "another machine in the group 'rack-1'")
+            w1.boot()
+            self.assertIn("its turn is over", w1.run("settle"))
+            self.assertIn(REBOOTS, w2.finish(update))
+        self.assertEqual(server.holders, {})
+
+    def test_6_kured(self):
+        self.cp1.run("update")
+        with self.rolled(self.w1, kured=True):
+            self.assertIn("kured is to reboot it", self.w1.run("update"))
+            subprocess.run(self.w1.inside("test", "-f", "/run/reboot-required"), check=True)
+            self.assertEqual(self.w1.run("update") + self.w1.run("settle"), "")
+            self.assertEqual(self.turns(), {"w1": "worker"})
+            self.assertFalse(self.is_cordoned(self.w1))
+
+    def test_7_bad_version_stops_at_the_first_machine(self):
+        """The only control plane goes first."""
+        cp1, w1, w2 = self.cp1, self.w1, self.w2
+        cp1.ask_for(self.fleet.new)
+        cp1.publish()
+        self.assertIn(REBOOTS, cp1.run("update"))
+        cp1.boot()
+        self.assertRegex(cp1.run("settle"), "(?s)its turn is over.*workers may follow")
+        for machine in (w1, w2):
+            machine.ask_for(self.fleet.new, kubelet="crashes")
+            machine.role["cluster"]["timeouts"]["ready"] = 3
+            machine.publish()
+        self.assertIn(REBOOTS, w1.run("update"))
+        w1.boot()
+        self.assertIn("has failed", w1.run("settle"))
+        w1.boot()
+        self.assertIn("keeps its turn", w1.run("settle"))
+        self.assertEqual([event["code"] for event in self.events(w1, "went back from Kubernetes")], ["FALLBACK"])
+        self.assertIn("keeps its turn", w1.run("update", status=1))
+        self.assertFalse(self.is_cordoned(w1))
+        self.waits(w2, "it is the turn of w1").kill()
+        w1.ask_for(self.fleet.new)
+        w1.publish()
+        self.assertIn(REBOOTS, w1.run("update"))
+        w1.boot()
+        self.assertIn(f"is on Kubernetes {self.fleet.new.version}", w1.run("settle"))
+        self.is_free(w1)
+
+
+class Follows(UpdateCase):
+    MACHINES = ("cp1", "cp2", "cp3", "w1")
+
+    def test_1_not_while_a_voter_is_down(self):
+        self.cp3.stop()
+        with self.rolled(self.cp1):
+            self.assertRegex(self.cp1.run("update", status=3), "stays as it runs: .*etcd's health: .*cp3")
+            self.is_free(self.cp1)
+        self.cp3.start()
+        self.cp3.await_api()
+
+    def test_2_one_changed_version(self):
+        order, away = [], threading.Lock()
+
+        def follow(machine):
+            until(f"{machine.name} reboots", lambda: REBOOTS in machine.run("update", status=None), limit=300)
+            self.assertTrue(away.acquire(blocking=False), "two machines at once")
+            order.append(machine.name)
+            machine.boot()
+            until("the node reports", lambda: self.fleet.request("GET", "/readyz", at=machine if machine.processes else None)[0] == 200)
+            away.release()
+            machine.run("settle")
+
+        machines = list(self.fleet.machines.values())
+        for machine in machines:
+            machine.ask_for(self.fleet.new)
+            machine.publish()
+        # The servers of a machine end with the thread that has started them.
+        pool = concurrent.futures.ThreadPoolExecutor(len(machines))
+        self.addClassCleanup(pool.shutdown, wait=False)
+        list(pool.map(follow, machines))
+        self.assertEqual(order[-1], "w1")
+        for machine in machines:
+            self.assertEqual(machine.read(KUBELET), f"v{self.fleet.new.version}")
+            self.assertIn("the role asks for no reboot", machine.run("update"))
+            self.is_free(machine)
+
+
+class Killed(UpdateCase):
+    MACHINES = ("cp1", "w1")
+
+    def test_at_each_effect(self):
+        """Then the role is taken back, or the machine loses its power."""
+        w1 = self.w1
+        self.cp1.run("update")
+        for number in itertools.count(1):
+            with self.subTest(effect=number):
+                with self.rolled(w1):
+                    w1.finish(w1.begin("update", agent=fleet.FAULT, FAULT_KILL_AT=number), None)
+                self.roll(w1)
+                process = w1.begin("update", agent=fleet.FAULT, FAULT_KILL_AT=number)
+                w1.finish(process, None)
+                w1.boot()
+                w1.run("settle")
+                self.assertFalse(w1.exists(NOTE))
+                self.is_free(w1)
+            if process.returncode != -signal.SIGKILL:
+                break
+        self.assertGreater(number, 10)
