@@ -216,6 +216,7 @@ static void begin_boot(struct rack_machine *machine)
 {
 	machine->lacks_role = machine->lacks_code = machine->has_fallen_back = false;
 	machine->warning[0] = machine->failure[0] = '\0';
+	machine->update = RACK_UNSEEN;
 	machine->timeline = (struct timeline){.count = 0};
 	machine->since = machine->heard;
 	machine->held_since = machine->kubelet_since = 0;
@@ -353,6 +354,38 @@ static const char *take_last_words(
 	return "kubelet";
 }
 
+/* Whatever was heard of it before, a machine that runs these commands is in its OS. */
+static void take_running(struct rack_machine *machine)
+{
+	if (machine->state != RACK_PREPARED)
+		set_state(machine, RACK_PREPARED, "%s, and its OS runs",
+			name_outcome(machine));
+}
+
+/* What `promenade update` and `settle` say is no part of a boot, and holds until their next word. A warning of
+ * settle is about something that is over. */
+static void take_update(
+	struct rack_machine *machine, const char *step, const json_t *event)
+{
+	const char *result = json_text_at(event, "result");
+	const enum rack_state before = machine->update;
+
+	take_running(machine);
+	machine->update = strcmp(result, "FAIL") == 0 ? RACK_HELD : RACK_UNSEEN;
+	if (!*result || (strcmp(result, "WARN") == 0 && strcmp(step, "update") == 0))
+		machine->update = RACK_WAITING;
+	else if (strcmp(result, "SUCCESS") == 0)
+		set_state(
+			machine, RACK_PREPARED, "%s", json_text_at(event, "description"));
+	else if (strcmp(step, "settle") == 0)
+		take_warning(machine, step, event,
+			strcmp(json_text_at(event, "code"), REPORT_FALLBACK) == 0);
+	if (machine->update != before)
+		machine->since = machine->heard;
+	(void)str_show(machine->update_text, sizeof(machine->update_text),
+		json_text_at(event, "description"));
+}
+
 /* Returns the stage that the event tells of, or NULL. */
 static const char *take_event(struct rack_machine *machine, const json_t *event)
 {
@@ -366,6 +399,10 @@ static const char *take_event(struct rack_machine *machine, const json_t *event)
 	if (!str_has_prefix(step, "promenade/"))
 		return NULL;
 	step += strlen("promenade/");
+	if (strcmp(step, "update") == 0 || strcmp(step, "settle") == 0) {
+		take_update(machine, step, event);
+		return NULL;
+	}
 	take_warning(machine, step, event, is_fallback);
 	if (is_past_failure(machine, step, result))
 		machine->failure[0] = '\0';
@@ -456,8 +493,8 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 	json_t *event CLEANUP(json_done) =
 		json_loads(json_text_at(request, "event"), 0, NULL);
 	const double time = json_number_value(json_object_get(request, "time"));
-	const char *stage,
-		*product = json_text_at(json_object_get(event, "node"), "product");
+	const char *stage = NULL,
+		   *product = json_text_at(json_object_get(event, "node"), "product");
 	struct rack_machine *machine;
 	struct sender sender;
 
@@ -486,7 +523,10 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 		set_state(machine, RACK_WORKING, "runs");
 	if (*product)
 		(void)str_show(machine->product, sizeof(machine->product), product);
-	stage = event ? take_event(machine, event) : take_fetch(machine, &sender);
+	if (*json_text_at(request, "running"))
+		take_running(machine);
+	else
+		stage = event ? take_event(machine, event) : take_fetch(machine, &sender);
 	if (machine->has_fallen_back)
 		(void)str_copy(
 			machine->failure, sizeof(machine->failure), REPORT_FALLBACK);
@@ -542,6 +582,14 @@ bool rack_describe(const struct rack_machine *machine, const char *awaited, int6
 	if (machine->state == RACK_PREPARED && machine->has_fallen_back) {
 		(void)snprintf(text, size, REPORT_FALLBACK ": %s", machine->warning);
 		return true;
+	}
+	if (machine->state == RACK_PREPARED && machine->update != RACK_UNSEEN &&
+		(!is_silent || !machine->node[0] ||
+			str_has_prefix(machine->node, "Ready"))) {
+		(void)snprintf(text, size, "%s%s",
+			machine->update == RACK_HELD ? "HELD: " : "",
+			machine->update_text);
+		return machine->update == RACK_HELD;
 	}
 	if (rack_goes_by_cluster(machine, now))
 		return !str_copy(text, size, machine->node);

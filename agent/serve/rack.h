@@ -52,7 +52,10 @@ struct rack_machine {
 	int64_t code_since;    /* it has first asked in vain for the cluster's keys */
 	bool lacks_role, lacks_code;
 	bool has_fallen_back; /* it goes on without what its role asks for; warning says why */
-	char node[48];        /* what the cluster says, such as "Ready"; "": nothing */
+	/* RACK_WAITING or RACK_HELD while `promenade update` or `settle` of its OS says so, and why. */
+	enum rack_state update;
+	char update_text[RACK_TEXT_SIZE];
+	char node[48]; /* what the cluster says, such as "Ready"; "": nothing */
 	int64_t node_since;
 	struct timeline timeline; /* of its last boot */
 	struct rack_nic nics[24];

@@ -79,6 +79,17 @@ static void judge(const struct rack_machine *machine, const struct rack_scene *s
 		(void)str_copy(ret->text, sizeof(ret->text), machine->warning);
 		return;
 	}
+	/* The cluster's word counts where the node is down: that machine says no more. */
+	if (machine->state == RACK_PREPARED && machine->update != RACK_UNSEEN &&
+		(!is_silent || !machine->node[0] ||
+			str_has_prefix(machine->node, "Ready"))) {
+		*ret = (struct verdict){machine->update == RACK_HELD ? "held" : "waiting",
+			"UPDATE",
+			"Its OS runs. See 'journalctl -u promenade-update -u promenade-settle' on the machine.",
+			.since = machine->since};
+		(void)str_copy(ret->text, sizeof(ret->text), machine->update_text);
+		return;
+	}
 	if (scene->version && !is_silent && lacks_kubelet(machine, scene->now)) {
 		*ret = (struct verdict){"waiting", "KUBELET",
 			"If that lasts, read 'journalctl -u kubelet' on the machine.",

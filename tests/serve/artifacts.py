@@ -105,6 +105,28 @@ def case_lock():
     assert role_of("w1") == role
 
 
+def case_another_version():
+    """A machine that goes back, or has not had its turn, still finds the files of the version before."""
+    upstream()
+    publish("v1.34.3/bin/linux/amd64/kubelet", b"newer")
+    (WORK / "registry.yaml").write_text(json.dumps(REGISTRY))
+    start(5000, "docker-registry", "serve", "registry.yaml")
+    push("etcd:3.6.5-0", "any:1", *(f"kube-{name}:v1.34.{patch}" for patch in (2, 3)
+                                    for name in ("apiserver", "controller-manager", "scheduler", "proxy")))
+    images = {"repository": "127.0.0.1:5000", **dict.fromkeys(("pause", "coreDNS", "flannel", "flannelCNI"), "127.0.0.1:5000/any:1")}
+    roles = []
+    for version in ("1.34.2", "1.34.3"):
+        wants_programs(version=version, archives=None, images=images, update={"atOnce": 2})
+        fetch()
+        roles += [role_of("cp"), role_of("w1")]
+    with Serve():
+        for role, version, images in zip(roles, ("1.34.2", "1.34.2", "1.34.3", "1.34.3"), (4, 1, 4, 1)):
+            sources = role["artifacts"] + role["cluster"]["archives"]
+            assert (role["cluster"]["version"], role["cluster"]["update"]) == (version, {"atOnce": 2}), role
+            assert sum(f"v{version}" in source["url"] for source in sources) == 1 + images, sources
+            assert all(map(is_served, sources)), sources
+
+
 def case_plugins_of_the_same_name():
     upstream()
     for version in ("v1", "v2"):
