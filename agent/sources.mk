@@ -54,7 +54,7 @@ SRC_kube/pki := \
 	authorities identity kubeadm_certs kubeconfig kubeconfig_read pki pki_examine \
 	pki_wanted
 SRC_kube/etcd := \
-	claim etcd etcd_files etcd_json etcd_member local_etcd
+	aside claim etcd etcd_files etcd_json etcd_member local_etcd
 SRC_kube/node := \
 	join node_csr node_object
 SRC_kube/control := \
@@ -64,6 +64,8 @@ SRC_kube/control := \
 	promote temporary temporary_child
 SRC_kube/upgrade := \
 	drain merge rules settle turn upgrade upgrade_check upgrade_objects
+SRC_kube/backup := \
+	backup members recover scratch space
 SRC_kube/render := \
 	render render_credential render_files render_review render_role render_write seal
 SRC_report := \
@@ -96,13 +98,13 @@ SRC_boot := \
 SRC_serve := \
 	ask ask_explain nodes page pxe rack rack_view screen seal_follow servers site site_artifacts site_boot site_link site_roles site_trust watch
 SRC_command := \
-	command_check command_first_boot command_network command_node command_parts command_promote \
+	command_check command_etcd command_first_boot command_network command_node command_parts command_promote \
 	command_render command_role command_seal command_serve command_settle command_status command_update first_boot_notice main \
 	node service uplink
 FOLDERS := \
 	base formats role pid1 crypto model host host/module host/volume host/probe net net/ipv6 net/wire fetch \
 	fetch/unpack fetch/artifact check check/log check/nic kube/api kube/assets \
-	kube/images kube/pki kube/etcd kube/node kube/control kube/upgrade kube/render report steps \
+	kube/images kube/pki kube/etcd kube/node kube/control kube/upgrade kube/backup kube/render report steps \
 	steps/edit steps/root steps/install steps/kernel steps/swap steps/containers steps/network \
 	steps/kube boot serve command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.

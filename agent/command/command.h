@@ -71,6 +71,10 @@ int command_settle(const struct options *options) MUST_USE;
  * the turn, up to the role's everyMinutes, and for the drain. */
 int command_update(const struct options *options) MUST_USE;
 
+/* Looks after the etcd of this control plane: options->role says what to do, options->key with
+ * which member. Blocks. */
+int command_etcd(const struct options *options) MUST_USE;
+
 /* Gives the etcd of a control plane that has joined its vote. Blocks. */
 int command_promote(const struct options *options) MUST_USE;
 

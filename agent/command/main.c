@@ -41,6 +41,7 @@ static const struct command commands[] = {
 	{"promote", command_promote, NO_ROLE, {"--root"}},
 	{"settle", command_settle, NO_ROLE, {"--root", "--ca"}},
 	{"update", command_update, NO_ROLE, {"--root", "--ca"}},
+	{"etcd", command_etcd, NAME_AND_KEY, {"--root", "--ca"}},
 	{"network", command_network, NAME_AND_KEY, {NULL}},
 };
 

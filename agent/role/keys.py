@@ -505,6 +505,24 @@ ROLE = [
     Key("cluster.update.group", DNS_NAME, "group", "The machine's group at that server. Default: `default`."),
     Key("cluster.update.kured", BOOL, "kured", """
         In its turn the machine makes /run/reboot-required, and leaves drain and reboot to kured."""),
+    Key("cluster.backup", map_with("role_backup"), "backup", """
+        Snapshots of etcd. Each control plane makes its own, checks it by restoring it, and keeps it in
+        */var/lib/promenade/etcd/backups*, also where the role does not have this key."""),
+    Key("cluster.backup.url", URL_HTTPS, "url", """
+        A folder on a server, into which each snapshot is uploaded by PUT as *CLUSTER*`-`*MACHINE*`-`*TIME*`.db`.
+        A query is kept. A snapshot has every Secret of the cluster. Default: no upload."""),
+    Key("cluster.backup.everyHours", number(0, 8760).default(6), "every_hours", "Time between two snapshots; 0: none is made by itself."),
+    Key("cluster.backup.keep", number(1, 1000).default(4), "keep", "How many snapshots stay on the machine."),
+    Key("cluster.recover", map_with("role_recover"), "recover", """
+        Makes etcd anew after it has lost its quorum or its data. All control planes get the same values, and are
+        booted in any order. Without `url` and `file` the data are those that the machine `on` has."""),
+    Key("cluster.recover.id", number(1, 1000000).required(), "id", """
+        Each number works once: give the next recovery a higher one."""),
+    Key("cluster.recover.on", HOST_NAME.required(), "on", """
+        The control plane that becomes etcd's only member. All others set their data aside and join it."""),
+    Key("cluster.recover.url", URL_HTTPS, "url", "Where a snapshot is. Needs `sha256`, and excludes `file`."),
+    Key("cluster.recover.sha256", SHA256, "sha256", "The digest of that snapshot."),
+    Key("cluster.recover.file", PATH, "file", "A snapshot on the machine `on`, or a copy of etcd's folder *member* there."),
     Key("cluster.probes", map_with(), None, "Probes of the static pods."),
     Key("cluster.probes.factor", number(1, 100).default(1), "probe_factor", """
         How many times slower the probes are, for slow machines."""),
@@ -589,6 +607,7 @@ CLUSTER = [
     # kube/render/render_role.c copies these keys to each role.
     *(LikeRole(key, f"shared.{key}", f"cluster.{key}")
       for key in ("networking", "images", "archives", "manifests", "addons", "keys", "timeouts", "update")),
+    *(LikeRole(key, f"shared.{key}", f"cluster.{key}") for key in ("backup", "recover")),
     LikeRole("probes", "shared", "cluster.probes"),
     LikeRole("leases", "shared.leases", "cluster.leases"),
     LikeRole("exposeCAKeys", "shared.expose_ca_keys", "cluster.exposeCAKeys"),

@@ -394,6 +394,13 @@ static void check_cluster(const struct checker *checker)
 	if (says(checker, "node.engine.name", "docker"))
 		forbid(checker, "cluster.archives",
 			"only with containerd: docker does not serve images to kubelet");
+	if (find(checker, "cluster.recover.url")) {
+		demand(checker, "cluster.recover", "sha256",
+			"it says which snapshot is meant");
+		forbid(checker, "cluster.recover.file", "only without 'url'");
+	} else {
+		forbid(checker, "cluster.recover.sha256", "only with 'url'");
+	}
 	if (cluster->action == ROLE_CLUSTER_NONE)
 		return;
 	demand(checker, "cluster", "endpoint", "it says where the API server is");

@@ -331,6 +331,20 @@ static const struct field_section map_cluster_update = {.fields = (const struct 
 	{.key = "kured", .type = FIELD_BOOL, .offset = offsetof(struct role_update, kured)},
 	{.key = NULL}}, .has_present = true};
 
+static const struct field_section map_cluster_backup = {.fields = (const struct field[]){
+	{.key = "url", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .offset = offsetof(struct role_backup, url)},
+	{.key = "everyHours", .type = FIELD_NUMBER, .min = 0, .max = 8760, .absent = 6, .offset = offsetof(struct role_backup, every_hours)},
+	{.key = "keep", .type = FIELD_NUMBER, .min = 1, .max = 1000, .absent = 4, .offset = offsetof(struct role_backup, keep)},
+	{.key = NULL}}};
+
+static const struct field_section map_cluster_recover = {.fields = (const struct field[]){
+	{.key = "id", .type = FIELD_NUMBER, .min = 1, .max = 1000000, .required = true, .offset = offsetof(struct role_recover, id)},
+	{.key = "on", .type = FIELD_TEXT, .check = value_host_name, .required = true, .offset = offsetof(struct role_recover, on)},
+	{.key = "url", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .offset = offsetof(struct role_recover, url)},
+	{.key = "sha256", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .offset = offsetof(struct role_recover, sha256)},
+	{.key = "file", .type = FIELD_TEXT, .check = value_path, .offset = offsetof(struct role_recover, file)},
+	{.key = NULL}}};
+
 static const struct field_section map_cluster_probes = {.fields = (const struct field[]){
 	{.key = "factor", .type = FIELD_NUMBER, .min = 1, .max = 100, .absent = 1, .offset = offsetof(struct role_cluster, probe_factor)},
 	{.key = NULL}}};
@@ -362,6 +376,8 @@ static const struct field_section map_cluster = {.fields = (const struct field[]
 	{.key = "keys", .type = FIELD_CHOICE, .absent = ROLE_KEYS_ECDSA_P256, .choices = (const struct field_choice[]){{"ecdsa-p256", ROLE_KEYS_ECDSA_P256}, {"rsa-2048", ROLE_KEYS_RSA_2048}, {NULL, 0}}, .offset = offsetof(struct role_cluster, keys)},
 	{.key = "timeouts", .type = FIELD_SECTION, .section = &map_cluster_timeouts, .offset = offsetof(struct role_cluster, timeouts)},
 	{.key = "update", .type = FIELD_SECTION, .section = &map_cluster_update, .offset = offsetof(struct role_cluster, update)},
+	{.key = "backup", .type = FIELD_SECTION, .section = &map_cluster_backup, .offset = offsetof(struct role_cluster, backup)},
+	{.key = "recover", .type = FIELD_SECTION, .section = &map_cluster_recover, .offset = offsetof(struct role_cluster, recover)},
 	{.key = "probes", .type = FIELD_SECTION, .section = &map_cluster_probes},
 	{.key = "leases", .type = FIELD_SECTION, .section = &map_cluster_leases, .offset = offsetof(struct role_cluster, leases)},
 	{.key = NULL}}};
@@ -469,6 +485,8 @@ const struct field_section cluster_fields = {.fields = (const struct field[]){
 	{.key = "keys", .type = FIELD_CHOICE, .absent = ROLE_KEYS_ECDSA_P256, .choices = (const struct field_choice[]){{"ecdsa-p256", ROLE_KEYS_ECDSA_P256}, {"rsa-2048", ROLE_KEYS_RSA_2048}, {NULL, 0}}, .offset = offsetof(struct cluster_document, shared.keys)},
 	{.key = "timeouts", .type = FIELD_SECTION, .section = &map_cluster_timeouts, .offset = offsetof(struct cluster_document, shared.timeouts)},
 	{.key = "update", .type = FIELD_SECTION, .section = &map_cluster_update, .offset = offsetof(struct cluster_document, shared.update)},
+	{.key = "backup", .type = FIELD_SECTION, .section = &map_cluster_backup, .offset = offsetof(struct cluster_document, shared.backup)},
+	{.key = "recover", .type = FIELD_SECTION, .section = &map_cluster_recover, .offset = offsetof(struct cluster_document, shared.recover)},
 	{.key = "probes", .type = FIELD_SECTION, .section = &map_cluster_probes, .offset = offsetof(struct cluster_document, shared)},
 	{.key = "leases", .type = FIELD_SECTION, .section = &map_cluster_leases, .offset = offsetof(struct cluster_document, shared.leases)},
 	{.key = "exposeCAKeys", .type = FIELD_BOOL, .offset = offsetof(struct cluster_document, shared.expose_ca_keys)},

@@ -190,6 +190,20 @@ struct role_update {
 	bool kured; /* cluster.update.kured */
 };
 
+struct role_backup {
+	char *url; /* cluster.backup.url */
+	unsigned int every_hours; /* cluster.backup.everyHours */
+	unsigned int keep; /* cluster.backup.keep */
+};
+
+struct role_recover {
+	unsigned int id; /* cluster.recover.id */
+	char *on; /* cluster.recover.on */
+	char *url; /* cluster.recover.url */
+	char sha256[65]; /* cluster.recover.sha256 */
+	char *file; /* cluster.recover.file */
+};
+
 struct role_leases {
 	unsigned int duration; /* cluster.leases.durationSeconds */
 	unsigned int renew_deadline; /* cluster.leases.renewDeadlineSeconds */
@@ -222,6 +236,8 @@ struct role_cluster {
 	enum role_keys keys; /* cluster.keys */
 	struct role_timeouts timeouts; /* cluster.timeouts */
 	struct role_update update; /* cluster.update */
+	struct role_backup backup; /* cluster.backup */
+	struct role_recover recover; /* cluster.recover */
 	unsigned int probe_factor; /* cluster.probes.factor */
 	struct role_leases leases; /* cluster.leases */
 };

@@ -45,6 +45,7 @@ RULES = {
     "node.units[]": {"anyOf": [{"required": [key]} for key in ("content", "enable", "mask")],
                      **when({"mask": True}, properties={"content": False, "enable": {"const": False}})},
     "artifacts[]": when({"unpack": True}, properties={"mode": False}),
+    "cluster.recover": {"dependentRequired": {"url": ["sha256"], "sha256": ["url"]}, "not": {"required": ["url", "file"]}},
     "cluster": {"allOf": [
         when({"action": "join"}, required=["endpoint", "caCertHashes"],
              properties={"caCertHashes": _AT_LEAST_ONE}, **{"not": {"required": ["credential", "token"]}}),

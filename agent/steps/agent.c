@@ -10,8 +10,10 @@
 
 #include "base/fs.h"
 #include "fetch/fetch.h"
+#include "kube/backup/backup.h"
 #include "steps/edit/trial.h"
 #include "steps/edit/unit_file.h"
+#include "steps/kube/cluster_parts.h"
 #include "steps/kube/update_source.h"
 #include "steps/network/network_map.h"
 #include "steps/ops.h"
@@ -60,6 +62,12 @@ static void add_server(const struct fetch_config *config, struct buf *text)
 	buf_add(text, host, (size_t)(end - host));
 }
 
+static bool has_etcd(const struct role *role)
+{
+	return role->cluster.action != ROLE_CLUSTER_NONE &&
+	       cluster_is_control_plane(&role->cluster);
+}
+
 /* At the first boot of an image systemd disables what the presets of Fedora, RHEL and others do
  * not name (systemd.preset(5)). */
 static void add_preset(const struct role *role, struct edits *ret)
@@ -70,6 +78,8 @@ static void add_preset(const struct role *role, struct edits *ret)
 	buf_add_str(&text, "enable promenade-*.service\nenable kubelet.service\n");
 	if (role->cluster.update.present)
 		buf_add_str(&text, "enable " UPDATE_TIMER "\n");
+	if (has_etcd(role))
+		buf_add_str(&text, "enable " BACKUP_TIMER "\n");
 	if (node->engine != ROLE_ENGINE_NONE)
 		buf_printf(&text, "enable %s.service\n",
 			node->engine == ROLE_ENGINE_DOCKER ? "docker" : "containerd");
@@ -123,6 +133,38 @@ static void add_unit(const struct step_context *context, struct edits *ret)
 		ret, TRIAL_CA, &ca, 0644, "who vouches for the receiver of its events");
 }
 
+/* Each hour, so that a database that fills is seen in time; the command knows when a backup is
+ * due. It yields the processor and the disk to etcd. */
+static void add_etcd_timer(struct edits *ret)
+{
+	struct buf unit CLEANUP(buf_done) = BUF_INIT, timer CLEANUP(buf_done) = BUF_INIT;
+
+	buf_add_str(&unit, "[Unit]\n"
+			   "Description=Space and backups of etcd\n"
+			   "Documentation=man:promenade(8)\n"
+			   "\n"
+			   "[Service]\n"
+			   "Type=oneshot\n"
+			   "ExecStart=" AGENT_PATH " etcd watch\n"
+			   "Nice=10\n"
+			   "IOSchedulingPriority=7\n");
+	buf_add_str(&timer, "[Unit]\n"
+			    "Description=Space and backups of etcd, each hour\n"
+			    "\n"
+			    "[Timer]\n"
+			    "OnActiveSec=10min\n"
+			    "OnUnitActiveSec=55min\n"
+			    "RandomizedDelaySec=5min\n"
+			    "\n"
+			    "[Install]\n"
+			    "WantedBy=timers.target\n");
+	edits_add_file(
+		ret, UNIT_DIR "/promenade-etcd.service", &unit, 0644, "looks after etcd");
+	edits_add_file(ret, UNIT_DIR "/" BACKUP_TIMER, &timer, 0644, "each hour");
+	edits_add_link(ret, UNIT_DIR "/timers.target.wants/" BACKUP_TIMER,
+		"../" BACKUP_TIMER, "started at each boot");
+}
+
 static int agent_compute(struct step_context *context, struct edits *ret, struct err *err)
 {
 	struct buf bytes CLEANUP(buf_done) = BUF_INIT;
@@ -132,6 +174,8 @@ static int agent_compute(struct step_context *context, struct edits *ret, struct
 	TRY(env_read_program(context->env, &bytes, err));
 	edits_add_file(ret, AGENT_PATH, &bytes, 0755, "the running agent");
 	add_unit(context, ret);
+	if (has_etcd(context->role))
+		add_etcd_timer(ret);
 	return 0;
 }
 

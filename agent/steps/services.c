@@ -12,6 +12,7 @@
 #include <time.h>
 
 #include "base/fs.h"
+#include "kube/backup/backup.h"
 #include "kube/images/image_archive.h"
 #include "kube/control/promote.h"
 #include "kube/upgrade/settle.h"
@@ -23,7 +24,7 @@
 #include "steps/time.h"
 
 /* Beside the role's units. */
-#define OWN_SERVICES 9
+#define OWN_SERVICES 10
 
 /* A unit and the file that it reads when it starts. */
 struct service {
@@ -108,6 +109,8 @@ static int list_services(
 		add_service(ret, PROMOTE_UNIT, NULL);
 	if (context->role->cluster.update.present)
 		add_running(ret, UPDATE_TIMER, NULL);
+	if (fs_exists(env->target_fd, "/etc/systemd/system/" BACKUP_TIMER))
+		add_service(ret, BACKUP_TIMER, NULL);
 	if (has_kubelet(env))
 		add_running(ret, "kubelet.service", "/var/lib/kubelet/config.yaml");
 	return 0;

@@ -207,7 +207,9 @@ static int attempt(
 	struct buf url CLEANUP(buf_done) = BUF_INIT;
 	size_t len = strlen(endpoint);
 	struct fetch_request request = {
-		.limit = CALL_ANSWER_MAX,
+		.limit = call->write ? SIZE_MAX : CALL_ANSWER_MAX,
+		.write = call->write,
+		.context = call->context,
 		.stay = true,
 		.identify = true,
 		.accept = call->accept,

@@ -68,6 +68,9 @@ struct call {
 	unsigned int settle_ms;
 	const char *endpoint; /* only this one, or NULL: any */
 	bool once;            /* no second attempt */
+	/* Takes an answer of any length, as in struct fetch_request, or NULL. Only with once. */
+	int (*write)(void *context, const void *bytes, size_t len, struct err *err);
+	void *context;
 };
 
 /* Turns an answer of status >= 400 into a negative code and a message. where is "GET

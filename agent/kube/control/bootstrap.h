@@ -16,14 +16,16 @@
 #include "base/err.h"
 #include "kube/control/control_plane.h"
 #include "kube/control/bootstrap_record.h"
+#include "kube/images/image_program.h"
 
 /* Reads how far the bootstrap is. Errors: those of bootstrap_record_look(). */
 int bootstrap_look(const struct control_plane_config *config, enum bootstrap_state *ret,
 	struct err *err) MUST_USE;
 
-/* Makes the cluster, or finishes it. Blocks for minutes. Effects: the target; processes,
+/* Makes the cluster, or finishes it. 1: an API server of this cluster answers, so that the
+ * machine has to join instead. Blocks for minutes. Effects: the target; processes,
  * all ended at return; the loopback link. Errors: E_ROLE (no address),
- * E_NOT_YET (the clock is not set), E_EXISTS (an API server of this cluster answers),
+ * E_NOT_YET (the clock is not set), E_EXISTS (a port is taken; the cluster has a backup),
  * E_TRUST, E_CHILD, E_TIMEOUT and E_VERIFY naming what went wrong, those of
  * delivery_get(), api_apply() and writing. */
 int bootstrap_run(const struct control_plane_config *config, struct err *err) MUST_USE;
@@ -31,5 +33,20 @@ int bootstrap_run(const struct control_plane_config *config, struct err *err) MU
 /* Succeeds unless the role has a bootstrap and names nothing that could hold its programs. Errors:
  * E_ROLE. */
 int bootstrap_check_role(const struct role *role, struct err *err) MUST_USE;
+
+/* Beside the backups on their server: names the cluster's CA and the newest of them. */
+#define BOOTSTRAP_BACKUP_NOTE "latest.txt"
+
+/* Appends the URL of the file CLUSTER-name in the folder cluster.backup.url. Errors: -ENOMEM. */
+int bootstrap_backup_url(
+	const struct role_cluster *cluster, const char *name, struct buf *ret) MUST_USE;
+
+/* Writes a program of the role's archives to wanted->path. 1: none has its image. Blocks on the
+ * disk. Errors: those of image_program_extract(). */
+int bootstrap_extract(const struct env *env, const struct role_cluster *cluster,
+	const struct image_program *wanted, struct err *err) MUST_USE;
+
+/* The path of the role's artifact with this file name, or NULL. Borrowed. */
+const char *bootstrap_artifact(const struct role *role, const char *program) MUST_USE;
 
 #endif

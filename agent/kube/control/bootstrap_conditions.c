@@ -48,7 +48,7 @@ int bootstrap_check_clock(const struct control_plane_config *config, struct err 
 		front.bytes);
 }
 
-/* 0 when no server answers at this endpoint. One that the cluster's CA vouches for is the
+/* 0 when no server answers at this endpoint, else 1. One that the cluster's CA vouches for is the
  * cluster's, whatever it answers. */
 static int check_silent(
 	const struct control_plane *node, const char *endpoint, struct err *err)
@@ -69,9 +69,7 @@ static int check_silent(
 		return 0;
 	if (rc == -ENOMEM)
 		return rc;
-	return err_set(err, E_EXISTS,
-		"this cluster is there already: its API server answers at '%.200s', and a second cluster with the same CA would break it: give this machine a role with 'action: join'; or, to give that cluster up, stop its API servers",
-		endpoint);
+	return 1;
 }
 
 /* Whether a server of this machine listens on the port of the loopback address. */
@@ -122,6 +120,43 @@ static int check_ports(const struct bootstrap *bootstrap, struct err *err)
 		port);
 }
 
+/* A cluster that has uploaded a backup has existed, though none of its machines answers. */
+static int check_no_backup(const struct control_plane *node, struct err *err)
+{
+	const struct role_cluster *cluster = &node->config->role->cluster;
+	struct buf url CLEANUP(buf_done) = BUF_INIT;
+	struct fetch_request request = {
+		.limit = 4096, .identify = true, .max_ms = LOOK_MS};
+	struct fetch_answer answer = {.status = 0};
+	char pin[CERTIFICATE_PIN_SIZE], file[400];
+
+	if (!cluster->backup.url || !node->config->fetch)
+		return 0;
+	if (bootstrap_backup_url(cluster, BOOTSTRAP_BACKUP_NOTE, &url) < 0)
+		return err_errno(err, ENOMEM, "look for a backup");
+	request.url = url.bytes;
+	IGNORE_RESULT(fetch_small(
+		node->config->fetch, &request, &answer, &(struct err)ERR_INIT));
+	claim_value(&answer.body, "caCertHash", pin, sizeof(pin));
+	claim_value(&answer.body, "file", file, sizeof(file));
+	buf_done(&answer.body);
+	if (!strlist_has(&cluster->ca_cert_hashes, pin))
+		return 0;
+	return err_set(err, E_EXISTS,
+		"this cluster has existed, and a bootstrap would make it empty: start another control plane, or name the backup '%.120s' in cluster.recover; or, to give it up, delete '%.200s'",
+		file, url.bytes);
+}
+
+int bootstrap_backup_url(
+	const struct role_cluster *cluster, const char *name, struct buf *ret)
+{
+	const char *url = cluster->backup.url;
+	const int len = (int)strcspn(url, "?");
+
+	return buf_printf(ret, "%.*s%s%s-%s%s", len, url, url[len - 1] == '/' ? "" : "/",
+		cluster->name, name, url + len);
+}
+
 /* The machine that made the cluster keeps the role that says "bootstrap". After its disk
  * was replaced, only the other control planes can tell that the cluster exists. */
 int bootstrap_check_alone(const struct bootstrap *bootstrap, struct err *err)
@@ -130,7 +165,8 @@ int bootstrap_check_alone(const struct bootstrap *bootstrap, struct err *err)
 	struct strlist endpoints CLEANUP(strlist_done) = STRLIST_INIT;
 
 	TRY(api_endpoints(&node->config->role->cluster, &endpoints, err));
+	TRY(check_ports(bootstrap, err));
 	for (size_t i = 0; i < endpoints.count; i++)
 		TRY(check_silent(node, endpoints.items[i], err));
-	return check_ports(bootstrap, err);
+	return check_no_backup(node, err);
 }

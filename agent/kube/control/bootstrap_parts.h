@@ -30,7 +30,8 @@ int bootstrap_check_clock(
 	const struct control_plane_config *config, struct err *err) MUST_USE;
 
 /* 0 when no control plane runs on this machine and no API server of this cluster answers
- * at the role's endpoints. Blocks for seconds. Errors: E_EXISTS, those of api_new(). */
+ * at the role's endpoints; 1 when one answers. Blocks for seconds. Errors: E_EXISTS (also: the
+ * cluster has uploaded a backup), those of api_new(). */
 int bootstrap_check_alone(const struct bootstrap *bootstrap, struct err *err) MUST_USE;
 
 /* Finds the program of a server; path is where it is on the target. It is extracted from

@@ -17,8 +17,7 @@ static const char *image_of(const struct bootstrap *bootstrap, enum component co
 					   : bootstrap->node.params.images.api_server;
 }
 
-/* The path of the artifact with this file name, or NULL. */
-static const char *find_artifact(const struct role *role, const char *program)
+const char *bootstrap_artifact(const struct role *role, const char *program)
 {
 	for (size_t i = 0; i < role->artifact_count; i++) {
 		const char *name = strrchr(role->artifacts[i].path, '/');
@@ -31,14 +30,11 @@ static const char *find_artifact(const struct role *role, const char *program)
 
 /* Extracts the program from the first archive that has the image; what is wrong with
  * another one does not matter then. 1: none has it. */
-static int extract_program(
-	struct bootstrap *bootstrap, const struct image_program *wanted, struct err *err)
+int bootstrap_extract(const struct env *env, const struct role_cluster *cluster,
+	const struct image_program *wanted, struct err *err)
 {
-	const struct env *env = bootstrap->node.config->env;
-	const struct role_cluster *cluster = &bootstrap->node.config->role->cluster;
 	int found = 1;
 
-	TRY(fs_make_dirs(env->sys, env->target_fd, BOOTSTRAP_WORK_DIR, err));
 	for (size_t i = 0; i < cluster->archive_count; i++) {
 		char archive[BOOTSTRAP_PATH_SIZE];
 		int rc;
@@ -58,7 +54,8 @@ int bootstrap_check_role(const struct role *role, struct err *err)
 {
 	if (role->cluster.action != ROLE_CLUSTER_BOOTSTRAP ||
 		role->cluster.archive_count ||
-		(find_artifact(role, "etcd") && find_artifact(role, "kube-apiserver")))
+		(bootstrap_artifact(role, "etcd") &&
+			bootstrap_artifact(role, "kube-apiserver")))
 		return 0;
 	return err_set(err, E_ROLE,
 		"a bootstrap runs etcd and kube-apiserver before the OS does: add their images to 'cluster.archives', or the programs to 'artifacts'");
@@ -67,8 +64,9 @@ int bootstrap_check_role(const struct role *role, struct err *err)
 int bootstrap_find_program(struct bootstrap *bootstrap, enum component component,
 	char path[BOOTSTRAP_PATH_SIZE], struct err *err)
 {
+	const struct env *env = bootstrap->node.config->env;
 	const char *name = component_name(component);
-	const char *artifact = find_artifact(bootstrap->node.config->role, name);
+	const char *artifact = bootstrap_artifact(bootstrap->node.config->role, name);
 	const struct image_program wanted = {.image = image_of(bootstrap, component),
 		.program = name,
 		.path = path,
@@ -76,7 +74,8 @@ int bootstrap_find_program(struct bootstrap *bootstrap, enum component component
 	int rc;
 
 	(void)snprintf(path, BOOTSTRAP_PATH_SIZE, BOOTSTRAP_WORK_DIR "/%s", name);
-	rc = extract_program(bootstrap, &wanted, err);
+	TRY(fs_make_dirs(env->sys, env->target_fd, BOOTSTRAP_WORK_DIR, err));
+	rc = bootstrap_extract(env, &bootstrap->node.config->role->cluster, &wanted, err);
 	bootstrap->from_image[component] = rc == 0;
 	if (rc == 0)
 		return 0;

@@ -8,10 +8,13 @@
 
 #include <errno.h>
 
+#include "base/fs.h"
 #include "formats/json.h"
 #include "kube/api/shared_config.h"
+#include "kube/control/bootstrap_record.h"
 #include "kube/control/control_plane_join_parts.h"
 #include "kube/control/promote.h"
+#include "kube/etcd/aside.h"
 
 int control_plane_join_look(
 	const struct control_plane_config *config, enum join_state *ret, struct err *err)
@@ -65,7 +68,22 @@ static int write_files(struct cp_join *join, struct err *err)
 	return control_plane_write_kubelet_config(node, config, err);
 }
 
-/* Writes what kubelet finds after the pivot, and the record. */
+/* A machine that joins anew keeps its configuration, whatever the cluster's says: that may be of
+ * the time before an upgrade. */
+static int keep_files(struct cp_join *join, struct err *err)
+{
+	struct buf record CLEANUP(buf_done) = BUF_INIT;
+	const int fd = join->node.config->env->target_fd;
+
+	if (fs_exists(fd, JOIN_RECORD_PATH))
+		TRY(fs_read(fd, JOIN_RECORD_PATH, FS_TEXT_MAX, &record, err));
+	if (claim_values(&record, "apiName", &join->node.api_names) < 0)
+		return err_errno(err, ENOMEM, "read '" JOIN_RECORD_PATH "'");
+	return control_plane_write_pki(&join->node, err);
+}
+
+/* Writes what kubelet finds after the pivot, and the record. A machine that joins anew keeps its
+ * static pods, which a person may have edited. */
 static int finish_join(struct cp_join *join, struct err *err)
 {
 	struct control_plane *node = &join->node;
@@ -74,12 +92,19 @@ static int finish_join(struct cp_join *join, struct err *err)
 		.member = join->record.member,
 		.voters = &join->voters,
 		.timeout_s = config->role->cluster.timeouts.etcd};
+	const bool anew = join->record.state == JOIN_ANEW;
 
 	TRY(params_finish(&node->params, err));
 	TRY(promote_leave(config->env, &promotion, err));
-	TRY(control_plane_write_manifests(node, err));
-	return join_record_done(
-		config->env, &join->claim, node->pin, &node->api_names, err);
+	if (!anew)
+		TRY(control_plane_write_manifests(node, err));
+	TRY(join_record_done(
+		config->env, &join->claim, node->pin, &node->api_names, err));
+	if (!anew)
+		return 0;
+	TRY(fs_remove(
+		config->env->sys, config->env->target_fd, BOOTSTRAP_RECORD_PATH, err));
+	return aside_unpark_pod(config->env, node->params.initial_cluster, err);
 }
 
 static int join_cluster(struct cp_join *join, struct err *err)
@@ -90,9 +115,19 @@ static int join_cluster(struct cp_join *join, struct err *err)
 	TRY(api_endpoints(&node->config->role->cluster, &join->endpoints, err));
 	TRY(get_keys(join, err));
 	TRY(connect_api(join, err));
+	if (join->recovery) {
+		control_plane_say(node, "wait for the recovered cluster");
+		TRY(cp_join_await_recovered(join, err));
+		api_free(&join->api);
+		TRY(connect_api(join, err));
+	}
 	TRY(control_plane_check_name(node, join->api, err));
-	TRY(adopt_cluster_config(join, err));
-	TRY(write_files(join, err));
+	if (join->record.state == JOIN_ANEW) {
+		TRY(keep_files(join, err));
+	} else {
+		TRY(adopt_cluster_config(join, err));
+		TRY(write_files(join, err));
+	}
 	control_plane_say(node, "register the Node");
 	TRY(control_plane_register(node, join->api, err));
 	control_plane_say(node, "join etcd");
@@ -120,5 +155,25 @@ int control_plane_join_run(const struct control_plane_config *config, struct err
 		return 0;
 	TRY(control_plane_check(config, "a control plane", err));
 	TRY(control_plane_params(&join.node, err));
+	join.recovery = config->role->cluster.recover.id;
+	if (join.record.state == JOIN_ANEW) {
+		/* The role may be an earlier one, to which the boot has fallen back. */
+		if (aside_recovered(config->env, ASIDE_RECOVERED_PATH) > join.recovery)
+			join.recovery =
+				aside_recovered(config->env, ASIDE_RECOVERED_PATH);
+		TRY(join_record_anew(config->env, &join.claim, err));
+	}
 	return join_cluster(&join, err);
+}
+
+int control_plane_find_recovered(
+	const struct control_plane_config *config, struct err *err)
+{
+	struct cp_join join CLEANUP(cp_join_done) = {
+		.node.config = config, .recovery = config->role->cluster.recover.id};
+
+	TRY(control_plane_params(&join.node, err));
+	TRY(api_endpoints(&config->role->cluster, &join.endpoints, err));
+	TRY(get_keys(&join, err));
+	return cp_join_find_recovered(&join, err);
 }

@@ -48,4 +48,10 @@ int control_plane_renew_look(const struct control_plane_config *config,
 int control_plane_renew(
 	const struct control_plane_config *config, struct err *err) MUST_USE;
 
+/* Asks once whether another control plane runs a cluster that has had the role's recovery. 0: one
+ * does; 1: none that answers. Blocks for some seconds for each endpoint. Errors: those of getting
+ * the keys, -ENOMEM. */
+int control_plane_find_recovered(
+	const struct control_plane_config *config, struct err *err) MUST_USE;
+
 #endif

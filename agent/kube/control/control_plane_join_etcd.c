@@ -4,11 +4,13 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/log.h"
 #include "formats/json.h"
 #include "kube/control/control_plane_join_parts.h"
+#include "kube/etcd/aside.h"
 #include "kube/etcd/etcd_member.h"
 
 #define PODS_PATH                                                                        \
@@ -77,6 +79,83 @@ static int find_etcd(struct cp_join *join, struct err *err)
 	}
 }
 
+/* Servers without a quorum accept a connection and do not answer. */
+static const struct call_limits brief = {.connect_ms = 3000, .request_ms = 5000};
+
+static bool has_recovered(struct cp_join *join, const char *url)
+{
+	struct call_config call =
+		control_plane_etcd_client(&join->node, &join->etcd_urls);
+	struct etcd *etcd CLEANUP(etcd_free) = NULL;
+	struct buf id CLEANUP(buf_done) = BUF_INIT;
+
+	call.limits = brief;
+	return etcd_new(join->node.config->env, &call, &etcd, NULL) == 0 &&
+	       etcd_get(etcd, url, ASIDE_RECOVERED_KEY, &id, NULL) == 0 &&
+	       strtoul(buf_text(&id), NULL, 10) >= join->recovery;
+}
+
+/* Every API server is asked, because those of the old cluster may still answer. */
+static void ask_all_for_etcd(struct cp_join *join)
+{
+	struct api *const kept = join->api;
+
+	for (size_t i = 0; i < join->endpoints.count; i++) {
+		const struct strlist one = {
+			.items = &join->endpoints.items[i], .count = 1};
+		struct call_config call = control_plane_api_client(&join->node, &one);
+		struct err ignored = ERR_INIT;
+
+		call.limits = brief;
+		join->api = NULL;
+		if (api_new(join->node.config->env, &call, &join->api, &ignored) == 0)
+			IGNORE_RESULT(look_for_etcd(join, &ignored));
+		api_free(&join->api);
+	}
+	join->api = kept;
+}
+
+int cp_join_find_recovered(struct cp_join *join, struct err *err)
+{
+	/* With large packets a silent server would be reported as a fault of the network. */
+	join->node.config->env->small_packets = true;
+	ask_all_for_etcd(join);
+	for (size_t i = 0; i < join->etcd_urls.count; i++) {
+		char url[300];
+
+		(void)str_copy(url, sizeof(url), join->etcd_urls.items[i]);
+		if (!has_recovered(join, url))
+			continue;
+		strlist_done(&join->etcd_urls);
+		strlist_done(&join->endpoints);
+		if (strlist_add(&join->etcd_urls, url) < 0 ||
+			strlist_printf(&join->endpoints, "%.*s:6443",
+				(int)(strrchr(url, ':') - url), url) < 0)
+			return err_errno(err, ENOMEM, "list the URLs");
+		return 0;
+	}
+	return 1;
+}
+
+int cp_join_await_recovered(struct cp_join *join, struct err *err)
+{
+	const struct control_plane_config *config = join->node.config;
+	struct wait wait = {.what = "the recovered cluster",
+		.since_ms = config->env->now_ms(),
+		.advice = "Boot the machine that cluster.recover.on names."};
+	int rc;
+
+	wait.end_ms = wait.since_ms + 1000ULL * config->role->cluster.timeouts.api;
+	while ((rc = cp_join_find_recovered(join, err)) == 1) {
+		if (config->env->now_ms() >= wait.end_ms)
+			return err_set(err, E_NOT_YET,
+				"no cluster that has had recovery %u answers: boot the machine of cluster.recover.on, and name its API server in cluster.endpoints",
+				join->recovery);
+		env_wait(config->env, PAUSE_MS, &wait);
+	}
+	return rc;
+}
+
 static int connect_etcd(struct cp_join *join, struct err *err)
 {
 	const struct control_plane_config *config = join->node.config;
@@ -131,7 +210,7 @@ static int await_other_learner(struct cp_join *join, const struct etcd_member *l
 	if (env->now_ms() >= end)
 		return err_set(err, E_TIMEOUT,
 			"etcd takes one learner at a time, and '%s' (%" PRIx64
-			", %.100s) has had no vote for the %u s of cluster.timeouts.etcd: look at promenade-promote.service and etcd there; or, if that machine is gone, run 'etcdctl member remove %" PRIx64
+			", %.100s) has had no vote for the %u s of cluster.timeouts.etcd: look at promenade-promote.service and etcd there; or, if that machine is gone, run 'promenade etcd remove %" PRIx64
 			"'",
 			label, learner->id,
 			learner->peer_urls.count ? learner->peer_urls.items[0] : "",
@@ -254,7 +333,8 @@ int cp_join_etcd(struct cp_join *join, struct err *err)
 
 	(void)snprintf(peer_url, sizeof(peer_url), "https://%s:2380",
 		join->node.params.advertise_host);
-	TRY(find_etcd(join, err));
+	if (!join->recovery)
+		TRY(find_etcd(join, err));
 	TRY(connect_etcd(join, err));
 	warn_of_version(join);
 	if (join->record.state == JOIN_NEW)

@@ -7,7 +7,9 @@
 #include <stdlib.h>
 
 #include "base/fs.h"
+#include "base/fs_copy.h"
 #include "kube/control/bootstrap_record.h"
+#include "kube/etcd/aside.h"
 
 int join_record_look(const struct env *env, const struct claim *claim,
 	struct join_record *ret, struct err *err)
@@ -20,6 +22,10 @@ int join_record_look(const struct env *env, const struct claim *claim,
 	if (rc == 1)
 		rc = claim_check_record(env, BOOTSTRAP_RECORD_PATH, claim, err);
 	*ret = (struct join_record){.state = JOIN_DONE};
+	if (rc >= 0 && aside_is_parked(env)) {
+		ret->state = JOIN_ANEW;
+		return 0;
+	}
 	if (rc <= 0)
 		return rc;
 	TRY(claim_data_found(env, CLAIM_JOIN_MARKER, &data, err));
@@ -53,7 +59,21 @@ int join_record_member(const struct env *env, const struct claim *claim, uint64_
 
 int join_record_wipe(const struct env *env, struct err *err)
 {
-	return fs_remove_tree(env->sys, env->target_fd, CLAIM_MEMBER_DIR, err);
+	return aside_put(env, err);
+}
+
+/* Without a static pod no etcd can start, and the join writes all of them. */
+int join_record_anew(const struct env *env, const struct claim *claim, struct err *err)
+{
+	TRY(join_record_member(env, claim, 0, err));
+	TRY(aside_park_pod(env, err));
+	if (!aside_is_parked(env)) {
+		TRY(fs_remove(env->sys, env->target_fd, BOOTSTRAP_RECORD_PATH, err));
+		TRY(fs_remove(env->sys, env->target_fd, JOIN_RECORD_PATH, err));
+	}
+	TRY(aside_put(env, err));
+	TRY(fs_make_private(env->sys, env->target_fd, CLAIM_DATA_DIR, err));
+	return bootstrap_record_end(env, err);
 }
 
 int join_record_done(const struct env *env, const struct claim *claim, const char *pin,

@@ -27,6 +27,7 @@
 enum join_state {
 	JOIN_NEW,        /* no data, no record */
 	JOIN_BROKEN_OFF, /* an unfinished join of this machine */
+	JOIN_ANEW, /* its data are void, and etcd's static pod is parked (kube/etcd/aside.h) */
 	JOIN_DONE
 };
 
@@ -51,7 +52,12 @@ int join_record_begin(
 int join_record_member(const struct env *env, const struct claim *claim, uint64_t member,
 	struct err *err) MUST_USE;
 
-/* Removes data of a member that etcd no longer has. Errors: errno. */
+/* Makes the machine one that has to join, whatever it was: etcd cannot start, and its data are
+ * set aside. No etcd may run. May be killed and repeated. Errors: errno. */
+int join_record_anew(
+	const struct env *env, const struct claim *claim, struct err *err) MUST_USE;
+
+/* Sets the data of a member aside that etcd no longer has. Errors: errno. */
 int join_record_wipe(const struct env *env, struct err *err) MUST_USE;
 
 /* Writes the record. pin is the CA's; names are the API server's further ones, which a

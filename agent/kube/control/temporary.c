@@ -221,6 +221,21 @@ int temporary_wait(
 		program->name, probe->timeout_s, said.text, program->log, tail);
 }
 
+int temporary_finish(struct temporary *program, unsigned int timeout_s, struct err *err)
+{
+	struct wait wait = {.what = program->name, .since_ms = program->env->now_ms()};
+
+	wait.end_ms = wait.since_ms + 1000ULL * timeout_s;
+	while (!has_ended(program)) {
+		if (program->env->now_ms() >= wait.end_ms)
+			return err_set(err, E_TIMEOUT,
+				"%s did not end within %u s; its log is '%s'",
+				program->name, timeout_s, program->log);
+		env_wait(program->env, POLL_MS, &wait);
+	}
+	return program->status ? temporary_check(program, err) : 0;
+}
+
 int temporary_stop(struct temporary **pointer, unsigned int timeout_s, struct err *err)
 {
 	struct temporary *program CLEANUP(temporary_free) = *pointer;

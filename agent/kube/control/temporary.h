@@ -53,6 +53,11 @@ struct temporary_probe {
 int temporary_wait(struct temporary *program, const struct temporary_probe *probe,
 	struct err *err) MUST_USE;
 
+/* Waits until a program that is no server has ended with status 0. Errors: E_TIMEOUT, those of
+ * temporary_check(). */
+int temporary_finish(
+	struct temporary *program, unsigned int timeout_s, struct err *err) MUST_USE;
+
 /* Sends SIGTERM, waits at most timeout_s seconds for the end, and frees; takes NULL.
  * Errors: E_TIMEOUT when it had to be killed; E_CHILD when it had ended before. */
 int temporary_stop(

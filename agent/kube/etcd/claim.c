@@ -99,6 +99,7 @@ int claim_data_found(
 				     : err_errno(err, -rc, "list '" CLAIM_DATA_DIR "'");
 	for (size_t i = 0; i < names.count; i++)
 		if (strcmp(names.items[i], "lost+found") != 0 &&
+			strcmp(names.items[i], CLAIM_OWN_NAME) != 0 &&
 			!is_temporary(names.items[i], marker))
 			*ret = true;
 	return 0;
@@ -112,7 +113,7 @@ static bool accepts_pin(const struct claim *claim, const char *pin)
 	return !claim->pins->count;
 }
 
-int claim_check_record(const struct env *env, const char *path, const struct claim *claim,
+int claim_check_owner(const struct env *env, const char *path, const struct claim *claim,
 	struct err *err)
 {
 	struct buf record CLEANUP(buf_done) = BUF_INIT;
@@ -125,12 +126,19 @@ int claim_check_record(const struct env *env, const char *path, const struct cla
 			"this machine is a control plane of another cluster, its CA is %s: correct caCertHashes; or, to give that cluster up, empty '" CLAIM_DATA_DIR
 			"' and remove '%s'",
 			pin, path);
+	return 0;
+}
+
+int claim_check_record(const struct env *env, const char *path, const struct claim *claim,
+	struct err *err)
+{
+	TRY(claim_check_owner(env, path, claim, err));
 	/* Other files there are no data of etcd, which would begin an empty cluster. */
 	if (!fs_exists(env->target_fd, CLAIM_MEMBER_DIR) &&
 		!fs_exists(env->target_fd, CLAIM_DATA_DIR "/" CLAIM_JOIN_MARKER))
 		return err_set(err, E_EXISTS,
 			"this machine is a control plane, but etcd's data is not in '" CLAIM_DATA_DIR
-			"': restore a snapshot or mount it; or remove '%s' to begin anew",
+			"': restore a snapshot by cluster.recover, or mount it; or remove '%s' to begin anew",
 			path);
 	return 0;
 }

@@ -17,6 +17,8 @@
 
 #define CLAIM_DATA_DIR "/var/lib/etcd"
 #define CLAIM_MEMBER_DIR CLAIM_DATA_DIR "/member"
+/* The agent's folder beside etcd's data, which may be a file system of their own. */
+#define CLAIM_OWN_NAME "promenade"
 /* Beside etcd's data while a control plane joins; stays until its etcd has started. */
 #define CLAIM_JOIN_MARKER "promenade-join"
 
@@ -49,7 +51,11 @@ int claim_write(const struct env *env, const char *path, const struct claim *cla
 int claim_check_record(const struct env *env, const char *path, const struct claim *claim,
 	struct err *err) MUST_USE;
 
-/* True when the data folder holds anything but lost+found and the temporary file of a
+/* As claim_check_record(), but the data may be missing. */
+int claim_check_owner(const struct env *env, const char *path, const struct claim *claim,
+	struct err *err) MUST_USE;
+
+/* True when the data folder holds anything but lost+found, CLAIM_OWN_NAME and the temporary file of a
  * killed attempt to write the marker of that name. Errors: errno. */
 int claim_data_found(
 	const struct env *env, const char *marker, bool *ret, struct err *err) MUST_USE;

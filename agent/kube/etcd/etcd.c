@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "crypto/base64.h"
 #include "formats/json.h"
 #include "kube/etcd/etcd_json.h"
 
@@ -39,9 +40,7 @@ void etcd_free(struct etcd **etcd)
 	*etcd = NULL;
 }
 
-/* POSTs body, which it frees (NULL: out of memory), to path at endpoint, in one attempt;
- * endpoint NULL: at any of the members, with retries. ret may be NULL. */
-static int post(struct etcd *etcd, const char *endpoint, const char *path, json_t *body,
+int etcd_post(struct etcd *etcd, const char *endpoint, const char *path, json_t *body,
 	json_t **ret, struct err *err)
 {
 	char *text CLEANUP(str_free) = body ? json_dumps(body, JSON_COMPACT) : NULL;
@@ -65,7 +64,8 @@ static int post(struct etcd *etcd, const char *endpoint, const char *path, json_
 int etcd_member_list(struct etcd *etcd, struct etcd_members *ret, struct err *err)
 {
 	json_t *answer CLEANUP(json_done) = NULL;
-	int rc = post(etcd, NULL, "/v3/cluster/member/list", json_object(), &answer, err);
+	int rc = etcd_post(
+		etcd, NULL, "/v3/cluster/member/list", json_object(), &answer, err);
 
 	if (rc == 0)
 		rc = etcd_json_members(answer, ret, err);
@@ -102,7 +102,7 @@ static int add_learner(struct etcd *etcd, const char *peer_url, uint64_t *ret_id
 {
 	json_t *answer CLEANUP(json_done) = NULL;
 	uint64_t id = 0;
-	int rc = post(etcd, NULL, "/v3/cluster/member/add",
+	int rc = etcd_post(etcd, NULL, "/v3/cluster/member/add",
 		json_pack("{s:[s],s:b}", "peerURLs", peer_url, "isLearner", 1), &answer,
 		err);
 
@@ -132,7 +132,7 @@ static int post_id(struct etcd *etcd, const char *path, uint64_t id, struct err 
 	char text[24];
 
 	(void)snprintf(text, sizeof(text), "%" PRIu64, id);
-	return post(etcd, NULL, path, json_pack("{s:s}", "ID", text), NULL, err);
+	return etcd_post(etcd, NULL, path, json_pack("{s:s}", "ID", text), NULL, err);
 }
 
 int etcd_member_promote(struct etcd *etcd, uint64_t id, struct err *err)
@@ -158,7 +158,7 @@ int etcd_status(struct etcd *etcd, const char *client_url, struct etcd_status *r
 {
 	json_t *answer CLEANUP(json_done) = NULL;
 
-	TRY(post(
+	TRY(etcd_post(
 		etcd, client_url, "/v3/maintenance/status", json_object(), &answer, err));
 	return etcd_json_status(answer, ret, err);
 }
@@ -181,8 +181,11 @@ static int check_voter(struct etcd *etcd, const struct etcd_member *member,
 	if (rc < 0)
 		return err_wrap(err, "voter '%s'", member->name);
 	if (status.trouble[0])
-		return err_set(err, E_NOT_YET, "voter '%s' says: %s", member->name,
-			status.trouble);
+		return err_set(err, E_NOT_YET, "voter '%s' says: %s%s", member->name,
+			status.trouble,
+			strstr(status.trouble, "NOSPACE")
+				? "; run 'promenade etcd defragment'"
+				: "");
 	if (status.leader == 0 || (*leader && *leader != status.leader))
 		return err_set(err, E_NOT_YET, "voter '%s' has %s leader", member->name,
 			status.leader ? "another" : "no");
@@ -197,8 +200,8 @@ static int check_alarms(struct etcd *etcd, struct err *err)
 	uint64_t member = 0;
 	char name[32];
 
-	TRY(post(etcd, NULL, "/v3/maintenance/alarm", json_pack("{s:s}", "action", "GET"),
-		&answer, err));
+	TRY(etcd_post(etcd, NULL, "/v3/maintenance/alarm",
+		json_pack("{s:s}", "action", "GET"), &answer, err));
 	first = json_array_get(json_object_get(answer, "alarms"), 0);
 	if (!first)
 		return 0;
@@ -206,10 +209,11 @@ static int check_alarms(struct etcd *etcd, struct err *err)
 		member = 0;
 	(void)str_copy(name, sizeof(name), json_text_at(first, "alarm"));
 	str_make_printable(name);
-	return err_set(err, E_NOT_YET,
-		"member %" PRIx64
-		" has the alarm %s; fix its cause, then run 'etcdctl alarm disarm'",
-		member, name);
+	return err_set(err, E_NOT_YET, "member %" PRIx64 " has the alarm %s; %s", member,
+		name,
+		strcmp(name, "NOSPACE") == 0
+			? "run 'promenade etcd defragment'"
+			: "fix its cause, then run 'etcdctl alarm disarm'");
 }
 
 static int check_members(struct etcd *etcd, struct err *err)
@@ -257,4 +261,48 @@ int etcd_wait_healthy(struct etcd *etcd, unsigned int stable_ms, unsigned int ti
 				.seen = rc < 0 ? err->text : "healthy since just now",
 				.end_ms = start + timeout_ms});
 	}
+}
+
+int etcd_get(struct etcd *etcd, const char *client_url, const char *key, struct buf *ret,
+	struct err *err)
+{
+	struct buf coded CLEANUP(buf_done) = BUF_INIT;
+	json_t *answer CLEANUP(json_done) = NULL;
+	const char *value;
+
+	base64_add(&coded, key, strlen(key));
+	TRY(etcd_post(etcd, client_url, "/v3/kv/range",
+		json_pack("{s:s}", "key", coded.bytes), &answer, err));
+	value = json_text_at(json_array_get(json_object_get(answer, "kvs"), 0), "value");
+	return base64_decode(value, strlen(value), ret) < 0
+		       ? err_set(err, E_FORMAT, "read the value of '%s'", key)
+		       : 0;
+}
+
+int etcd_put(struct etcd *etcd, const char *key, const char *value, struct err *err)
+{
+	struct buf name CLEANUP(buf_done) = BUF_INIT, text CLEANUP(buf_done) = BUF_INIT;
+
+	base64_add(&name, key, strlen(key));
+	base64_add(&text, value, strlen(value));
+	return etcd_post(etcd, NULL, "/v3/kv/put",
+		json_pack("{s:s,s:s}", "key", name.bytes, "value", text.bytes), NULL,
+		err);
+}
+
+int etcd_snapshot(struct etcd *etcd, const char *client_url,
+	int (*write)(void *context, const void *bytes, size_t len, struct err *err),
+	void *context, struct err *err)
+{
+	const struct call call = {.method = "POST",
+		.path = "/v3/maintenance/snapshot",
+		.type = "application/json",
+		.body = "{}",
+		.len = 2,
+		.endpoint = client_url,
+		.once = true,
+		.write = write,
+		.context = context};
+
+	return caller_run(etcd->caller, &call, NULL, err);
 }

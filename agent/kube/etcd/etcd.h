@@ -12,6 +12,7 @@
 #ifndef PROMENADE_KUBE_ETCD_ETCD_H
 #define PROMENADE_KUBE_ETCD_ETCD_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -49,7 +50,10 @@ struct etcd_status {
 	char version[32];
 	uint64_t cluster_id;
 	uint64_t member_id;
-	uint64_t leader;   /* 0: none */
+	uint64_t leader; /* 0: none */
+	uint64_t revision;
+	uint64_t size_bytes, used_bytes; /* of its database */
+	uint64_t quota_bytes;            /* 0: not told, as before 3.6 */
 	char trouble[160]; /* the first error that the member reports of itself, or "" */
 };
 
@@ -99,5 +103,26 @@ int etcd_check_health(struct etcd *etcd, struct err *err) MUST_USE;
  * timeout_ms. Errors: the last of etcd_check_health(); E_TIMEOUT. */
 int etcd_wait_healthy(struct etcd *etcd, unsigned int stable_ms, unsigned int timeout_ms,
 	struct err *err) MUST_USE;
+
+/* POSTs body, which it frees (NULL: out of memory), to path at the client URL endpoint, in one
+ * attempt; endpoint NULL: at any of the members, with retries. ret may be NULL; caller
+ * json_decref()s. */
+int etcd_post(struct etcd *etcd, const char *endpoint, const char *path, json_t *body,
+	json_t **ret, struct err *err) MUST_USE;
+
+/* Appends the value of a key, nothing where there is none. Only a member with a quorum answers.
+ * client_url is as for etcd_status(). */
+int etcd_get(struct etcd *etcd, const char *client_url, const char *key, struct buf *ret,
+	struct err *err) MUST_USE;
+
+/* Sets a key. Errors: the common ones; E_TOO_BIG while etcd has the alarm NOSPACE. */
+int etcd_put(
+	struct etcd *etcd, const char *key, const char *value, struct err *err) MUST_USE;
+
+/* Asks a member for a snapshot, which needs no quorum. write gets the gateway's answer piece by
+ * piece: lines of JSON. Errors: the common ones, those of write. */
+int etcd_snapshot(struct etcd *etcd, const char *client_url,
+	int (*write)(void *context, const void *bytes, size_t len, struct err *err),
+	void *context, struct err *err) MUST_USE;
 
 #endif

@@ -209,12 +209,17 @@ int etcd_json_status(const json_t *answer, struct etcd_status *ret, struct err *
 
 	if (!etcd_json_u64(header, "cluster_id", &status.cluster_id) ||
 		!etcd_json_u64(header, "member_id", &status.member_id) ||
+		!etcd_json_u64(header, "revision", &status.revision) ||
+		!etcd_json_u64(answer, "dbSize", &status.size_bytes) ||
+		!etcd_json_u64(answer, "dbSizeInUse", &status.used_bytes) ||
 		!etcd_json_u64(answer, "leader", &status.leader) ||
 		!str_copy(status.version, sizeof(status.version),
 			json_text_at(answer, "version")) ||
 		!status.version[0] || !status.member_id)
 		return err_set(err, E_FORMAT,
 			"the answer is no status of a member; is this an etcd?");
+	if (!etcd_json_u64(answer, "dbSizeQuota", &status.quota_bytes))
+		status.quota_bytes = 0; /* it is negative: there is none */
 	(void)str_copy(status.trouble, sizeof(status.trouble), trouble ? trouble : "");
 	str_make_printable(status.version);
 	str_make_printable(status.trouble);

@@ -79,12 +79,21 @@ static int list_urls(struct local_etcd *local, struct err *err)
 	return 0;
 }
 
-static int make_client(struct env *env, struct local_etcd *local, struct err *err)
+static void disconnect(struct local_etcd *local)
 {
-	struct call_config config = {
-		.endpoints = &local->urls, .limits = CALL_LIMITS_ONCE};
+	etcd_free(&local->client);
+	buf_done(&local->ca);
+	buf_done(&local->certificate);
+	secret_done(&local->key);
+}
+
+int local_etcd_connect(struct env *env, struct local_etcd *local,
+	const struct call_limits *limits, struct err *err)
+{
+	struct call_config config = {.endpoints = &local->urls, .limits = *limits};
 	const int fd = env->target_fd;
 
+	disconnect(local);
 	TRY(fs_read(fd, ETCD_PKI "ca.crt", FS_TEXT_MAX, &local->ca, err));
 	TRY(fs_read(fd, ETCD_PKI "healthcheck-client.crt", FS_TEXT_MAX,
 		&local->certificate, err));
@@ -112,18 +121,15 @@ int local_etcd_open(struct env *env, struct local_etcd *local, struct err *err)
 			"': mount its data there, and correct the pod");
 	TRY(local_etcd_read_database(env, &local->database, err));
 	TRY(list_urls(local, err));
-	return make_client(env, local, err);
+	return local_etcd_connect(env, local, &(struct call_limits)CALL_LIMITS_ONCE, err);
 }
 
 void local_etcd_done(struct local_etcd *local)
 {
-	etcd_free(&local->client);
+	disconnect(local);
 	json_done(&local->pod);
 	etcd_members_done(&local->database.members);
 	strlist_done(&local->urls);
-	buf_done(&local->ca);
-	buf_done(&local->certificate);
-	secret_done(&local->key);
 }
 
 /* All are taken to have the port of this one. */

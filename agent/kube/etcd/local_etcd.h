@@ -32,6 +32,10 @@ struct local_etcd {
  * (there is no pod, or the data are not in CLAIM_DATA_DIR), E_FORMAT, errno. */
 int local_etcd_open(struct env *env, struct local_etcd *local, struct err *err) MUST_USE;
 
+/* Makes the client anew, with other limits. Of local it needs the urls alone. Errors: errno. */
+int local_etcd_connect(struct env *env, struct local_etcd *local,
+	const struct call_limits *limits, struct err *err) MUST_USE;
+
 /* Wipes and frees; takes one that is all zero. */
 void local_etcd_done(struct local_etcd *local);
 

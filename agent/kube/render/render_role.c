@@ -20,7 +20,7 @@ static const char *const machine_keys[] = {
 /* Keys of the document that go into section cluster as they are. */
 static const char *const shared_keys[] = {"endpoints", "networking", "images", "archives",
 	"manifests", "addons", "keys", "timeouts", "probes", "leases", "exposeCAKeys",
-	"update"};
+	"update", "backup", "recover"};
 
 /* Changes into by the entries of from: maps key by key, all else as a whole, and so is a
  * disk, whose keys exclude each other. Depth is the document's. */

@@ -12,6 +12,7 @@
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
 #include "kube/assets/yaml.h"
+#include "kube/etcd/aside.h"
 #include "kube/etcd/local_etcd.h"
 #include "kube/node/join.h"
 #include "kube/upgrade/merge.h"
@@ -224,7 +225,7 @@ static bool etcd_has_moved_on(const struct env *env, const struct upgrade_record
 int upgrade_go_back(
 	const struct env *env, const struct upgrade_record *record, struct err *err)
 {
-	if (etcd_has_moved_on(env, record))
+	if (etcd_has_moved_on(env, record) || aside_is_parked(env))
 		TRY(fs_remove(env->sys, env->target_fd,
 			UPGRADE_FILES MANIFEST_DIR "/etcd.yaml", err));
 	TRY(fs_copy(env->sys, env->target_fd, UPGRADE_FILES, "", err));

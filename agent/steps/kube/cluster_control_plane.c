@@ -13,9 +13,13 @@
 #include "base/log.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
+#include "kube/backup/members.h"
+#include "kube/backup/recover.h"
+#include "kube/backup/space.h"
 #include "kube/control/bootstrap.h"
 #include "kube/control/bootstrap_record.h"
 #include "kube/control/control_plane_join.h"
+#include "kube/etcd/aside.h"
 #include "kube/etcd/claim.h"
 #include "steps/kube/cluster_parts.h"
 #include "steps/kube/kubelet_parts.h"
@@ -23,6 +27,16 @@
 static bool is_bootstrap(const struct role *role)
 {
 	return role->cluster.action == ROLE_CLUSTER_BOOTSTRAP;
+}
+
+/* The machine that has made the cluster keeps its role when it has to join. */
+static bool makes_cluster(const struct control_plane_config *config)
+{
+	const int fd = config->env->target_fd;
+
+	return is_bootstrap(config->role) && !config->role->cluster.recover.id &&
+	       !fs_exists(fd, JOIN_RECORD_PATH) && !fs_exists(fd, JOIN_MARKER_PATH) &&
+	       !aside_is_parked(config->env);
 }
 
 /* Logs each stage: the whole takes minutes. */
@@ -126,11 +140,12 @@ static int find_change(
 	static const char *const join_changes[] = {
 		[JOIN_NEW] = "join as a control plane, with etcd as a learner",
 		[JOIN_BROKEN_OFF] = "go on with a join that was broken off",
+		[JOIN_ANEW] = "join anew, with etcd as a learner",
 		[JOIN_DONE] = NULL};
 	enum bootstrap_state bootstrap = BOOTSTRAP_NEW;
 	enum join_state join = JOIN_NEW;
 
-	if (is_bootstrap(config->role)) {
+	if (makes_cluster(config)) {
 		TRY(bootstrap_look(config, &bootstrap, err));
 		*ret = bootstrap_changes[bootstrap];
 	} else if (control_plane_is_adoptable(config)) {
@@ -157,6 +172,18 @@ static int check_renewals(const struct control_plane_config *config,
 	return 0;
 }
 
+/* For a machine that is a control plane. */
+static int check_member(const struct control_plane_config *config,
+	struct step_report *ret, struct err *err)
+{
+	if (members_is_stale(config->env))
+		strlist_add(&ret->changes,
+			"set etcd's data aside and join anew: the cluster has removed this member");
+	else if (space_is_wasted(config->env))
+		strlist_add(&ret->changes, "defragment etcd's database");
+	return check_renewals(config, ret, err);
+}
+
 int cluster_control_plane_check(
 	struct step_context *context, struct step_report *ret, struct err *err)
 {
@@ -165,13 +192,35 @@ int cluster_control_plane_check(
 	struct advertised address;
 
 	TRY(make_config(context, &config, &address, err));
-	TRY(find_change(&config, &change, err));
 	check_address(&address, &ret->warnings);
+	if (recover_look(&config, &ret->changes, &ret->warnings))
+		return 0;
+	TRY(find_change(&config, &change, err));
 	if (!change)
-		return check_renewals(&config, ret, err);
+		return check_member(&config, ret, err);
 	strlist_printf(&ret->changes, "%s%s%s", change, *config.address ? ", at " : "",
 		config.address);
 	return 0;
+}
+
+static int join_anew(const struct control_plane_config *config, struct err *err)
+{
+	const struct claim claim = control_plane_claim(config);
+
+	TRY(join_record_anew(config->env, &claim, err));
+	return control_plane_join_run(config, err);
+}
+
+/* The certificates come first: the other members are asked with one of them. */
+static int tend_member(const struct control_plane_config *config, struct err *err)
+{
+	struct cluster_params params;
+
+	if (params_init(&params, config->role->cluster.version, NULL) == 0)
+		TRY(control_plane_renew(config, err));
+	if (members_is_stale(config->env))
+		return join_anew(config, err);
+	return space_is_wasted(config->env) ? space_defragment_idle(config, err) : 0;
 }
 
 int cluster_control_plane_apply(struct step_context *context, struct err *err)
@@ -179,15 +228,19 @@ int cluster_control_plane_apply(struct step_context *context, struct err *err)
 	struct control_plane_config config;
 	const char *change = NULL;
 	struct advertised address;
+	int rc;
 
 	TRY(make_config(context, &config, &address, err));
+	if (control_plane_is_adoptable(&config))
+		TRY(control_plane_adopt(&config, err));
+	TRY(recover_run(&config, err));
 	TRY(find_change(&config, &change, err));
 	if (!change)
-		return control_plane_renew(&config, err);
-	if (control_plane_is_adoptable(&config))
-		return control_plane_adopt(&config, err);
-	return is_bootstrap(context->role) ? bootstrap_run(&config, err)
-					   : control_plane_join_run(&config, err);
+		return tend_member(&config, err);
+	if (!makes_cluster(&config))
+		return control_plane_join_run(&config, err);
+	rc = bootstrap_run(&config, err);
+	return rc == 1 ? join_anew(&config, err) : rc;
 }
 
 int cluster_control_plane_upgrade(struct step_context *context,

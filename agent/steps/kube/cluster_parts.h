@@ -19,7 +19,8 @@ bool cluster_is_control_plane(const struct role_cluster *cluster) MUST_USE;
 bool cluster_worker_version(
 	struct env *env, const struct role *role, char *version, size_t size) MUST_USE;
 
-/* check of the step (steps/step.h) for a control plane. Reads the target alone. Errors:
+/* check of the step (steps/step.h) for a control plane. Reads the target, and asks etcd's
+ * other members as members_is_stale() does. Errors:
  * those of bootstrap_look(), control_plane_join_look() and control_plane_renew_look(). */
 int cluster_control_plane_check(
 	struct step_context *context, struct step_report *ret, struct err *err) MUST_USE;

@@ -12,8 +12,10 @@
 #include "host/probe/probe.h"
 #include "host/systemd.h"
 #include "kube/assets/manifests.h"
+#include "kube/backup/recover.h"
 #include "kube/control/bootstrap_record.h"
 #include "kube/control/join_record.h"
+#include "kube/etcd/aside.h"
 #include "kube/etcd/local_etcd.h"
 #include "kube/images/image_archive.h"
 #include "kube/node/join.h"
@@ -361,6 +363,9 @@ static int check_upgrade(struct env *env, const struct role *role,
 	struct upgrade_record last, next;
 
 	TRY(check_role(role, member, err));
+	if (aside_is_parked(env) || (member->control_plane && recover_is_due(env, role)))
+		return err_set(err, E_NOT_YET,
+			"its etcd is made anew first: reboot when it is a member again");
 	TRY(upgrade_read(env, &last, err));
 	TRY(make_record(role, member, text, &next, err));
 	if (last.state == UPGRADE_FAILED && strcmp(last.role, next.role) == 0)

@@ -28,6 +28,14 @@ static bool is_under_way(const struct upgrade_record *record)
 	return record->state == UPGRADE_BEGUN || record->state == UPGRADE_TRIAL;
 }
 
+/* Step cluster comes later, and may have to recover from the copy of etcd's data. */
+static bool keeps_copy(const struct role_cluster *cluster)
+{
+	return cluster->kept[0] ||
+	       (cluster->recover.file &&
+		       str_is_beneath(cluster->recover.file, UPGRADE_DIR));
+}
+
 static int version_check(struct step_context *context, const struct step *step UNUSED,
 	struct step_report *ret, struct err *err)
 {
@@ -45,7 +53,8 @@ static int version_check(struct step_context *context, const struct step *step U
 			 fs_exists(context->env->target_fd, UPGRADE_FILES)))
 		strlist_printf(&ret->changes, "go back from the upgrade to %s",
 			record.to.kubernetes);
-	else if (cluster->goes_back && !cluster->kept[0] && record.state != UPGRADE_NONE)
+	else if (cluster->goes_back && !keeps_copy(cluster) &&
+		 record.state != UPGRADE_NONE)
 		strlist_printf(&ret->changes,
 			"forget the upgrade to %s, which has failed",
 			record.to.kubernetes);
@@ -70,7 +79,7 @@ static int go_back(const struct step_context *context, struct err *err)
 	}
 	TRY(upgrade_forget_policies(env, err));
 	TRY(upgrade_go_back(env, &record, err));
-	if (context->role->cluster.kept[0])
+	if (keeps_copy(&context->role->cluster))
 		return 0;
 	TRY(fs_remove_tree(env->sys, env->target_fd, UPGRADE_DIR, err));
 	record.state = UPGRADE_NONE;

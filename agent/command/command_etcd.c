@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: MIT */
+/* `promenade etcd`: on a control plane that runs, by a person or by BACKUP_TIMER. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "command/command_parts.h"
+#include "command/service.h"
+#include "kube/backup/backup.h"
+#include "kube/backup/members.h"
+#include "kube/backup/space.h"
+#include "kube/etcd/etcd_member.h"
+
+#define MIB(bytes) ((unsigned int)(((bytes) + (1U << 20) - 1) >> 20))
+/* The timer runs about once an hour: a backup is made at the run that is nearest to its time. */
+#define EARLY_S 1800
+#define DEFRAGMENT_MS 600000U
+
+static unsigned int percent(
+	const struct local_etcd *local, const struct etcd_status *status)
+{
+	return (unsigned int)(100 * status->size_bytes / space_quota(local, status));
+}
+
+static void print_member(const struct local_etcd *local, const struct etcd_member *member)
+{
+	struct etcd_status status;
+	char name[256];
+
+	(void)printf("%-16s %-16" PRIx64 " ", member_label(member, name), member->id);
+	if (!member->client_urls.count ||
+		etcd_status(local->client, member->client_urls.items[0], &status, NULL) <
+			0 ||
+		status.member_id != member->id) {
+		(void)printf(
+			"%s, does not answer\n", member->learner ? "learner" : "voter");
+		return;
+	}
+	(void)printf("%-8s %-8s %-11" PRIu64 " %u of %u MiB (%u %%), %u in use%s%s\n",
+		member->learner               ? "learner"
+		: status.leader == member->id ? "leader"
+					      : "voter",
+		status.version, status.revision, MIB(status.size_bytes),
+		MIB(space_quota(local, &status)), percent(local, &status),
+		MIB(status.used_bytes), *status.trouble ? "; " : "", status.trouble);
+}
+
+/* Without a quorum the members are those of this machine's data. */
+static int run_status(
+	struct service *service, const struct options *options UNUSED, struct err *err)
+{
+	struct node *node = &service->node;
+	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
+	struct etcd_members listed CLEANUP(etcd_members_done) = {NULL, 0};
+	const struct etcd_members *members = &local.database.members;
+	struct backup backup;
+
+	TRY(members_open(&node->env, &local, err));
+	if (etcd_member_list(local.client, &listed, err) == 0)
+		members = &listed;
+	(void)printf("%-16s %-16s %-8s %-8s %-11s DATABASE\n", "MEMBER", "ID", "IS",
+		"VERSION", "REVISION");
+	for (size_t i = 0; i < members->count; i++)
+		print_member(&local, &members->items[i]);
+	backup_newest(&node->env, &backup);
+	if (*backup.path)
+		(void)printf("last backup: %s, %" PRId64 " min old%s\n", backup.path,
+			backup.age_s / 60,
+			backup.uploaded                 ? ", uploaded"
+			: node->role.cluster.backup.url ? ", NOT uploaded"
+							: "");
+	else
+		(void)puts("last backup: none on this machine");
+	(void)fflush(stdout);
+	return etcd_check_health(local.client, err);
+}
+
+static int upload(struct service *service, const struct backup *backup, struct err *err)
+{
+	struct node *node = &service->node;
+
+	if (!node->role.cluster.backup.url || !*backup->path || backup->uploaded)
+		return 0;
+	TRY(backup_upload(&node->env, node->http.fetch, &node->role, backup, err));
+	service_tell(service, REPORT_SUCCESS, "the backup is uploaded to '%s'",
+		node->role.cluster.backup.url);
+	return 0;
+}
+
+static int run_backup(
+	struct service *service, const struct options *options UNUSED, struct err *err)
+{
+	struct node *node = &service->node;
+	struct backup backup;
+
+	TRY(backup_make(&node->env, &node->role, &node->facts, &backup, err));
+	if (backup.unchecked.code)
+		service_tell(service, REPORT_WARN,
+			"'%s' has its checksum, but was not restored: %s", backup.path,
+			backup.unchecked.text);
+	else
+		service_tell(service, REPORT_SUCCESS,
+			"'%s' has %u MiB; restored, it has %" PRIu64
+			" keys at revision %" PRIu64,
+			backup.path, MIB(backup.size_bytes), backup.keys,
+			backup.revision);
+	return upload(service, &backup, err);
+}
+
+static int run_watch(
+	struct service *service, const struct options *options, struct err *err)
+{
+	struct node *node = &service->node;
+	const int64_t every_s = 3600LL * node->role.cluster.backup.every_hours;
+	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
+	struct etcd_status status;
+	struct backup backup;
+
+	TRY(members_open(&node->env, &local, err));
+	TRY(etcd_status(local.client, local.client_url, &status, err));
+	if (percent(&local, &status) >= SPACE_WARN_PERCENT ||
+		strstr(status.trouble, "NOSPACE"))
+		service_tell(service, REPORT_WARN,
+			"etcd's database has %u %% of its quota, and a full one takes no writes: run 'promenade etcd defragment'%s%s",
+			percent(&local, &status), *status.trouble ? "; it says: " : "",
+			status.trouble);
+	TRY(space_note(&node->env, &local, &status, err));
+	backup_newest(&node->env, &backup);
+	if (every_s &&
+		(!*backup.path || backup.age_s < 0 || backup.age_s >= every_s - EARLY_S))
+		return run_backup(service, options, err);
+	return upload(service, &backup, err);
+}
+
+/* A member that does not answer is left out: it defragments at its next boot, if at all. */
+static int run_defragment(
+	struct service *service, const struct options *options UNUSED, struct err *err)
+{
+	const struct call_limits limits = {
+		.connect_ms = 3000, .request_ms = DEFRAGMENT_MS};
+	struct env *env = &service->node.env;
+	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
+	struct strlist urls CLEANUP(strlist_done) = STRLIST_INIT;
+	struct etcd_status status;
+
+	TRY(members_open(env, &local, err));
+	for (size_t i = 0; i < local.urls.count; i++) {
+		struct buf none CLEANUP(buf_done) = BUF_INIT;
+
+		if (etcd_get(local.client, local.urls.items[i], "/", &none, err) < 0)
+			service_tell(service, REPORT_WARN, "a member is left out: %s",
+				err->text);
+		else if (strlist_add(&urls, local.urls.items[i]) < 0)
+			return err_errno(err, ENOMEM, "list etcd's members");
+	}
+	if (!urls.count)
+		return err_wrap(err, "no member with a quorum answers");
+	TRY(local_etcd_connect(env, &local, &limits, err));
+	TRY(space_reclaim(local.client, &urls, err));
+	TRY(etcd_status(local.client, urls.items[urls.count - 1], &status, err));
+	if (percent(&local, &status) >= SPACE_WARN_PERCENT)
+		service_tell(service, REPORT_WARN,
+			"etcd's database still has %u %% of its quota: delete objects and run this again, or raise --quota-backend-bytes in etcd's static pod on each control plane",
+			percent(&local, &status));
+	else
+		service_tell(service, REPORT_SUCCESS,
+			"etcd's database has %u MiB, %u %% of its quota",
+			MIB(status.size_bytes), percent(&local, &status));
+	return 0;
+}
+
+static int run_remove(
+	struct service *service, const struct options *options, struct err *err)
+{
+	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
+
+	TRY(members_open(&service->node.env, &local, err));
+	TRY(members_remove(&service->node.env, &local, options->key, err));
+	service_tell(service, REPORT_SUCCESS,
+		"'%s' is no member of etcd any more; switch that machine off and delete its Node, or boot it to have it join anew",
+		options->key);
+	return 0;
+}
+
+int command_etcd(const struct options *options)
+{
+	static const struct {
+		const char *word;
+		int (*run)(struct service *service, const struct options *options,
+			struct err *err);
+	} tasks[] = {{"status", run_status}, {"backup", run_backup}, {"watch", run_watch},
+		{"defragment", run_defragment}, {"remove", run_remove}};
+	struct err err = ERR_INIT;
+
+	for (size_t i = 0; options->role && i < ARRAY_LEN(tasks); i++)
+		if (strcmp(options->role, tasks[i].word) == 0 &&
+			(tasks[i].run == run_remove) == (options->key != NULL))
+			return service_run(options, "etcd", tasks[i].run);
+	IGNORE_RESULT(err_set(&err, E_USAGE,
+		"'etcd' needs one of: status, backup, watch, defragment, remove NAME"));
+	return command_fail(&err);
+}

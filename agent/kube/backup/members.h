@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd's members as a control plane sees them: operating-a-cluster.md#members. */
+#ifndef PROMENADE_KUBE_BACKUP_MEMBERS_H
+#define PROMENADE_KUBE_BACKUP_MEMBERS_H
+
+#include "kube/etcd/local_etcd.h"
+
+/* local_etcd_open() for a member that may run and write meanwhile. Errors: its, and E_USAGE on a
+ * machine that is no control plane. */
+int members_open(struct env *env, struct local_etcd *local, struct err *err) MUST_USE;
+
+/* True when this machine's etcd does not run, and another member with a quorum says that the same
+ * cluster goes on without it. Any doubt is false, so that a cluster whose machines all start at
+ * once comes back. Blocks up to about 10 s. */
+bool members_is_stale(struct env *env) MUST_USE;
+
+/* Removes the member of this name or ID, if those that stay and answer are a majority of those
+ * that stay. Blocks up to a minute. Errors: E_NOT_FOUND, E_CONFLICT (no majority), those of
+ * etcd_member_remove(). */
+int members_remove(struct env *env, struct local_etcd *local, const char *name,
+	struct err *err) MUST_USE;
+
+#endif

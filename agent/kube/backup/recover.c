@@ -1,0 +1,262 @@
+/* SPDX-License-Identifier: MIT */
+#include "kube/backup/recover.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/fs.h"
+#include "base/fs_copy.h"
+#include "base/log.h"
+#include "formats/json.h"
+#include "kube/assets/manifests.h"
+#include "kube/backup/backup.h"
+#include "kube/backup/space.h"
+#include "kube/control/bootstrap_record.h"
+#include "kube/control/control_plane_join.h"
+#include "kube/control/promote.h"
+#include "kube/etcd/aside.h"
+
+#define WORK_DIR CLAIM_DATA_DIR "/" CLAIM_OWN_NAME "/work"
+#define WORK_FILE WORK_DIR "/snapshot.db"
+#define WORK_COPY WORK_DIR "/copy"
+#define WORK_DATA WORK_DIR "/data"
+#define ID_FILE "/promenade-recovered" /* in the folder member */
+/* A client that has seen a higher revision than etcd's gets no events, and no error. This is
+ * eleven days of 1000 writes a second. It is multiplied by the id, so that a second recovery from
+ * the same snapshot is ahead of the first. */
+#define BUMP 1000000000ULL
+
+bool recover_is_due(const struct env *env, const struct role *role)
+{
+	return role->cluster.recover.id > aside_recovered(env, ASIDE_RECOVERED_PATH);
+}
+
+static bool is_on(const struct role *role)
+{
+	return strcmp(role->cluster.recover.on, role->name) == 0;
+}
+
+bool recover_look(const struct control_plane_config *config, struct strlist *changes,
+	struct strlist *warnings)
+{
+	const struct role_recover *recover = &config->role->cluster.recover;
+
+	if (!recover_is_due(config->env, config->role))
+		return false;
+	if (local_etcd_runs(config->env)) {
+		strlist_printf(warnings,
+			"recovery %u begins only while etcd does not run: reboot the machine",
+			recover->id);
+		return false;
+	}
+	if (is_on(config->role))
+		strlist_printf(changes, "recovery %u: make etcd anew from %s",
+			recover->id,
+			recover->url    ? recover->url
+			: recover->file ? recover->file
+					: "this machine's data");
+	else
+		strlist_printf(changes, "recovery %u: set etcd's data aside and join %s",
+			recover->id, recover->on);
+	return true;
+}
+
+static int note_id(
+	const struct control_plane_config *config, const char *path, struct err *err)
+{
+	char id[16];
+
+	(void)snprintf(id, sizeof(id), "%u\n", config->role->cluster.recover.id);
+	return fs_replace(config->env->sys, config->env->target_fd, path,
+		&(struct fs_content){id, strlen(id), 0644}, err);
+}
+
+/* Data of a cluster that was full have its alarm. */
+static int mark_data(struct scratch *scratch, struct err *err)
+{
+	char id[16];
+	int rc;
+
+	(void)snprintf(id, sizeof(id), "%u", scratch->role->cluster.recover.id);
+	rc = etcd_put(scratch->local.client, ASIDE_RECOVERED_KEY, id, err);
+	if (rc != -E_TOO_BIG)
+		return rc;
+	TRY(space_reclaim(scratch->local.client, &scratch->local.urls, err));
+	return etcd_put(scratch->local.client, ASIDE_RECOVERED_KEY, id, err);
+}
+
+/* The last writes of a member are in its log alone, until an etcd has run on it. A survivor has
+ * all that a quorum had, or nearly, and so may do without etcdutl; an older copy needs the bump. */
+static int restore_folder(struct scratch *scratch, const char *member, struct err *err)
+{
+	const struct env *env = scratch->env;
+	const struct role_recover *recover = &scratch->role->cluster.recover;
+
+	TRY(fs_copy(env->sys, env->target_fd, member, WORK_COPY "/member", err));
+	TRY(fs_remove(env->sys, env->target_fd, WORK_COPY "/member" ID_FILE, err));
+	TRY(scratch_start(scratch, WORK_COPY, true, err));
+	/* This commits them to the database, however etcd ends. */
+	TRY(etcd_post(scratch->local.client, NULL, "/v3/maintenance/defragment",
+		json_object(), NULL, err));
+	TRY(scratch_stop(scratch, err));
+	if (!*scratch->etcdutl && !recover->file)
+		return aside_rename(env, WORK_COPY, WORK_DATA, 0, err);
+	return scratch_restore(
+		scratch, WORK_COPY "/member/snap/db", WORK_DATA, BUMP * recover->id, err);
+}
+
+static int restore(const struct control_plane_config *config, struct scratch *scratch,
+	struct err *err)
+{
+	const struct env *env = config->env;
+	const struct role_recover *recover = &config->role->cluster.recover;
+	const char *from = recover->url    ? WORK_FILE
+			   : recover->file ? recover->file
+					   : CLAIM_MEMBER_DIR;
+	char aside[ASIDE_PATH_SIZE], db[SCRATCH_PATH_SIZE + 16];
+	struct stat st;
+
+	if (recover->url)
+		TRY(backup_download(env, config->fetch, config->role, WORK_FILE, err));
+	/* This machine has followed an earlier recovery, which has not come about. */
+	if (!recover->url && !recover->file && !fs_exists(env->target_fd, from) &&
+		aside_newest(env, aside))
+		from = aside;
+	(void)snprintf(db, sizeof(db), "%s/snap/db", from);
+	if (fs_stat(env->target_fd, db, true, &st) == 0) {
+		TRY(scratch_check_room(env, WORK_DIR, 2 * (uint64_t)st.st_size, err));
+		return restore_folder(scratch, from, err);
+	}
+	if (fs_stat(env->target_fd, from, true, &st) < 0 || !S_ISREG(st.st_mode))
+		return err_set(err, E_ROLE,
+			"'%.200s' is neither a snapshot nor the data of a member: name another machine, file or url in cluster.recover",
+			from);
+	return scratch_restore(scratch, from, WORK_DATA, BUMP * recover->id, err);
+}
+
+/* The static pod that the machine has counts, for it will open the data. */
+static int make_data(const struct control_plane *node, struct err *err)
+{
+	const struct control_plane_config *config = node->config;
+	struct env *env = config->env;
+	json_t *pod CLEANUP(json_done) = NULL;
+	struct scratch scratch CLEANUP(scratch_done) = {
+		.env = env, .role = config->role, .facts = config->facts};
+	int fd CLEANUP(fd_close) = -1;
+
+	if (manifest_read(env->target_fd, aside_is_parked(env) ? ASIDE_PARKED_TOP : "",
+		    COMPONENT_ETCD, &pod, NULL) < 0)
+		TRY(manifest_make(&node->params, COMPONENT_ETCD, &pod, err));
+	scratch.image = json_text_at(manifest_container(pod), "image");
+	scratch.peer_url = manifest_flag(pod, "initial-advertise-peer-urls");
+	scratch.client_url = manifest_flag(pod, "advertise-client-urls");
+	TRY(fs_make_private(env->sys, env->target_fd, CLAIM_DATA_DIR, err));
+	TRY(fs_remove_tree(env->sys, env->target_fd, WORK_DIR, err));
+	TRY(fs_make_dirs(env->sys, env->target_fd, WORK_DIR, err));
+	TRY(scratch_find_programs(&scratch, err));
+	TRY(restore(config, &scratch, err));
+	TRY(scratch_start(&scratch, WORK_DATA, false, err));
+	TRY(mark_data(&scratch, err));
+	TRY(scratch_stop(&scratch, err));
+	TRY(note_id(config, WORK_DATA "/member" ID_FILE, err));
+	fd = fs_open(env->target_fd, WORK_DIR, O_RDONLY | O_DIRECTORY);
+	if (fd < 0 || env->sys->syncfs(fd) < 0)
+		return err_errno(err, fd < 0 ? -fd : errno, "sync '" WORK_DIR "'");
+	log_event(LOG_LEVEL_NOTICE, "cluster", "recover",
+		"the recovered data have %" PRIu64 " keys, at revision %" PRIu64,
+		scratch.keys, scratch.status.revision);
+	return 0;
+}
+
+/* Certificates and kubelet's configuration, for a machine with a new disk. */
+static int write_files(struct control_plane *node, struct err *err)
+{
+	json_t *config CLEANUP(json_done) = NULL;
+
+	if (control_plane_keys_found(node, &node->config->role->cluster.ca_cert_hashes))
+		TRY(control_plane_keys_delivered(node, err));
+	TRY(control_plane_clients(node, err));
+	TRY(control_plane_write_pki(node, err));
+	TRY(kubelet_config_base(&node->params, &config, err));
+	return control_plane_write_kubelet_config(node, config, err);
+}
+
+/* The marker of a bootstrap would have the new data deleted, so it goes before they come. */
+static int replace_data(const struct control_plane *node, struct err *err)
+{
+	const struct env *env = node->config->env;
+
+	if (make_data(node, err) < 0) {
+		/* It may have filled the disk that etcd needs. */
+		IGNORE_RESULT(fs_remove_tree(env->sys, env->target_fd, WORK_DIR, NULL));
+		return err_wrap(err, "recover etcd, whose data are as before");
+	}
+	TRY(bootstrap_record_end(env, err));
+	TRY(fs_remove(env->sys, env->target_fd, PROMOTE_PATH, err));
+	TRY(fs_remove(env->sys, env->target_fd, JOIN_MARKER_PATH, err));
+	return aside_replace(env, WORK_DATA "/member", err);
+}
+
+/* 1: the recovery has been done, and this machine has lost its note with its disk. */
+static int lead(
+	const struct control_plane_config *config, bool is_member, struct err *err)
+{
+	const struct env *env = config->env;
+	struct control_plane node CLEANUP(control_plane_done) = {.config = config};
+	const struct claim claim = control_plane_claim(config);
+
+	TRY(control_plane_check(config, "a recovery", err));
+	TRY(control_plane_params(&node, err));
+	TRY(is_member ? control_plane_renew(config, err) : write_files(&node, err));
+	if (aside_recovered(env, CLAIM_MEMBER_DIR ID_FILE) <
+		config->role->cluster.recover.id) {
+		int rc = control_plane_find_recovered(config, err);
+
+		if (rc <= 0)
+			return rc < 0 ? rc : 1;
+		TRY(replace_data(&node, err));
+	}
+	TRY(fs_remove_tree(env->sys, env->target_fd, WORK_DIR, err));
+	if (aside_is_parked(env))
+		TRY(aside_unpark_pod(env, node.params.members, err));
+	/* Should the data ever be missing, etcd then fails instead of beginning an empty cluster. */
+	node.params.initial_cluster_existing = true;
+	if (!is_member || !fs_exists(env->target_fd, MANIFEST_DIR "/etcd.yaml"))
+		TRY(control_plane_write_manifests(&node, err));
+	return is_member ? 0
+			 : join_record_done(env, &claim, node.pin, &node.api_names, err);
+}
+
+/* For a machine without a record. */
+static bool is_foreign(const struct env *env)
+{
+	return fs_exists(env->target_fd, MANIFEST_DIR "/etcd.yaml") &&
+	       fs_exists(env->target_fd, CLAIM_MEMBER_DIR) &&
+	       !fs_exists(env->target_fd, JOIN_MARKER_PATH) &&
+	       !fs_exists(env->target_fd, CLAIM_MEMBER_DIR ID_FILE);
+}
+
+int recover_run(const struct control_plane_config *config, struct err *err)
+{
+	const struct env *env = config->env;
+	const struct claim claim = control_plane_claim(config);
+	int rc;
+
+	if (!recover_is_due(env, config->role) || local_etcd_runs(env))
+		return 0;
+	rc = claim_check_owner(env, JOIN_RECORD_PATH, &claim, err);
+	if (rc == 1)
+		rc = claim_check_owner(env, BOOTSTRAP_RECORD_PATH, &claim, err);
+	if (rc == 1 && is_foreign(env))
+		return err_set(err, E_EXISTS,
+			"this machine has an etcd that is not of the role's cluster and name: correct the role, or move '" CLAIM_MEMBER_DIR
+			"' away");
+	if (rc >= 0)
+		rc = is_on(config->role) ? lead(config, rc == 0, err) : 1;
+	if (rc == 1)
+		rc = join_record_anew(env, &claim, err);
+	return rc < 0 ? rc : note_id(config, ASIDE_RECOVERED_PATH, err);
+}

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: MIT */
+#include "kube/etcd/aside.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/fs.h"
+#include "base/fs_copy.h"
+#include "base/log.h"
+#include "formats/json.h"
+#include "kube/assets/manifests.h"
+#include "kube/assets/yaml.h"
+
+#define POD_PATH MANIFEST_DIR "/etcd.yaml"
+#define PARKED_PATH ASIDE_PARKED_TOP POD_PATH
+#define NUMBERED ASIDE_DIR "/[0-9][0-9][0-9][0-9][0-9][0-9]"
+#define EXCHANGE 2U /* RENAME_EXCHANGE of linux/fs.h */
+
+unsigned int aside_recovered(const struct env *env, const char *path)
+{
+	char line[16];
+
+	return fs_read_line(env->target_fd, path, line, sizeof(line)) == 0
+		       ? (unsigned int)strtoul(line, NULL, 10)
+		       : 0;
+}
+
+int aside_rename(const struct env *env, const char *from, const char *to,
+	unsigned int flags, struct err *err)
+{
+	const char *old_name, *new_name;
+	int old CLEANUP(fd_close) = fs_open_parent(env->target_fd, from, &old_name);
+	int new CLEANUP(fd_close) =
+		fs_make_parent(env->sys, env->target_fd, to, &new_name, err);
+
+	if (new < 0)
+		return new;
+	if (old < 0 || env->sys->renameat2(old, old_name, new, new_name, flags) < 0 ||
+		env->sys->fsync(new) < 0 || env->sys->fsync(old) < 0)
+		return err_errno(
+			err, old < 0 ? -old : errno, "move '%s' to '%s'", from, to);
+	return 0;
+}
+
+bool aside_newest(const struct env *env, char path[ASIDE_PATH_SIZE])
+{
+	struct strlist all CLEANUP(strlist_done) = STRLIST_INIT;
+
+	return fs_glob(env->target_fd, NUMBERED, &all) == 0 && all.count &&
+	       str_copy(path, ASIDE_PATH_SIZE, all.items[all.count - 1]);
+}
+
+/* Numbers give the order, because the clock may be wrong. */
+static int move_aside(
+	const struct env *env, const char *from, bool exchange, struct err *err)
+{
+	struct strlist all CLEANUP(strlist_done) = STRLIST_INIT;
+	char path[ASIDE_PATH_SIZE];
+	const unsigned long last =
+		aside_newest(env, path) ? strtoul(strrchr(path, '/') + 1, NULL, 10) : 0;
+
+	(void)snprintf(path, sizeof(path), ASIDE_DIR "/%06lu", last + 1);
+	TRY(aside_rename(env, from, path, 0, err));
+	if (exchange)
+		TRY(aside_rename(env, path, CLAIM_MEMBER_DIR, EXCHANGE, err));
+	log_event(LOG_LEVEL_NOTICE, "cluster", "aside", "etcd's earlier data are in '%s'",
+		path);
+	if (fs_glob(env->target_fd, NUMBERED, &all) < 0)
+		return err_errno(err, ENOMEM, "list '" ASIDE_DIR "'");
+	for (size_t i = 0; i + ASIDE_KEEP < all.count; i++)
+		TRY(fs_remove_tree(env->sys, env->target_fd, all.items[i], err));
+	return 0;
+}
+
+int aside_put(const struct env *env, struct err *err)
+{
+	return fs_exists(env->target_fd, CLAIM_MEMBER_DIR)
+		       ? move_aside(env, CLAIM_MEMBER_DIR, false, err)
+		       : 0;
+}
+
+int aside_replace(const struct env *env, const char *member, struct err *err)
+{
+	return fs_exists(env->target_fd, CLAIM_MEMBER_DIR)
+		       ? move_aside(env, member, true, err)
+		       : aside_rename(env, member, CLAIM_MEMBER_DIR, 0, err);
+}
+
+bool aside_is_parked(const struct env *env)
+{
+	return fs_exists(env->target_fd, PARKED_PATH);
+}
+
+int aside_park_pod(const struct env *env, struct err *err)
+{
+	return fs_exists(env->target_fd, POD_PATH)
+		       ? aside_rename(env, POD_PATH, PARKED_PATH, 0, err)
+		       : 0;
+}
+
+static int set_flag(json_t *command, const char *flag, const char *value)
+{
+	json_t *word = json_sprintf("%s%s", flag, value);
+
+	for (size_t i = json_array_size(command); i-- > 0;) {
+		const char *old = json_string_value(json_array_get(command, i));
+
+		if (old && str_has_prefix(old, flag))
+			return json_array_set_new(command, i, word);
+	}
+	return json_array_append_new(command, word);
+}
+
+int aside_unpark_pod(const struct env *env, const char *members, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	json_t *pod CLEANUP(json_done) = NULL, *command;
+
+	TRY(manifest_read(env->target_fd, ASIDE_PARKED_TOP, COMPONENT_ETCD, &pod, err));
+	command = json_object_get(manifest_container(pod), "command");
+	if (set_flag(command, "--initial-cluster=", members) < 0 ||
+		set_flag(command, "--initial-cluster-state=", "existing") < 0 ||
+		yaml_write(pod, &text) < 0)
+		return err_set(
+			err, E_FORMAT, "set the flags of etcd in '" PARKED_PATH "'");
+	TRY(fs_replace(env->sys, env->target_fd, PARKED_PATH,
+		&(struct fs_content){text.bytes, text.len, 0600}, err));
+	TRY(aside_rename(env, PARKED_PATH, POD_PATH, 0, err));
+	return fs_remove_tree(env->sys, env->target_fd, ASIDE_PARKED_TOP, err);
+}
