@@ -80,6 +80,7 @@ class Machine:
         self.folder = fleet.folder / name
         self.root = self.folder / "root"
         self.processes, self.kubelet = {}, None
+        self.pods = lab.COMPONENTS
         self.make_disk()
         (self.folder / "boot_id").write_text("")
         self.holder = subprocess.Popen(
@@ -190,10 +191,10 @@ class Machine:
             self.processes[name] = subprocess.Popen(self.inside(*self.pod(name)), stdin=subprocess.DEVNULL, stdout=log,
                                                     stderr=log, preexec_fn=lab.die_with_parent)
 
-    def start(self, pods=lab.COMPONENTS):
+    def start(self, pods=None):
         """Servers that end are started again, as kubelet does it, but for those that stop_pod() has ended."""
         (self.folder / "boot_id").write_text(f"{uuid.uuid4()}\n")
-        for name in pods:
+        for name in pods or self.pods:
             if self.exists(f"etc/kubernetes/manifests/{name}.yaml"):
                 self.start_pod(name)
         over = threading.Event()
@@ -234,13 +235,21 @@ class Machine:
     def await_api(self):
         until(f"{self.name} serves", lambda: self.fleet.request("GET", "/readyz", at=self)[0] == 200)
 
+    def promote(self):
+        if self.exists("etc/promenade/promote"):
+            subprocess.run(self.inside(AGENT, "promote", "--root", self.root), check=True, capture_output=True, timeout=300)
+
+    def new_disk(self, *programs):
+        self.stop()
+        self.make_disk()
+        self.bring_programs(self.fleet.old, *programs)
+
     def join(self):
         """The first boot, until the machine is a whole member."""
         if self.role["cluster"]["action"] == "bootstrap":
             self.bring_programs(self.fleet.old, "etcd", "kube-apiserver")
         self.boot()
-        if self.exists("etc/promenade/promote"):
-            subprocess.run(self.inside(AGENT, "promote", "--root", self.root), check=True, capture_output=True, timeout=300)
+        self.promote()
         if self.processes:
             self.await_api()
         return self

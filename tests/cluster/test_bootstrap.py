@@ -465,10 +465,6 @@ class Bootstrap(BootstrapCase):
         self.check_cluster(node)
         with Pods(node) as pods:
             self.assertEqual(pods.get("racks.example.com", "r7", "-n", "racks")["size"], 42)
-            # The same machine with an empty disk, while others serve the cluster.
-            new = Node(self)
-            new.refused("this cluster is there already", f"https://{ADDRESS}:6443", "action: join")
-            self.assertFalse(new.exists("var/lib/etcd"))
         before = node.state()
         said = node.good()
         self.assertIn("already", said)

@@ -653,7 +653,7 @@ class ControlPlane(unittest.TestCase):
         self.etcdctl("member", "add", "other", "--learner", "--peer-urls=https://192.0.2.33:2380")
         other = next(m for m in self.members() if m.get("isLearner"))
         node = Node(self)
-        node.refused("one learner at a time", f"{other['ID']:x}", "192.0.2.33", "etcdctl member remove", etcd=15)
+        node.refused("one learner at a time", f"{other['ID']:x}", "192.0.2.33", "promenade etcd remove", etcd=15)
         process = node.start()
         hear(process, "to get its vote")
         self.etcdctl("member", "remove", f"{other['ID']:x}")
