@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* `promenade etcd`: on a control plane that runs, by a person or by BACKUP_TIMER. */
+#include "command/command_etcd.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "command/command_parts.h"
-#include "command/service.h"
 #include "kube/backup/backup.h"
 #include "kube/backup/members.h"
 #include "kube/backup/space.h"
@@ -108,14 +109,24 @@ static int run_backup(
 	return upload(service, &backup, err);
 }
 
+int etcd_have_backup(struct service *service, int64_t age_s, struct err *err)
+{
+	struct backup backup;
+
+	backup_newest(&service->node.env, &backup);
+	if (service->node.role.cluster.backup.every_hours &&
+		(!*backup.path || backup.age_s < 0 || backup.age_s >= age_s))
+		return run_backup(service, NULL, err);
+	return upload(service, &backup, err);
+}
+
 static int run_watch(
-	struct service *service, const struct options *options, struct err *err)
+	struct service *service, const struct options *options UNUSED, struct err *err)
 {
 	struct node *node = &service->node;
 	const int64_t every_s = 3600LL * node->role.cluster.backup.every_hours;
 	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
 	struct etcd_status status;
-	struct backup backup;
 
 	TRY(members_open(&node->env, &local, err));
 	TRY(etcd_status(local.client, local.client_url, &status, err));
@@ -126,11 +137,7 @@ static int run_watch(
 			percent(&local, &status), *status.trouble ? "; it says: " : "",
 			status.trouble);
 	TRY(space_note(&node->env, &local, &status, err));
-	backup_newest(&node->env, &backup);
-	if (every_s &&
-		(!*backup.path || backup.age_s < 0 || backup.age_s >= every_s - EARLY_S))
-		return run_backup(service, options, err);
-	return upload(service, &backup, err);
+	return etcd_have_backup(service, every_s - EARLY_S, err);
 }
 
 /* A member that does not answer is left out: it defragments at its next boot, if at all. */

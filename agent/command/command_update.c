@@ -15,6 +15,7 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "command/command_etcd.h"
 #include "host/probe/probe.h"
 #include "kube/upgrade/drain.h"
 #include "kube/upgrade/settle.h"
@@ -25,6 +26,9 @@
 /* What was last told in this boot. */
 #define TOLD_PATH "run/promenade/update-told"
 #define KURED_PATH "run/reboot-required"
+
+/* A drain that fails again and again must not push all older backups out. */
+#define BACKUP_AGE_S 3600
 
 /* Between two tries of a machine that waits for others. */
 #define FIRST_PAUSE_MS 2000U
@@ -115,7 +119,8 @@ static int use_turn(struct service *service, struct turn *turn, const struct rol
 	struct env *env = &node->env;
 
 	TRY(turn_check_etcd(turn, err));
-	/* A control plane has its turn and a healthy etcd here, and nothing is touched yet. */
+	if (node->role.cluster.role != ROLE_NODE_WORKER)
+		TRY(etcd_have_backup(service, BACKUP_AGE_S, err));
 	if (!update->kured && update->drain_seconds) {
 		TRY(drain_node(env, turn->client.api, node->role.name,
 			update->drain_seconds, err));

@@ -492,7 +492,7 @@ class Bootstrap(BootstrapCase):
             path = self.folder / kubelet
             path.write_text(kubelet)
             url = self.provision.serve(f"/{kubelet}", path)
-            node.write_role(version=version, etcd="registry.k8s.io/etcd:3.99.0-0", artifacts=(
+            node.write_role(version=version, artifacts=(
                 f'{self.artifacts}- {{url: "{url}", sha256: {sha256(path)}, path: /usr/local/bin/kubelet}}\n'))
             said = node.good()
             self.assertEqual(f"asks for Kubernetes {version}, this machine keeps {self.version}" in said, kubelet != "own")
