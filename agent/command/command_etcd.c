@@ -64,7 +64,7 @@ static int run_status(
 		"VERSION", "REVISION");
 	for (size_t i = 0; i < members->count; i++)
 		print_member(&local, &members->items[i]);
-	backup_newest(&node->env, &backup);
+	backup_newest(&node->env, &node->role, &backup);
 	if (*backup.path)
 		(void)printf("last backup: %s, %" PRId64 " min old%s\n", backup.path,
 			backup.age_s / 60,
@@ -113,7 +113,7 @@ int etcd_have_backup(struct service *service, int64_t age_s, struct err *err)
 {
 	struct backup backup;
 
-	backup_newest(&service->node.env, &backup);
+	backup_newest(&service->node.env, &service->node.role, &backup);
 	if (service->node.role.cluster.backup.every_hours &&
 		(!*backup.path || backup.age_s < 0 || backup.age_s >= age_s))
 		return run_backup(service, NULL, err);
@@ -136,6 +136,12 @@ static int run_watch(
 			"etcd's database has %u %% of its quota, and a full one takes no writes: run 'promenade etcd defragment'%s%s",
 			percent(&local, &status), *status.trouble ? "; it says: " : "",
 			status.trouble);
+	/* A recovery needs them, also before the next backup. */
+	TRY(scratch_find_programs(&(struct scratch){.env = &node->env,
+					  .role = &node->role,
+					  .facts = &node->facts,
+					  .image = local.image},
+		err));
 	TRY(space_note(&node->env, &local, &status, err));
 	return etcd_have_backup(service, every_s - EARLY_S, err);
 }

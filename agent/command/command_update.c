@@ -126,7 +126,6 @@ static int use_turn(struct service *service, struct turn *turn, const struct rol
 			update->drain_seconds, err));
 		TRY(check_again(node, turn, err));
 	}
-	TRY(settle_install(env, err));
 	TRY(turn_write(turn, TURN_REBOOTS, err));
 	service_tell(service, REPORT_SUCCESS,
 		"it is this machine's turn: %s for Kubernetes %s, generation %u",
@@ -147,6 +146,8 @@ static int follow(struct service *service, struct turn *turn, const struct offer
 	if (rc > 0) {
 		(void)str_copy(turn->note.role, sizeof(turn->note.role), offer->digest);
 		TRY(digest_of(&service->node.role_text, turn->note.before, err));
+		/* After a power cut during the drain, only that unit ends the turn. */
+		TRY(settle_install(&service->node.env, err));
 		rc = turn_take(turn, &offer->role, err);
 		if (rc == 0)
 			return use_turn(service, turn, &offer->role, err) < 0
@@ -188,6 +189,7 @@ static int try_update(struct service *service, struct err *err)
 	struct turn turn CLEANUP(turn_done) = {.env = NULL};
 	int lock CLEANUP(fd_close) = -1, rc;
 	struct err why = ERR_INIT;
+	struct stat st;
 
 	TRY(open_turn(node, &turn, &lock, err));
 	if (turn.note.state != TURN_NONE && turn.note.state < TURN_KEPT &&
@@ -201,6 +203,10 @@ static int try_update(struct service *service, struct err *err)
 		return 0;
 	TRY(get_offer(node, &offer, err));
 	TRY(check_note(node, &turn, &offer, err));
+	/* kured must not reboot a machine that gives its turn back. The file of a package has text. */
+	if (turn.note.state == TURN_REBOOTS &&
+		fs_stat(node->env.run_fd, KURED_PATH, true, &st) == 0 && !st.st_size)
+		TRY(fs_remove(node->env.sys, node->env.run_fd, KURED_PATH, err));
 	rc = follow(service, &turn, &offer, err);
 	if (rc == UPDATE_REBOOTS || turn_end(&turn, TURN_NONE, &why) == 0)
 		return rc;

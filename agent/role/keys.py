@@ -602,7 +602,9 @@ CLUSTER = [
     Key("endpoint", ENDPOINT, "endpoint", """
         Where everybody reaches the API. `promenade render` needs it. Default of `promenade serve`: port 6443 of the
         machine that makes the cluster."""),
-    Key("endpoints", list_of(ENDPOINT, 16), "endpoints", "Further API servers, which are tried in turn."),
+    Key("endpoints", list_of(ENDPOINT, 16), "endpoints", """
+        Further API servers, which are tried in turn. Default, for control planes: the others that have an
+        `advertiseAddress`."""),
     Member("", "struct role_cluster shared", "what all machines have in section cluster of their roles"),
     # kube/render/render_role.c copies these keys to each role.
     *(LikeRole(key, f"shared.{key}", f"cluster.{key}")

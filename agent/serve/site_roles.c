@@ -19,7 +19,6 @@
 #define KUBELET "/usr/local/bin/kubelet"
 #define PATH_SIZE 400
 #define ENDPOINT_SIZE 80
-#define ENDPOINTS_MAX 16U /* of cluster.endpoints, role/keys.py */
 
 /* The marked machine, else the one of that name, else the first control plane, else the first without a role. */
 static struct cluster_machine *find_first(
@@ -222,35 +221,20 @@ static void name_api(const char *address, char ret[ENDPOINT_SIZE])
 }
 
 /* With a new disk the first machine gets its keys without a code. Only the other control planes can then tell it that
- * the cluster is there (bootstrap_check_alone()), and without a load balancer it would ask none but itself. */
-static int complete_endpoints(struct site *site, json_t *cluster, struct err *err)
+ * the cluster is there (bootstrap_check_alone()), and its role names those that have an address. */
+static void warn_of_new_disk(struct site *site)
 {
 	const struct cluster_document *document = &site->document;
-	json_t *others CLEANUP(json_done) = json_array();
 
-	if (document->endpoint || json_object_get(cluster, "endpoints") ||
-		strcmp(json_text_at(cluster, "action"), "bootstrap") != 0)
-		return 0;
 	for (size_t i = 0; i < document->machine_count; i++) {
 		const struct cluster_machine *machine = &document->machines[i];
-		char url[ENDPOINT_SIZE];
 
-		if (machine->role == ROLE_NODE_WORKER || machine->bootstrap ||
-			json_array_size(others) == ENDPOINTS_MAX)
-			continue;
-		if (!machine->advertise_address) {
+		if (machine->role != ROLE_NODE_WORKER && !machine->bootstrap &&
+			!machine->advertise_address)
 			screen_say_once(site->screen,
 				"warning: with a new disk %s would make a second cluster beside %s: give %s an 'advertiseAddress'",
 				site->first.name, machine->name, machine->name);
-			continue;
-		}
-		name_api(machine->advertise_address, url);
-		if (json_array_append_new(others, json_string(url)) < 0)
-			return err_errno(err, ENOMEM, "complete a role");
 	}
-	return json_array_size(others)
-		       ? set_default(cluster, "endpoints", json_incref(others), err)
-		       : 0;
 }
 
 static int complete_role(
@@ -268,7 +252,9 @@ static int complete_role(
 	if (site->first.joins &&
 		json_object_set_new(cluster, "action", json_string("join")) < 0)
 		return err_errno(err, ENOMEM, "complete a role");
-	TRY(complete_endpoints(site, cluster, err));
+	if (!site->document.endpoint && !site->document.endpoints.count &&
+		!site->first.joins)
+		warn_of_new_disk(site);
 	TRY(complete_kubelet(site, role, err));
 	if (!json_object_get(json_object_get(role, "cni"), "plugins"))
 		TRY(site_artifact(site, role, SITE_CNI, NULL, &plugins, err));

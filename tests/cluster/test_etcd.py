@@ -128,7 +128,7 @@ class One(EtcdCase):
         version = self.fleet.api("GET", MAPS)["metadata"]["resourceVersion"]
         (cp1.root / "cut.db").write_bytes(backup.read_bytes()[:-32])
         self.recover(cp1, file="/cut.db")
-        self.assertIn("only while etcd does not run", cp1.apply())
+        self.assertIn("only while kubelet and etcd do not run", cp1.apply())
         cp1.stop()
         self.assertIn("data are as before", self.show(cp1.apply(status=1)))
         self.assertFalse(cp1.exists(ASIDE))

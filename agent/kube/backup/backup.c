@@ -22,8 +22,6 @@
 #define WORK_DATA WORK_DIR "/data"
 /* The path of the last backup that was uploaded. */
 #define UPLOADED_PATH SCRATCH_HOME "/uploaded"
-/* The files that a person puts beside them are not ours to remove. */
-#define OURS BACKUP_DIR "/*-2???????T??????Z.db"
 #define TRANSFER_MS 3600000U
 
 struct sink {
@@ -132,8 +130,16 @@ static int check_by_restoring(
 			scratch, *scratch->etcd ? "etcdutl" : "etcd", &ret->unchecked));
 		return 0;
 	}
+	/* A mount with noexec, or a port that is taken, says nothing against the snapshot. */
+	if (scratch_etcdutl(
+		    scratch, (const char *const[]){"version", NULL}, &ret->unchecked) < 0)
+		return 0;
 	TRY(scratch_restore(scratch, WORK_FILE, WORK_DATA, 0, err));
-	TRY(scratch_start(scratch, WORK_DATA, false, err));
+	if (scratch_start(scratch, WORK_DATA, false, err) < 0) {
+		ret->unchecked = *err;
+		return err->code == -E_CHILD ? 0 : err->code;
+	}
+	ret->unchecked.code = 0;
 	ret->keys = scratch->keys;
 	ret->revision = scratch->status.revision;
 	return scratch_stop(scratch, err);
@@ -154,12 +160,22 @@ static void describe(const struct env *env, const char *path, struct backup *ret
 			strcmp(uploaded, path) == 0;
 }
 
-void backup_newest(const struct env *env, struct backup *ret)
+/* The files that a person puts beside them are not ours to remove. */
+static int list_ours(const struct env *env, const struct role *role, struct strlist *ret)
+{
+	char pattern[160];
+
+	(void)snprintf(pattern, sizeof(pattern), BACKUP_DIR "/%s-2???????T??????Z.db",
+		role->name);
+	return fs_glob(env->target_fd, pattern, ret);
+}
+
+void backup_newest(const struct env *env, const struct role *role, struct backup *ret)
 {
 	struct strlist all CLEANUP(strlist_done) = STRLIST_INIT;
 
 	*ret = (struct backup){.path = ""};
-	if (fs_glob(env->target_fd, OURS, &all) == 0 && all.count)
+	if (list_ours(env, role, &all) == 0 && all.count)
 		describe(env, all.items[all.count - 1], ret);
 }
 
@@ -176,7 +192,7 @@ static int publish(const struct env *env, const struct role *role, struct backup
 	(void)snprintf(path, sizeof(path), BACKUP_DIR "/%s-%s.db", role->name, stamp);
 	TRY(aside_rename(env, WORK_FILE, path, 0, err));
 	describe(env, path, ret);
-	if (fs_glob(env->target_fd, OURS, &all) < 0)
+	if (list_ours(env, role, &all) < 0)
 		return err_errno(err, ENOMEM, "list '" BACKUP_DIR "'");
 	for (size_t i = 0; i + role->cluster.backup.keep < all.count; i++)
 		if (strcmp(all.items[i], path) != 0)
@@ -241,7 +257,19 @@ static int put(struct fetch *fetch, const struct role *role, const char *name,
 		      : 0;
 }
 
-int backup_upload(const struct env *env, struct fetch *fetch, const struct role *role,
+/* A member that is cut off, or of the time before a recovery, has old data. */
+static bool has_leader(struct env *env)
+{
+	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
+	struct err ignored = ERR_INIT;
+	struct etcd_status status;
+
+	return members_open(env, &local, &ignored) == 0 &&
+	       etcd_status(local.client, local.client_url, &status, &ignored) == 0 &&
+	       status.leader;
+}
+
+int backup_upload(struct env *env, struct fetch *fetch, const struct role *role,
 	const struct backup *backup, struct err *err)
 {
 	const char *name = strrchr(backup->path, '/') + 1;
@@ -254,8 +282,9 @@ int backup_upload(const struct env *env, struct fetch *fetch, const struct role 
 	TRY(put(fetch, role, name, &(struct fs_content){map.bytes, map.len, 0}, err));
 	(void)snprintf(note, sizeof(note), "file=%s-%s\nsha256=%s\ncaCertHash=%s\n",
 		role->cluster.name, name, digest, pins->count ? pins->items[0] : "");
-	TRY(put(fetch, role, BOOTSTRAP_BACKUP_NOTE,
-		&(struct fs_content){note, strlen(note), 0}, err));
+	if (has_leader(env))
+		TRY(put(fetch, role, BOOTSTRAP_BACKUP_NOTE,
+			&(struct fs_content){note, strlen(note), 0}, err));
 	return fs_replace(env->sys, env->target_fd, UPLOADED_PATH,
 		&(struct fs_content){backup->path, strlen(backup->path), 0600}, err);
 }
@@ -266,7 +295,6 @@ int backup_download(const struct env *env, struct fetch *fetch, const struct rol
 	struct sink sink CLEANUP(sink_done) = {.env = env, .path = path, .fd = -1};
 	const struct fetch_request request = {.url = role->cluster.recover.url,
 		.limit = SIZE_MAX,
-		.identify = true,
 		.max_ms = TRANSFER_MS,
 		.write = write_bytes,
 		.context = &sink};

@@ -23,7 +23,7 @@ struct backup {
 };
 
 /* Describes the newest backup on this machine. */
-void backup_newest(const struct env *env, struct backup *ret);
+void backup_newest(const struct env *env, const struct role *role, struct backup *ret);
 
 /* Takes a snapshot of this machine's member, which needs no quorum, and checks its sum. Restores
  * it, starts an etcd on it and counts its keys, where the machine has the programs. Then removes
@@ -33,9 +33,9 @@ void backup_newest(const struct env *env, struct backup *ret);
 int backup_make(struct env *env, const struct role *role, const struct facts *facts,
 	struct backup *ret, struct err *err) MUST_USE;
 
-/* Uploads a backup to cluster.backup.url, and BOOTSTRAP_BACKUP_NOTE after it. Blocks up to an
+/* Uploads a backup to cluster.backup.url, and BOOTSTRAP_BACKUP_NOTE after it if etcd has a leader. Blocks up to an
  * hour. Errors: those of fetch_small(), errno. */
-int backup_upload(const struct env *env, struct fetch *fetch, const struct role *role,
+int backup_upload(struct env *env, struct fetch *fetch, const struct role *role,
 	const struct backup *backup, struct err *err) MUST_USE;
 
 /* Fetches the snapshot of cluster.recover.url to the new file path. Blocks up to an hour. Errors:

@@ -83,7 +83,7 @@ static bool is_stale(struct env *env)
 	struct etcd_members members CLEANUP(etcd_members_done) = {NULL, 0};
 	struct err ignored = ERR_INIT;
 
-	if (local_etcd_runs(env) || local_etcd_open(env, &local, &ignored) < 0 ||
+	if (local_etcd_may_run(env) || local_etcd_open(env, &local, &ignored) < 0 ||
 		local_etcd_connect(env, &local, &limits, &ignored) < 0)
 		return false;
 	for (size_t i = 0; i + 1 < local.urls.count && env->now_ms() < end; i++) {

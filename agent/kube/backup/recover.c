@@ -25,8 +25,7 @@
 #define WORK_DATA WORK_DIR "/data"
 #define ID_FILE "/promenade-recovered" /* in the folder member */
 /* A client that has seen a higher revision than etcd's gets no events, and no error. This is
- * eleven days of 1000 writes a second. It is multiplied by the id, so that a second recovery from
- * the same snapshot is ahead of the first. */
+ * eleven days of 1000 writes a second. */
 #define BUMP 1000000000ULL
 
 bool recover_is_due(const struct env *env, const struct role *role)
@@ -44,11 +43,17 @@ bool recover_look(const struct control_plane_config *config, struct strlist *cha
 {
 	const struct role_recover *recover = &config->role->cluster.recover;
 
-	if (!recover_is_due(config->env, config->role))
+	if (!recover_is_due(config->env, config->role)) {
+		if (recover->id)
+			strlist_printf(warnings,
+				"recovery %u is done on this machine: take cluster.recover out when all control planes are back; another recovery needs the id %u",
+				recover->id,
+				aside_recovered(config->env, ASIDE_RECOVERED_PATH) + 1);
 		return false;
-	if (local_etcd_runs(config->env)) {
+	}
+	if (local_etcd_may_run(config->env)) {
 		strlist_printf(warnings,
-			"recovery %u begins only while etcd does not run: reboot the machine",
+			"recovery %u begins only while kubelet and etcd do not run: reboot the machine",
 			recover->id);
 		return false;
 	}
@@ -88,6 +93,17 @@ static int mark_data(struct scratch *scratch, struct err *err)
 	return etcd_put(scratch->local.client, ASIDE_RECOVERED_KEY, id, err);
 }
 
+/* For data whose revision scratch has seen. They get to the id times BUMP, whichever earlier
+ * recoveries they have had, so that each recovery is ahead of all before it. */
+static int restore_ahead(struct scratch *scratch, const char *file, struct err *err)
+{
+	const uint64_t id = scratch->role->cluster.recover.id;
+	const uint64_t had = scratch->status.revision / BUMP;
+
+	return scratch_restore(
+		scratch, file, WORK_DATA, BUMP * (id > had ? id - had : 1), err);
+}
+
 /* The last writes of a member are in its log alone, until an etcd has run on it. A survivor has
  * all that a quorum had, or nearly, and so may do without etcdutl; an older copy needs the bump. */
 static int restore_folder(struct scratch *scratch, const char *member, struct err *err)
@@ -104,8 +120,7 @@ static int restore_folder(struct scratch *scratch, const char *member, struct er
 	TRY(scratch_stop(scratch, err));
 	if (!*scratch->etcdutl && !recover->file)
 		return aside_rename(env, WORK_COPY, WORK_DATA, 0, err);
-	return scratch_restore(
-		scratch, WORK_COPY "/member/snap/db", WORK_DATA, BUMP * recover->id, err);
+	return restore_ahead(scratch, WORK_COPY "/member/snap/db", err);
 }
 
 static int restore(const struct control_plane_config *config, struct scratch *scratch,
@@ -123,8 +138,11 @@ static int restore(const struct control_plane_config *config, struct scratch *sc
 		TRY(backup_download(env, config->fetch, config->role, WORK_FILE, err));
 	/* This machine has followed an earlier recovery, which has not come about. */
 	if (!recover->url && !recover->file && !fs_exists(env->target_fd, from) &&
-		aside_newest(env, aside))
+		aside_is_parked(env) && aside_newest(env, aside)) {
 		from = aside;
+		log_event(LOG_LEVEL_NOTICE, "cluster", "recover",
+			"its data are those in '%s'", aside);
+	}
 	(void)snprintf(db, sizeof(db), "%s/snap/db", from);
 	if (fs_stat(env->target_fd, db, true, &st) == 0) {
 		TRY(scratch_check_room(env, WORK_DIR, 2 * (uint64_t)st.st_size, err));
@@ -134,7 +152,10 @@ static int restore(const struct control_plane_config *config, struct scratch *sc
 		return err_set(err, E_ROLE,
 			"'%.200s' is neither a snapshot nor the data of a member: name another machine, file or url in cluster.recover",
 			from);
-	return scratch_restore(scratch, from, WORK_DATA, BUMP * recover->id, err);
+	TRY(scratch_restore(scratch, from, WORK_DATA, 0, err));
+	TRY(scratch_start(scratch, WORK_DATA, false, err));
+	TRY(scratch_stop(scratch, err));
+	return restore_ahead(scratch, from, err);
 }
 
 /* The static pod that the machine has counts, for it will open the data. */
@@ -245,7 +266,7 @@ int recover_run(const struct control_plane_config *config, struct err *err)
 	const struct claim claim = control_plane_claim(config);
 	int rc;
 
-	if (!recover_is_due(env, config->role) || local_etcd_runs(env))
+	if (!recover_is_due(env, config->role) || local_etcd_may_run(config->env))
 		return 0;
 	rc = claim_check_owner(env, JOIN_RECORD_PATH, &claim, err);
 	if (rc == 1)

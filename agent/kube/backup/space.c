@@ -34,9 +34,9 @@ int space_note(const struct env *env, const struct local_etcd *local,
 		&(struct fs_content){"", 0, 0600}, err);
 }
 
-bool space_is_wasted(const struct env *env)
+bool space_is_wasted(struct env *env)
 {
-	return fs_exists(env->target_fd, NOTE_PATH) && !local_etcd_runs(env);
+	return fs_exists(env->target_fd, NOTE_PATH) && !local_etcd_may_run(env);
 }
 
 /* etcdutl writes a new file and renames it, so that a kill leaves the old one. */

@@ -18,7 +18,7 @@ int space_note(const struct env *env, const struct local_etcd *local,
 	const struct etcd_status *status, struct err *err) MUST_USE;
 
 /* True when that note is there and etcd does not run. */
-bool space_is_wasted(const struct env *env) MUST_USE;
+bool space_is_wasted(struct env *env) MUST_USE;
 
 /* Removes the note and defragments the database by etcdutl. That this fails is only logged: the
  * member runs as it is. Blocks for seconds. Errors: errno. */

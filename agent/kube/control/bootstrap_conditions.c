@@ -125,8 +125,7 @@ static int check_no_backup(const struct control_plane *node, struct err *err)
 {
 	const struct role_cluster *cluster = &node->config->role->cluster;
 	struct buf url CLEANUP(buf_done) = BUF_INIT;
-	struct fetch_request request = {
-		.limit = 4096, .identify = true, .max_ms = LOOK_MS};
+	struct fetch_request request = {.limit = 4096, .max_ms = LOOK_MS};
 	struct fetch_answer answer = {.status = 0};
 	char pin[CERTIFICATE_PIN_SIZE], file[400];
 

@@ -7,14 +7,18 @@
 #include "kube/control/control_plane_join.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "base/fs.h"
+#include "base/fs_copy.h"
 #include "formats/json.h"
 #include "kube/api/shared_config.h"
 #include "kube/control/bootstrap_record.h"
 #include "kube/control/control_plane_join_parts.h"
 #include "kube/control/promote.h"
 #include "kube/etcd/aside.h"
+#include "kube/etcd/etcd_files.h"
 
 int control_plane_join_look(
 	const struct control_plane_config *config, enum join_state *ret, struct err *err)
@@ -107,12 +111,43 @@ static int finish_join(struct cp_join *join, struct err *err)
 	return aside_unpark_pod(config->env, node->params.initial_cluster, err);
 }
 
+/* The role may name no other API server than this machine's own, but the data that were set aside
+ * name all members. */
+static void add_former_peers(struct cp_join *join)
+{
+	const struct env *env = join->node.config->env;
+	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
+	char aside[ASIDE_PATH_SIZE], path[ASIDE_PATH_SIZE + 16], url[300];
+	struct etcd_database database;
+
+	if (!aside_newest(env, aside))
+		return;
+	(void)snprintf(path, sizeof(path), "%s/snap/db", aside);
+	if (fs_map(env->target_fd, path, &map, NULL) < 0 ||
+		etcd_database_read(map.bytes, map.len, &database, NULL) < 0)
+		return;
+	for (size_t i = 0; i < database.members.count; i++) {
+		const struct strlist *peers = &database.members.items[i].peer_urls;
+		const char *colon = peers->count ? strrchr(peers->items[0], ':') : NULL;
+
+		if (!colon)
+			continue;
+		(void)snprintf(url, sizeof(url), "%.*s:6443",
+			(int)(colon - peers->items[0]), peers->items[0]);
+		if (!strlist_has(&join->endpoints, url))
+			strlist_add(&join->endpoints, url);
+	}
+	etcd_members_done(&database.members);
+}
+
 static int join_cluster(struct cp_join *join, struct err *err)
 {
 	struct control_plane *node = &join->node;
 
 	control_plane_say(node, "take the cluster's keys");
 	TRY(api_endpoints(&node->config->role->cluster, &join->endpoints, err));
+	if (join->record.state == JOIN_ANEW)
+		add_former_peers(join);
 	TRY(get_keys(join, err));
 	TRY(connect_api(join, err));
 	if (join->recovery) {

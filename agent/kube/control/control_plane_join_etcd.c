@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fs.h"
 #include "base/log.h"
 #include "formats/json.h"
 #include "kube/control/control_plane_join_parts.h"
@@ -149,7 +150,7 @@ int cp_join_await_recovered(struct cp_join *join, struct err *err)
 	while ((rc = cp_join_find_recovered(join, err)) == 1) {
 		if (config->env->now_ms() >= wait.end_ms)
 			return err_set(err, E_NOT_YET,
-				"no cluster that has had recovery %u answers: boot the machine of cluster.recover.on, and name its API server in cluster.endpoints",
+				"no cluster that has had recovery %u answers: boot the machine of cluster.recover.on, and name its API server in cluster.endpoints; if you have changed 'on', raise the id",
 				join->recovery);
 		env_wait(config->env, PAUSE_MS, &wait);
 	}
@@ -325,6 +326,20 @@ static int note_members(
 	return join->voters.failed ? err_errno(err, ENOMEM, "list etcd's voters") : 0;
 }
 
+/* Without the note, the id of an earlier recovery would be a new one to this machine alone. */
+static int note_recovery(struct cp_join *join, struct err *err)
+{
+	const struct env *env = join->node.config->env;
+	struct buf id CLEANUP(buf_done) = BUF_INIT;
+
+	TRY(etcd_get(join->etcd, NULL, ASIDE_RECOVERED_KEY, &id, err));
+	if (strtoul(buf_text(&id), NULL, 10) <=
+		aside_recovered(env, ASIDE_RECOVERED_PATH))
+		return 0;
+	return fs_replace(env->sys, env->target_fd, ASIDE_RECOVERED_PATH,
+		&(struct fs_content){id.bytes, id.len, 0644}, err);
+}
+
 int cp_join_etcd(struct cp_join *join, struct err *err)
 {
 	const struct env *env = join->node.config->env;
@@ -341,5 +356,6 @@ int cp_join_etcd(struct cp_join *join, struct err *err)
 		TRY(join_record_begin(env, &join->claim, err));
 	TRY(become_member(join, peer_url, &members, err));
 	TRY(join_record_member(env, &join->claim, join->record.member, err));
+	TRY(note_recovery(join, err));
 	return note_members(join, &members, err);
 }

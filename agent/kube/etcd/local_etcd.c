@@ -9,6 +9,8 @@
 #include "base/fs_copy.h"
 #include "crypto/secret.h"
 #include "formats/json.h"
+#include "host/probe/probe.h"
+#include "host/systemd.h"
 #include "kube/assets/manifests.h"
 
 #define ETCD_PKI "/etc/kubernetes/pki/etcd/"
@@ -49,6 +51,18 @@ bool local_etcd_runs(const struct env *env)
 	int fd CLEANUP(fd_close) = fs_open_file(env->target_fd, LOCAL_ETCD_DB, 0, NULL);
 
 	return fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0;
+}
+
+bool local_etcd_may_run(struct env *env)
+{
+	struct systemd_unit kubelet;
+
+	if (local_etcd_runs(env))
+		return true;
+	return !env->initramfs && probe_is_own_kernel(env) && systemd_runs(env) &&
+	       (systemd_look(env, "kubelet.service", &kubelet, &(struct err)ERR_INIT) <
+			       0 ||
+		       kubelet.running);
 }
 
 /* Appends url with another port. */

@@ -51,6 +51,10 @@ int local_etcd_read_log(
 /* True while a process has the database open. */
 bool local_etcd_runs(const struct env *env) MUST_USE;
 
+/* True also while the target's kubelet runs, which may start the member at any instant. Blocks as
+ * systemd_look(). */
+bool local_etcd_may_run(struct env *env) MUST_USE;
+
 /* Appends the URLs of the API servers, which run beside the members, in the order of urls.
  * Errors: -ENOMEM. */
 int local_etcd_api_urls(const struct env *env, const struct local_etcd *local,

@@ -12,6 +12,7 @@
 #include "kube/render/render_parts.h"
 
 #define DAY_S 86400
+#define ENDPOINTS_MAX 16U /* of cluster.endpoints, role/keys.py */
 
 /* Keys of a machine that are no keys of a role. */
 static const char *const machine_keys[] = {
@@ -20,7 +21,10 @@ static const char *const machine_keys[] = {
 /* Keys of the document that go into section cluster as they are. */
 static const char *const shared_keys[] = {"endpoints", "networking", "images", "archives",
 	"manifests", "addons", "keys", "timeouts", "probes", "leases", "exposeCAKeys",
-	"update", "backup", "recover"};
+	"update"};
+
+/* Their URLs may have a key to all Secrets, which is not for workers. */
+static const char *const etcd_keys[] = {"backup", "recover"};
 
 /* Changes into by the entries of from: maps key by key, all else as a whole, and so is a
  * disk, whose keys exclude each other. Depth is the document's. */
@@ -62,6 +66,32 @@ static json_t *make_credential(
 	return json_pack("{s:s}", "url", url);
 }
 
+/* With a new disk, only the other control planes can tell a machine that the cluster is there, and
+ * without a load balancer it would ask none but the first. */
+static int add_other_servers(const struct cluster_document *document,
+	const struct cluster_machine *machine, json_t *cluster)
+{
+	json_t *others CLEANUP(json_done) = json_array();
+
+	for (size_t i = 0; i < document->machine_count; i++) {
+		const struct cluster_machine *other = &document->machines[i];
+		const char *address = other->advertise_address;
+		char url[80];
+
+		if (other == machine || other->role == ROLE_NODE_WORKER || !address)
+			continue;
+		(void)snprintf(url, sizeof(url),
+			strchr(address, ':') ? "https://[%s]:6443" : "https://%s:6443",
+			address);
+		if (strcmp(url, document->endpoint) != 0 &&
+			json_array_size(others) < ENDPOINTS_MAX)
+			TRY(json_array_append_new(others, json_string(url)));
+	}
+	return json_array_size(others) && !json_object_get(cluster, "endpoints")
+		       ? json_object_set(cluster, "endpoints", others)
+		       : 0;
+}
+
 /* Fills section cluster; node is the machine in the document. */
 static int fill_cluster(const struct render *render,
 	const struct cluster_machine *machine, const struct tree_node *node,
@@ -71,6 +101,11 @@ static int fill_cluster(const struct render *render,
 
 	for (size_t i = 0; i < ARRAY_LEN(shared_keys); i++)
 		TRY(copy_entry(cluster, document->tree.root, shared_keys[i]));
+	if (machine->role != ROLE_NODE_WORKER) {
+		for (size_t i = 0; i < ARRAY_LEN(etcd_keys); i++)
+			TRY(copy_entry(cluster, document->tree.root, etcd_keys[i]));
+		TRY(add_other_servers(document, machine, cluster));
+	}
 	TRY(copy_entry(cluster, node, "archives")); /* in place of the document's */
 	if (document->credentials_url)
 		TRY(json_object_set_new(
@@ -227,11 +262,27 @@ static int add_role(struct render *render, const struct cluster_machine *machine
 	return render_add(render, path, 0644, &text);
 }
 
+/* All control planes would set their data aside, and wait for a machine that is not there. */
+static int check_recover(const struct cluster_document *document, struct err *err)
+{
+	const char *on = document->shared.recover.on;
+
+	for (size_t i = 0; on && i < document->machine_count; i++)
+		if (document->machines[i].role != ROLE_NODE_WORKER &&
+			strcmp(document->machines[i].name, on) == 0)
+			return 0;
+	return on ? err_set(err, E_ROLE,
+			    "cluster document: 'recover.on': no control plane is named '%s'",
+			    on)
+		  : 0;
+}
+
 int render_roles(struct render *render)
 {
 	const struct cluster_document *document = render->input->document;
 	const struct tree_node *node = tree_child(document->tree.root, "machines")->first;
 
+	TRY(check_recover(document, render->err));
 	for (size_t i = 0; i < document->machine_count; i++, node = node->next)
 		TRY(add_role(render, &document->machines[i], node));
 	return 0;

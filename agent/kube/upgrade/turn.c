@@ -170,7 +170,9 @@ static int take_in_cluster(struct turn *turn, unsigned int at_once, struct err *
 	if (rc < 0)
 		return rc;
 	data = json_object_get(lock, "data");
-	if (json_object_get(data, turn->role->name))
+	/* Any node can write a control plane's key, so that this counts only alone. */
+	if (json_object_get(data, turn->role->name) &&
+		(is_shared || json_object_size(data) == 1))
 		return 0;
 	json_object_foreach(data, name, value)
 	{

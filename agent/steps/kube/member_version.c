@@ -9,8 +9,6 @@
 #include "base/fs.h"
 #include "fetch/artifact/artifact.h"
 #include "formats/json.h"
-#include "host/probe/probe.h"
-#include "host/systemd.h"
 #include "kube/assets/manifests.h"
 #include "kube/backup/recover.h"
 #include "kube/control/bootstrap_record.h"
@@ -385,11 +383,7 @@ static int check_upgrade(struct env *env, const struct role *role,
 
 static int check_idle(struct env *env, struct err *err)
 {
-	struct systemd_unit kubelet = {.running = false};
-
-	if (!env->initramfs && probe_is_own_kernel(env) && systemd_runs(env))
-		TRY(systemd_look(env, "kubelet.service", &kubelet, err));
-	if (kubelet.running || local_etcd_runs(env))
+	if (local_etcd_may_run(env))
 		return err_set(err, E_NOT_YET,
 			"the version changes only while kubelet and etcd do not run: reboot the machine with this role");
 	return 0;
