@@ -135,6 +135,41 @@ static int merge_texts(const struct sides *maps, json_t *merged, struct strlist 
 	return 0;
 }
 
+/* 1: the section had another tag than the image. */
+static int follow_tag(json_t *section, const char *image)
+{
+	const char *name = strrchr(image, '/'), *tag = strchr(name ? name : image, ':');
+	const char *found = json_text_at(section, "imageTag");
+
+	if (!tag || !*found || strcmp(found, tag + 1) == 0)
+		return 0;
+	return json_object_set_new(section, "imageTag", json_string(tag + 1)) < 0
+		       ? -ENOMEM
+		       : 1;
+}
+
+/* By a tag that stayed in kubeadm-config, `kubeadm join` would start an etcd that is too old for
+ * the cluster. */
+static int follow_tags(json_t *data, const struct cluster_params *params)
+{
+	static const char key[] = "ClusterConfiguration";
+	const char *found = json_text_at(data, key);
+	json_t *config CLEANUP(json_done) = NULL;
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	int etcd, dns;
+
+	if (!*found || yaml_read(found, strlen(found), key, &config, NULL) < 0)
+		return 0;
+	etcd = follow_tag(json_object_get(json_object_get(config, "etcd"), "local"),
+		params->images.etcd);
+	dns = follow_tag(json_object_get(config, "dns"), params->images.core_dns);
+	if (!etcd && !dns)
+		return 0;
+	if (etcd < 0 || dns < 0 || yaml_write(config, &text) < 0)
+		return -ENOMEM;
+	return json_object_set_new(data, key, json_string(buf_text(&text)));
+}
+
 static json_t *find_object(const json_t *objects, const json_t *object)
 {
 	for (size_t i = 0; i < json_array_size(objects); i++) {
@@ -150,8 +185,8 @@ static json_t *find_object(const json_t *objects, const json_t *object)
 
 /* An object that a person has deleted stays away, as kube-proxy does where the network brings
  * its own. The resourceVersion in merged has the server refuse it after a change by another. */
-static int upgrade_object(struct api *api, const json_t *before, json_t *object,
-	struct strlist *ret_kept, struct err *err)
+static int upgrade_object(struct api *api, const struct cluster_params *params,
+	const json_t *before, json_t *object, struct strlist *ret_kept, struct err *err)
 {
 	struct sides sides CLEANUP(sides_done) = {
 		{json_incref(find_object(before, object)), json_incref(object), NULL}};
@@ -169,6 +204,8 @@ static int upgrade_object(struct api *api, const json_t *before, json_t *object,
 	if (!merged)
 		return no_memory(err);
 	TRY(merge_texts(&sides, merged, ret_kept, err));
+	if (follow_tags(json_object_get(merged, "data"), params) < 0)
+		return no_memory(err);
 	return json_equal(merged, sides.of[FOUND])
 		       ? 0
 		       : api_put(api, buf_text(&path), merged, err);
@@ -192,8 +229,8 @@ int upgrade_objects(struct api *api, const struct role *role,
 		{
 			if ((strcmp(name_of(object), "kubeadm-config") == 0) == last &&
 				strcmp(name_of(object), "cluster-info") != 0)
-				TRY(upgrade_object(
-					api, all.of[BEFORE], object, ret_kept, err));
+				TRY(upgrade_object(api, &params, all.of[BEFORE], object,
+					ret_kept, err));
 		}
 	}
 	return 0;
