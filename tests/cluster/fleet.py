@@ -26,6 +26,7 @@ import time
 import unittest
 import uuid
 
+import images
 import lab
 from worker import TOP, Provision
 
@@ -70,6 +71,17 @@ class Release:
 
     def says(self, name, *words):
         return subprocess.run([self.program(name), *words], capture_output=True, text=True, check=True).stdout
+
+    def archive(self, name):
+        """images.describe() of the image of a program, which is not compressed."""
+        if name in ("pause", "busybox"):
+            return images.make(self.folders[-1], [name], compress="none")[0]
+        image = self.etcd if name == "etcd" else images.image_names(self.folders[0])[name]
+        path = images.default_folder(self.folders[0], "release") / f"{name}.tar"
+        if not path.exists():
+            path.parent.mkdir(exist_ok=True)
+            images.archive(path, image, images.IMAGES[name], images.layer(images.IMAGES[name], self.program), "none")
+        return images.describe(name, image, path)
 
 
 class Machine:
