@@ -462,10 +462,11 @@ int version_is_due(
 static void add_programs(
 	const struct role *role, const struct role *other, struct strlist *paths)
 {
-	if (role->node.kubelet.binary)
+	if (role->node.kubelet.binary && !strlist_has(paths, role->node.kubelet.binary))
 		strlist_add(paths, role->node.kubelet.binary);
 	for (size_t i = 0; i < role->artifact_count; i++)
 		if (!role->artifacts[i].unpack &&
+			!strlist_has(paths, role->artifacts[i].path) &&
 			!has_artifact(other, &role->artifacts[i]))
 			strlist_add(paths, role->artifacts[i].path);
 }
