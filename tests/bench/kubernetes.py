@@ -11,7 +11,7 @@ import time
 import rows
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "cluster"))
+sys.path += [str(HERE.parent / "cluster"), str(HERE.parent / "cluster/images")]
 os.environ["PROMENADE_AGENT"] = str(HERE.parents[1] / "build/promenade")
 
 import lab  # noqa: E402  (of tests/cluster)

@@ -3,7 +3,7 @@
 """Speed and size as ratios of one run, in a table (BUILD/bench.txt and the terminal). No test: it
 fails only when something cannot be measured.
 
-usage: run.py [--build DIR] [--runs N] [--pairs N] [size|check|role|ports|download|memory|image|boot|cluster]..."""
+usage: run.py [--build DIR] [--runs N] [--pairs N] [size|check|role|ports|download|memory|image|boot|cluster|upgrade]..."""
 import argparse
 import os
 import platform
@@ -28,10 +28,12 @@ import newc  # noqa: E402
 import rig  # noqa: E402
 import rows  # noqa: E402
 import switch_ports  # noqa: E402
+import upgrade  # noqa: E402
 
 AGENT_LIMIT = 2560 * 1024  # agent/gates.sh
 ROLE_LIMIT_S = 0.2
-PARTS = ("size", "check", "role", "ports", "download", "memory", "image", "boot", "cluster")
+UPGRADE_PAIRS = 3  # each takes minutes
+PARTS = ("size", "check", "role", "ports", "download", "memory", "image", "boot", "cluster", "upgrade")
 ON_THE_RIG = {"download", "memory", "boot"}
 NOTES = """
 Ratios are medians of pairs measured in turns, with their least and greatest.
@@ -46,6 +48,11 @@ Cluster: against the same API server, programs of one build, nothing is pulled. 
   kubelet from its start to kubelet.conf. Bootstrap: promenade from the role until every object has
   been read back, without the second in which its servers end; kubeadm to the last of its objects, without
   the time of kubelet and of containers. Most of both is kube-apiserver's own start.
+Upgrade: of the only control plane, with real systemd, containerd and kubelet in namespaces, and all images at hand.
+  The API is away while a GET that needs etcd gets no answer in 1 s. promenade: systemd shuts down, the role is applied,
+  systemd starts, `promenade settle` ends. A real machine adds its firmware, netboot and kernel to both figures; kubeadm
+  needs no reboot. kubeadm: `upgrade apply` without its preflight, then the new kubelet.
+  UPGRADE=minor measures from the minor and the etcd before the newest.
 Boot: from the kernel's "Run /init as init process" to the first line of the new root's init, by the
   guest's kernel log, on one prepared Debian disk that no boot changes. Without KVM the guest's clock counts
   its instructions (icount, one CPU at a time): emulated time would be the emulator's and the host's load.
@@ -165,6 +172,8 @@ def main(arguments=None):
         result += switch_ports.port_rows(build)
     if "cluster" in parts:
         result += kubernetes.cluster_rows(options.pairs, print)
+    if "upgrade" in parts:
+        result += upgrade.upgrade_rows(min(options.pairs, UPGRADE_PAIRS))
     if set(parts) & ON_THE_RIG:
         with rig.Rig(os.path.join(build, "bench", "rig"),
                      os.path.join(build, "initramfs.cpio.zst")) as site:
