@@ -139,7 +139,7 @@ class One(EtcdCase):
         event = self.fleet.request("GET", f"{MAPS}?watch=1&timeoutSeconds=5&resourceVersion={version}")[1]
         self.assertEqual(event["object"]["code"], 410)
         self.write("after")
-        self.assertNotIn("recovery", cp1.boot())
+        self.assertIn(f"recovery {self.recovery} is done on this machine", cp1.boot())
         self.assertIn("after", self.written(cp1))
         # What was set aside is whole, and so is a copy where an upgrade that has failed leaves it.
         cp1.stop()
