@@ -201,6 +201,7 @@ static int try_update(struct service *service, struct err *err)
 	TRY(turn_make_lock(&turn, err));
 	if (!node->role.cluster.update.present && turn.note.state == TURN_NONE)
 		return 0;
+	turn_drop_lost(&turn);
 	TRY(get_offer(node, &offer, err));
 	TRY(check_note(node, &turn, &offer, err));
 	/* kured must not reboot a machine that gives its turn back. The file of a package has text. */

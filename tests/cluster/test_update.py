@@ -209,6 +209,15 @@ class Turns(UpdateCase):
         w2.boot()
         self.assertIn("the role asks for no reboot", w2.run("update"))
 
+    def test_4_disk_is_lost_in_a_turn(self):
+        self.cp1.run("update")
+        self.roll(self.w2)
+        self.assertIn(REBOOTS, self.w2.run("update"))
+        self.w2.new_disk()
+        self.w2.boot()
+        self.assertIn("the role asks for no reboot", self.w2.run("update"))
+        self.is_free(self.w2)
+
     def test_5_fleet_lock(self):
         w1, w2 = self.w1, self.w2
         self.cp1.run("update")

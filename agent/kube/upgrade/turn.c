@@ -331,6 +331,15 @@ int turn_end(struct turn *turn, enum turn_state state, struct err *err)
 	return turn_write(turn, state, err);
 }
 
+void turn_drop_lost(struct turn *turn)
+{
+	struct err ignored = ERR_INIT;
+
+	if (turn->note.state == TURN_NONE &&
+		drain_undo(turn->client.api, turn->role->name, &ignored) == 0)
+		IGNORE_RESULT(give_to_cluster(turn, &ignored));
+}
+
 int turn_check_etcd(struct turn *turn, struct err *err)
 {
 	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};

@@ -77,6 +77,11 @@ int turn_take(struct turn *turn, const struct role *next, struct err *err) MUST_
  * the note stays then. */
 int turn_end(struct turn *turn, enum turn_state state, struct err *err) MUST_USE;
 
+/* Ends a turn that the cluster knows of and the machine does not: its note was lost with its disk,
+ * or etcd was restored from a snapshot of that time. Blocks for a few calls. Says nothing of a
+ * failure, for the next update tries again. */
+void turn_drop_lost(struct turn *turn);
+
 /* Succeeds when etcd can do without this machine: on a worker; else where all members vote and are
  * healthy, and are one, or three and more. Blocks up to 20 s and the calls. Errors: E_NOT_YET,
  * E_UNSUPPORTED (two members), those of local_etcd_open() and etcd_wait_healthy(). */
