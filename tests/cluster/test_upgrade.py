@@ -76,6 +76,12 @@ class One(UpgradeCase):
                 self.keeps(cp1, cp1.apply(), reason)
             self.assertEqual(files_of(cp1), before)
             self.assertFalse(cp1.exists(RECORD) or cp1.exists(COPY))
+        with cp1.other_role(), (cp1.root / "var/lib/etcd/member/snap/sparse").open("wb") as sparse:
+            sparse.truncate(2 * shutil.disk_usage(cp1.root).free)
+            self.addCleanup(os.unlink, sparse.name)
+            cp1.ask_for(self.fleet.new)
+            self.keeps(cp1, cp1.apply(), "make room for")
+            sparse.truncate(0)
         with self.w1.other_role():
             self.w1.ask_for(self.fleet.new)
             self.keeps(self.w1, self.w1.boot(), "no API server tells")

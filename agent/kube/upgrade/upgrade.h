@@ -75,7 +75,7 @@ int upgrade_target(const struct role *role, const struct upgrade_version *from,
 /* Asks the cluster, and succeeds when the rules (kube/upgrade/rules.h) allow this upgrade now.
  * A worker needs an API server that answers, and a control plane all others. Changes nothing.
  * Blocks up to 10 s for each call. Errors: those of rules_judge(); E_NOT_YET naming who does not
- * answer; those of local_etcd_open() and client_open(). */
+ * answer; ENOSPC without room to copy etcd's data; those of local_etcd_open() and client_open(). */
 int upgrade_check(struct env *env, const struct role *role,
 	const struct upgrade_record *upgrade, struct err *err) MUST_USE;
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Gathers what the rules of an upgrade need, from the target and from the cluster as it runs. */
+#include <errno.h>
 #include <string.h>
 
 #include "base/fs.h"
@@ -7,6 +8,7 @@
 #include "kube/api/client.h"
 #include "kube/api/shared_config.h"
 #include "kube/assets/manifests.h"
+#include "kube/backup/scratch.h"
 #include "kube/control/promote.h"
 #include "kube/etcd/local_etcd.h"
 #include "kube/pki/identity.h"
@@ -123,6 +125,23 @@ static int check_files(const struct env *env, const struct role *role, struct er
 	return 0;
 }
 
+/* For the copy of etcd's data. That of kubelet fits into what scratch_check_room() adds. */
+static int check_room(const struct env *env, struct err *err)
+{
+	struct strlist files CLEANUP(strlist_done) = STRLIST_INIT;
+	const char *home = "/var/lib/promenade";
+	uint64_t bytes = 0;
+	struct stat st;
+
+	if (fs_glob(env->target_fd, CLAIM_MEMBER_DIR "/*/*", &files) < 0)
+		return err_errno(err, ENOMEM, "list '" CLAIM_MEMBER_DIR "'");
+	for (size_t i = 0; i < files.count; i++)
+		if (fs_stat(env->target_fd, files.items[i], true, &st) == 0)
+			bytes += (uint64_t)st.st_size;
+	return scratch_check_room(
+		env, fs_exists(env->target_fd, home) ? home : "/var/lib", bytes, err);
+}
+
 int upgrade_check(struct env *env, const struct role *role,
 	const struct upgrade_record *upgrade, struct err *err)
 {
@@ -146,6 +165,7 @@ int upgrade_check(struct env *env, const struct role *role,
 	TRY(params_init(&known, upgrade->from.kubernetes, err));
 	TRY(local_etcd_open(env, &local, err));
 	TRY(check_files(env, role, err));
+	TRY(check_room(env, err));
 	TRY(look_at_etcd(env, upgrade, &facts, err));
 	facts.etcd_cluster = local.database.cluster_minor;
 	TRY(ask_for_control_plane(env, &local, &facts, err));
