@@ -143,6 +143,15 @@ def case_roles(folder):
     assert role["ntp"] == ["192.0.2.3"] and role["match"] == {"mac": "52:54:00:12:34:56"}
 
 
+def case_keys_to_snapshots(folder):
+    more = 'backup: {url: "https://b.example/?key=s3cret"}\n' \
+           f'recover: {{id: 1, "on": cp-02, url: "https://b.example/a.db?key=s3cret", sha256: "{"3" * 64}"}}\n'
+    good(folder, text=document() + more)
+    for name, count in (("cp-02", 2), ("worker-01", 0)):
+        with open(f"{folder}/out/roles/{name}.yaml", encoding="utf-8") as file:
+            assert file.read().count("s3cret") == count, name
+
+
 def case_signed(folder):
     openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", f"{folder}/key")
     openssl("ec", "-in", f"{folder}/key", "-pubout", "-out", f"{folder}/pub")
