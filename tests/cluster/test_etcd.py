@@ -111,10 +111,14 @@ class One(EtcdCase):
         self.assertIn("stays on this machine", cp1.run("etcd", "backup", status=3))
         self.assertIn("NOT uploaded", cp1.run("etcd", "status"))
         store.unlink()
+        ahead = cp1.root / BACKUPS / "cp1-20990101T000000Z.db"  # of a wrong clock
+        ahead.touch()
+        os.utime(ahead, (time.time() + 86400,) * 2)
         self.assertIn("is uploaded", cp1.run("etcd", "watch"))
         cp1.run("etcd", "backup")
         kept = sorted((cp1.root / BACKUPS).iterdir())
         self.assertEqual(len(kept), 2)
+        self.assertNotIn(ahead, kept)
         self.assertEqual(kept[1].stat().st_mode & 0o777, 0o600)
         self.assertEqual(fleet.sha256(kept[1].read_bytes()), self.uploaded()["sha256"])
         self.assertEqual((store / f"kubernetes-{kept[1].name}").read_bytes(), kept[1].read_bytes())
@@ -122,6 +126,7 @@ class One(EtcdCase):
 
     def test_2_back_to_a_file(self):
         cp1 = self.cp1
+        self.write("first")
         cp1.run("etcd", "backup")
         backup = max((cp1.root / BACKUPS).iterdir())
         self.write("later")
@@ -139,7 +144,9 @@ class One(EtcdCase):
         event = self.fleet.request("GET", f"{MAPS}?watch=1&timeoutSeconds=5&resourceVersion={version}")[1]
         self.assertEqual(event["object"]["code"], 410)
         self.write("after")
-        self.assertIn(f"recovery {self.recovery} is done on this machine", cp1.boot())
+        said = cp1.boot()
+        self.assertNotIn("make etcd anew", said)
+        self.assertIn(f"another recovery needs the id {self.recovery + 1}", said)
         self.assertIn("after", self.written(cp1))
         # What was set aside is whole, and so is a copy where an upgrade that has failed leaves it.
         cp1.stop()
@@ -263,6 +270,18 @@ class Three(EtcdCase):
 class Members(Three):
     """The rarer ways. In tests/suites-long."""
     test_1_all_lose_power = test_2_one_is_lost = test_3_two_are_lost = test_4_all_are_lost = None
+
+    def test_0_damaged_database(self):
+        """The operator does what the machine says."""
+        self.write("first")
+        for machine in (self.cp1, self.cp3):
+            machine.stop()
+            (machine.root / MEMBER / "snap/db").write_bytes(os.urandom(50000))
+            record = re.search("seems damaged: .*remove '/(.*?)'", machine.apply()).group(1)
+            shutil.rmtree(machine.root / MEMBER)
+            (machine.root / record).unlink()
+            self.come_back(machine)
+            self.whole({"first"}, self.cp1, self.cp2, self.cp3)
 
     def test_1_bootstrap_machine_with_a_new_disk_joins(self):
         self.write("first")

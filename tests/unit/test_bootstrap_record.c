@@ -171,7 +171,7 @@ static void records(void **state)
 	assert_int_equal(strlist_add(&pins, "SHA256:ABCD"), 0);
 	assert_int_equal(look(), BOOTSTRAP_DONE);
 	temp_root_shell(&root, "mv var/lib/etcd/member var/lib/etcd/member.old");
-	refused("etcd's data is not in '/var/lib/etcd': restore a snapshot");
+	refused("etcd's data is not in '/var/lib/etcd': mount it");
 	claim.machine = "another";
 	refused("'/etc/promenade/bootstrap' says that machine 'aa:bb:cc:dd:ee:ff'");
 }

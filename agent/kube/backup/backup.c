@@ -160,14 +160,26 @@ static void describe(const struct env *env, const char *path, struct backup *ret
 			strcmp(uploaded, path) == 0;
 }
 
-/* The files that a person puts beside them are not ours to remove. */
+/* The files that a person puts beside them are not ours to remove. The oldest comes first; those of
+ * a clock that was ahead count as such, or they would keep their places until that time. */
 static int list_ours(const struct env *env, const struct role *role, struct strlist *ret)
 {
 	char pattern[160];
+	struct stat st;
 
 	(void)snprintf(pattern, sizeof(pattern), BACKUP_DIR "/%s-2???????T??????Z.db",
 		role->name);
-	return fs_glob(env->target_fd, pattern, ret);
+	TRY(fs_glob(env->target_fd, pattern, ret));
+	for (size_t i = 0; i < ret->count; i++) {
+		char *last = ret->items[ret->count - 1];
+
+		if (fs_stat(env->target_fd, last, true, &st) < 0 ||
+			st.st_mtime <= time(NULL) + 60)
+			break;
+		memmove(ret->items + 1, ret->items, (ret->count - 1) * sizeof(last));
+		ret->items[0] = last;
+	}
+	return 0;
 }
 
 void backup_newest(const struct env *env, const struct role *role, struct backup *ret)
@@ -192,6 +204,7 @@ static int publish(const struct env *env, const struct role *role, struct backup
 	(void)snprintf(path, sizeof(path), BACKUP_DIR "/%s-%s.db", role->name, stamp);
 	TRY(aside_rename(env, WORK_FILE, path, 0, err));
 	describe(env, path, ret);
+	ret->uploaded = false; /* it may have replaced one of the same second */
 	if (list_ours(env, role, &all) < 0)
 		return err_errno(err, ENOMEM, "list '" BACKUP_DIR "'");
 	for (size_t i = 0; i + role->cluster.backup.keep < all.count; i++)

@@ -150,7 +150,7 @@ int cp_join_await_recovered(struct cp_join *join, struct err *err)
 	while ((rc = cp_join_find_recovered(join, err)) == 1) {
 		if (config->env->now_ms() >= wait.end_ms)
 			return err_set(err, E_NOT_YET,
-				"no cluster that has had recovery %u answers: boot the machine of cluster.recover.on, and name its API server in cluster.endpoints; if you have changed 'on', raise the id",
+				"no cluster that has had recovery %u answers: boot the machine of cluster.recover.on with that id, and name its API server in cluster.endpoints; if you have changed 'on', raise the id",
 				join->recovery);
 		env_wait(config->env, PAUSE_MS, &wait);
 	}

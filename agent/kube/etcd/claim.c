@@ -138,7 +138,7 @@ int claim_check_record(const struct env *env, const char *path, const struct cla
 		!fs_exists(env->target_fd, CLAIM_DATA_DIR "/" CLAIM_JOIN_MARKER))
 		return err_set(err, E_EXISTS,
 			"this machine is a control plane, but etcd's data is not in '" CLAIM_DATA_DIR
-			"': restore a snapshot by cluster.recover, or mount it; or remove '%s' to begin anew",
+			"': mount it; or remove '%s' to join anew, if the others have a quorum; else restore a snapshot by cluster.recover",
 			path);
 	return 0;
 }

@@ -21,6 +21,7 @@
 #include "kube/control/control_plane_join.h"
 #include "kube/etcd/aside.h"
 #include "kube/etcd/claim.h"
+#include "kube/etcd/local_etcd.h"
 #include "steps/kube/cluster_parts.h"
 #include "steps/kube/kubelet_parts.h"
 
@@ -172,10 +173,30 @@ static int check_renewals(const struct control_plane_config *config,
 	return 0;
 }
 
+/* Without its database the machine cannot ask whether it is still a member. */
+static void check_database(const struct env *env, struct strlist *ret_warnings)
+{
+	struct etcd_database database;
+	int rc =
+		local_etcd_runs(env) ? 1 : local_etcd_read_database(env, &database, NULL);
+
+	if (rc == 0)
+		etcd_members_done(&database.members);
+	if (rc == -E_FORMAT)
+		strlist_printf(ret_warnings,
+			"'" LOCAL_ETCD_DB
+			"' seems damaged: if etcd does not start and the others have a quorum, move '" CLAIM_MEMBER_DIR
+			"' out of '" CLAIM_DATA_DIR "', remove '%s', and reboot",
+			fs_exists(env->target_fd, JOIN_RECORD_PATH)
+				? JOIN_RECORD_PATH
+				: BOOTSTRAP_RECORD_PATH);
+}
+
 /* For a machine that is a control plane. */
 static int check_member(const struct control_plane_config *config,
 	struct step_report *ret, struct err *err)
 {
+	check_database(config->env, &ret->warnings);
 	if (members_is_stale(config->env))
 		strlist_add(&ret->changes,
 			"set etcd's data aside and join anew: the cluster has removed this member");
