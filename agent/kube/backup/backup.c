@@ -196,15 +196,20 @@ static int publish(const struct env *env, const struct role *role, struct backup
 	struct err *err)
 {
 	struct strlist all CLEANUP(strlist_done) = STRLIST_INIT;
-	const time_t now = time(NULL);
+	time_t now = time(NULL);
 	char stamp[32], path[sizeof(ret->path)];
 	struct tm utc;
 
-	(void)strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &utc));
-	(void)snprintf(path, sizeof(path), BACKUP_DIR "/%s-%s.db", role->name, stamp);
+	/* In the place of one of the same second, it would count as uploaded. */
+	do {
+		(void)strftime(
+			stamp, sizeof(stamp), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &utc));
+		(void)snprintf(
+			path, sizeof(path), BACKUP_DIR "/%s-%s.db", role->name, stamp);
+		now++;
+	} while (fs_exists(env->target_fd, path));
 	TRY(aside_rename(env, WORK_FILE, path, 0, err));
 	describe(env, path, ret);
-	ret->uploaded = false; /* it may have replaced one of the same second */
 	if (list_ours(env, role, &all) < 0)
 		return err_errno(err, ENOMEM, "list '" BACKUP_DIR "'");
 	for (size_t i = 0; i + role->cluster.backup.keep < all.count; i++)
