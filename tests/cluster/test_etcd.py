@@ -163,6 +163,17 @@ class One(EtcdCase):
                 return
         self.fail("etcd takes more than its quota")
 
+    def test_2_last_write(self):
+        """The power is cut when the write is acknowledged, and before etcd's log says that it is committed."""
+        cp1 = self.cp1
+        cp1.stop_pod("kube-apiserver")
+        cp1.etcdctl("put", "last", "acknowledged")
+        cp1.stop()
+        self.recover(cp1)
+        cp1.boot()
+        cp1.await_api()
+        self.assertEqual(cp1.etcdctl("get", "--print-value-only", "last"), "acknowledged\n")
+
     def test_3_space(self):
         cp1 = self.cp1
         cp1.edit(POD, "    - --name=", "    - --quota-backend-bytes=8388608\n    - --name=")

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The bytes as etcd's database, and as a file of its log. The seed's pages have 512 bytes. */
 #include <stdint.h>
+#include <stdlib.h>
 
 #include "kube/etcd/etcd_files.h"
 
@@ -9,10 +10,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
 	struct etcd_database database;
+	struct buf record CLEANUP(buf_done) = BUF_INIT;
+	struct etcd_log_end end = {.index = 0};
 	struct etcd_log log = {0, 0};
 
 	if (etcd_database_read(bytes, len, &database, NULL) == 0)
 		etcd_members_done(&database.members);
 	etcd_log_read(bytes, len, &log);
+	etcd_log_find_end(bytes, len, &end);
+	if (end.len > len || etcd_log_add_commit(&end, &record) < 0)
+		abort();
 	return 0;
 }

@@ -104,6 +104,36 @@ static int restore_ahead(struct scratch *scratch, const char *file, struct err *
 		scratch, file, WORK_DATA, BUMP * (id > had ? id - had : 1), err);
 }
 
+/* etcd syncs an entry before it acknowledges the write, but that it is committed only with the next
+ * one, and --force-new-cluster drops all that its log does not call committed. So the log of the
+ * copy is told that all are. A write that nobody has acknowledged may succeed, as after any change
+ * of the leader. */
+static int commit_log(const struct env *env, struct err *err)
+{
+	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+	struct buf file CLEANUP(buf_done) = BUF_INIT;
+	struct etcd_log_end end = {.index = 0};
+
+	if (fs_glob(env->target_fd, WORK_COPY "/member/wal/*.wal", &paths) < 0)
+		return err_errno(err, ENOMEM, "list etcd's log");
+	for (size_t i = 0; i < paths.count; i++) {
+		buf_done(&file);
+		TRY(fs_read(env->target_fd, paths.items[i], 1U << 30, &file, err));
+		etcd_log_find_end((const uint8_t *)file.bytes, file.len, &end);
+	}
+	/* What comes after a wrong checksum is for etcd to repair or to refuse. */
+	for (size_t i = end.len; i < file.len; i++)
+		if (file.bytes[i])
+			return 0;
+	if (end.index <= end.commit)
+		return 0;
+	file.len = end.len;
+	if (etcd_log_add_commit(&end, &file) < 0)
+		return err_errno(err, ENOMEM, "complete etcd's log");
+	return fs_replace(env->sys, env->target_fd, paths.items[paths.count - 1],
+		&(struct fs_content){file.bytes, file.len, 0600}, err);
+}
+
 /* The last writes of a member are in its log alone, until an etcd has run on it. A survivor has
  * all that a quorum had, or nearly, and so may do without etcdutl; an older copy needs the bump. */
 static int restore_folder(struct scratch *scratch, const char *member, struct err *err)
@@ -113,6 +143,7 @@ static int restore_folder(struct scratch *scratch, const char *member, struct er
 
 	TRY(fs_copy(env->sys, env->target_fd, member, WORK_COPY "/member", err));
 	TRY(fs_remove(env->sys, env->target_fd, WORK_COPY "/member" ID_FILE, err));
+	TRY(commit_log(env, err));
 	TRY(scratch_start(scratch, WORK_COPY, true, err));
 	/* This commits them to the database, however etcd ends. */
 	TRY(etcd_post(scratch->local.client, NULL, "/v3/maintenance/defragment",

@@ -21,6 +21,8 @@
 
 /* etcd, server/storage/wal/wal.go */
 #define RECORD_ENTRY 2U
+#define RECORD_STATE 3U
+#define RECORD_SUM 4U
 #define RECORD_SNAPSHOT 5U
 
 struct span {
@@ -237,6 +239,72 @@ void etcd_log_read(const uint8_t *bytes, size_t len, struct etcd_log *log)
 			log->v2 = field_of(data, 3).value;
 		file = rest(file, 8 + record.len + (number(file, 7, 1) & 7));
 	}
+}
+
+/* CRC-32C, going on from sum. */
+static uint32_t add_to_sum(uint32_t sum, struct span bytes)
+{
+	sum = ~sum;
+	for (size_t i = 0; i < bytes.len; i++) {
+		sum ^= bytes.at[i];
+		for (int bit = 0; bit < 8; bit++)
+			sum = sum >> 1 ^ (sum & 1 ? 0x82f63b78U : 0);
+	}
+	return ~sum;
+}
+
+/* A file begins with the sum of those before it. */
+void etcd_log_find_end(const uint8_t *bytes, size_t len, struct etcd_log_end *end)
+{
+	struct span file = {bytes, len}, record;
+
+	for (end->len = 0; (record = part(file, 8, number(file, 0, 7))).len;) {
+		const uint64_t type = field_of(record, 1).value,
+			       sum = field_of(record, 2).value;
+		const struct span data = field_of(record, 3).bytes;
+		const size_t frame = 8 + record.len + (number(file, 7, 1) & 7);
+
+		if (frame > file.len ||
+			(type != RECORD_SUM && add_to_sum(end->sum, data) != sum))
+			return;
+		if (type == RECORD_ENTRY)
+			end->index = field_of(data, 3).value;
+		if (type == RECORD_STATE) {
+			end->term = field_of(data, 1).value;
+			end->vote = field_of(data, 2).value;
+			end->commit = field_of(data, 3).value;
+		}
+		end->sum = (uint32_t)sum;
+		end->len += frame;
+		file = rest(file, frame);
+	}
+}
+
+/* Writes the tag of a field and a number, which is its value or its length. Returns the end. */
+static uint8_t *put_field(uint8_t *at, uint8_t tag, uint64_t value)
+{
+	for (*at++ = tag; value > 0x7f; value >>= 7)
+		*at++ = (uint8_t)(value | 0x80);
+	*at++ = (uint8_t)value;
+	return at;
+}
+
+int etcd_log_add_commit(const struct etcd_log_end *end, struct buf *ret)
+{
+	uint8_t state[33], frame[64] = {0}, *at;
+	struct span data = {state, 0};
+	size_t len;
+
+	at = put_field(put_field(state, 1 << 3, end->term), 2 << 3, end->vote);
+	data.len = (size_t)(put_field(at, 3 << 3, end->index) - state);
+	at = put_field(frame + 8, 1 << 3, RECORD_STATE);
+	at = put_field(at, 2 << 3, add_to_sum(end->sum, data));
+	at = put_field(at, 3 << 3 | 2, data.len);
+	memcpy(at, state, data.len);
+	len = (size_t)(at - frame) - 8 + data.len;
+	frame[0] = (uint8_t)len;
+	frame[7] = len % 8 ? (uint8_t)(0x80 | (8 - len % 8)) : 0;
+	return buf_add(ret, frame, 8 + (len + 7) / 8 * 8);
 }
 
 unsigned int etcd_version_of(const char *text)

@@ -38,6 +38,20 @@ struct etcd_log {
 /* Raises the indexes by one file of the log, which ends at its first damaged record. */
 void etcd_log_read(const uint8_t *bytes, size_t len, struct etcd_log *log);
 
+/* Where a log ends. Begins as all zero. */
+struct etcd_log_end {
+	uint64_t term, vote, commit; /* of its last state of raft */
+	uint64_t index;              /* of its last entry */
+	uint32_t sum; /* of its last record, with which the next one goes on */
+	size_t len;   /* of the whole records in its last file */
+};
+
+/* Reads the next file of the log, up to its first record with a wrong checksum. */
+void etcd_log_find_end(const uint8_t *bytes, size_t len, struct etcd_log_end *end);
+
+/* Appends the record by which all entries of that log count as committed. Errors: -ENOMEM. */
+int etcd_log_add_commit(const struct etcd_log_end *end, struct buf *ret) MUST_USE;
+
 /* A version of etcd 3 as one number, so that a newer one is larger. */
 #define ETCD_VERSION(minor, patch) ((minor)*1000U + (patch))
 #define ETCD_MINOR(version) ((version) / 1000U)
