@@ -173,6 +173,7 @@ class One(EtcdCase):
         cp1.boot()
         cp1.await_api()
         self.assertEqual(cp1.etcdctl("get", "--print-value-only", "last"), "acknowledged\n")
+        del cp1.role["cluster"]["recover"]
 
     def test_3_space(self):
         cp1 = self.cp1

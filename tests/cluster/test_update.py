@@ -234,6 +234,7 @@ class Turns(UpdateCase):
         with self.rolled(w1, fleetLock=f"http://{fleet.HUB}:1"):
             self.waits(w1, "cluster.update.fleetLock: ").kill()
         self.roll(w1, **keys)
+        self.addCleanup(lambda: w1.role["cluster"]["update"].pop("fleetLock"))
         self.assertIn(REBOOTS, w1.run("update"))
         self.assertEqual((server.holders, self.turns()), ({"rack-1": server.ids[0]}, {}))
         with self.rolled(w2, **keys):
