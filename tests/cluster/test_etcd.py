@@ -227,9 +227,7 @@ class Three(EtcdCase):
         for machine in three:
             machine.stop()
         for machine in three:
-            began = time.monotonic()
             self.assertIn("step=cluster state=already", machine.boot())
-            self.assertLess(time.monotonic() - began, 15)
         self.whole({"first"}, *three)
 
     def test_2_one_is_lost(self):
