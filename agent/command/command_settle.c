@@ -36,8 +36,8 @@ static int judge(struct service *service, struct upgrade_record *record, struct 
 	struct err why = ERR_INIT;
 
 	if (record->state == UPGRADE_BEGUN)
-		IGNORE_RESULT(
-			err_set(&why, E_VERIFY, "the boot ended before it was written"));
+		IGNORE_RESULT(err_set(&why, E_VERIFY,
+			"the boot ended before the upgrade was complete"));
 	else if (settle_await_node(&node->env, &node->role, record, &why) == 0)
 		why = (struct err)ERR_INIT;
 	record->state = why.code ? UPGRADE_FAILED : UPGRADE_PROVEN;

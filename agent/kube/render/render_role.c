@@ -272,7 +272,7 @@ static int check_recover(const struct cluster_document *document, struct err *er
 			strcmp(document->machines[i].name, on) == 0)
 			return 0;
 	return on ? err_set(err, E_ROLE,
-			    "cluster document: 'recover.on': no control plane is named '%s'",
+			    "cluster document: 'recover.on': no control plane is named '%s': give the name of the one that is to restore the snapshot",
 			    on)
 		  : 0;
 }

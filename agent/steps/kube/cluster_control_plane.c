@@ -186,7 +186,8 @@ static void check_database(const struct env *env, struct strlist *ret_warnings)
 		strlist_printf(ret_warnings,
 			"'" LOCAL_ETCD_DB
 			"' seems damaged: if etcd does not start and the others have a quorum, move '" CLAIM_MEMBER_DIR
-			"' out of '" CLAIM_DATA_DIR "', remove '%s', and reboot",
+			"' out of '" CLAIM_DATA_DIR
+			"', remove '%s', and reboot; the static pods then come from the role anew, without edits by hand",
 			fs_exists(env->target_fd, JOIN_RECORD_PATH)
 				? JOIN_RECORD_PATH
 				: BOOTSTRAP_RECORD_PATH);
