@@ -5,10 +5,13 @@
 worker: it joins a control plane that runs natively here. Its next role has a flag that kubelet does not know, so it
 goes back and reboots by itself; the role after that is good. Four boots.
 control-plane: it makes a cluster, and the cluster document gets the new version. Two boots.
+recovery: with a new disk it restores the snapshot of a cluster that has run natively here; after a power cut it
+recovers from its own data. Two boots, without an upgrade.
 Last line: N passed, N failed, N skipped."""
 import argparse
 import contextlib
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -32,6 +35,7 @@ NAME = "node1"
 BRIDGE = {"cniVersion": "0.4.0", "name": "rig", "plugins": [
     {"type": "bridge", "bridge": "cni0", "isGateway": True,
      "ipam": {"type": "host-local", "ranges": [[{"subnet": "10.85.0.0/16"}]]}}]}
+MAPS = "/api/v1/namespaces/default/configmaps"
 TIMEOUTS = {"api": 3600, "certificate": 1200, "etcd": 1200, "ready": 3600}
 
 
@@ -157,7 +161,7 @@ class ControlPlane(Upgrade):
     def get(self, path):
         return json.loads(self.kubectl("get", "--raw", path))
 
-    def give_role(self, release):
+    def give_role(self, release, **keys):
         """Probes and leases are those of cluster.yaml.in."""
         (self.folder / "cluster.yaml").write_text(json.dumps({
             "apiVersion": "promenade/v1", "kind": "Cluster", "version": release.version, "exposeCAKeys": True,
@@ -167,20 +171,23 @@ class ControlPlane(Upgrade):
             "timeouts": TIMEOUTS, "probes": {"factor": 12}, "defaults": self.node_keys(release),
             "leases": {"durationSeconds": 630, "renewDeadlineSeconds": 600, "retryPeriodSeconds": 30},
             "machines": [{"name": NAME, "role": "control-plane", "bootstrap": True, "advertiseAddress": ADDRESS,
-                          "match": {"uuid": machine.DEFAULT_UUID}}]}, indent=1))
+                          "match": {"uuid": machine.DEFAULT_UUID}}], **keys}, indent=1))
         subprocess.run([AGENT, "render", "--cluster", self.folder / "cluster.yaml", "--out", self.folder / "out"],
                        check=True, stdout=subprocess.DEVNULL)
         shutil.copy(self.folder / f"out/roles/{NAME}.yaml", self.role_path)
 
-    def points(self):
-        old, new = self.old, self.new
+    def first_boot(self):
         self.port = lab.free_ports("127.0.0.1", 1)[0]
-        self.give_role(old)
         served = pathlib.Path(self.site.provision_root, "credentials")
         served.mkdir()
         shutil.copyfile(self.folder / f"out/credentials/{NAME}.json", served / f"{NAME}.json")
         self.switch_on(memory_mib=4096)
         self.vm.qmp("human-monitor-command", **{"command-line": f"hostfwd_add n0 tcp:127.0.0.1:{self.port}-:6443"})
+
+    def points(self):
+        old, new = self.old, self.new
+        self.give_role(old)
+        self.first_boot()
         yield self.is_ready("it makes a cluster", old)
         yield self.until("kube-proxy runs", lambda: self.containers("kube-system"), f"kube-proxy:v{old.version}")
 
@@ -192,9 +199,42 @@ class ControlPlane(Upgrade):
             yield self.until(f"{name} runs", lambda: self.containers("kube-system"), new.archive(name)["image"])
 
 
+class Recovery(ControlPlane):
+    def lose_cluster(self):
+        """All that is left of it are a snapshot and the folder pki. Returns the keys of cluster.recover."""
+        os.environ["UPGRADE"] = "minor"
+        snapshot = pathlib.Path(self.site.provision_root, "snapshot.db")
+        with contextlib.closing(fleet.Fleet("cp1")) as lost:
+            cp1 = lost.machines["cp1"].join()
+            lost.api("POST", MAPS, {"metadata": {"name": "before"}})
+            cp1.run("etcd", "backup")
+            shutil.copyfile(next(cp1.root.glob("var/lib/promenade/etcd/backups/*.db")), snapshot)
+            shutil.copytree(lost.folder / "out/pki", self.folder / "out/pki")
+        return {"url": f"{self.site.servers.url}/snapshot.db", "sha256": artifacts.sha256(snapshot)}
+
+    def names(self):
+        return " ".join(item["metadata"]["name"] for item in self.get(MAPS)["items"])
+
+    def revision(self):
+        return self.get(MAPS)["metadata"]["resourceVersion"]
+
+    def points(self):
+        self.give_role(self.old, recover={"id": 1, "on": NAME, **self.lose_cluster()})
+        self.first_boot()
+        yield self.until("the snapshot is back", self.names, "before")
+        yield self.until("its revision is raised", self.revision, r"^1\d{9}$")
+        yield self.is_ready("the new node works", self.old)
+
+        self.give_role(self.old, recover={"id": 2, "on": NAME})
+        self.kubectl("create", "configmap", "last")
+        self.vm.qmp("system_reset")
+        yield self.until("it recovers as a survivor", self.revision, r"^2\d{9}$")
+        yield self.until("no write is lost", self.names, "before .*last")
+
+
 def main():
     """Returns the exit status."""
-    kinds = {"worker": Worker, "control-plane": ControlPlane}
+    kinds = {"worker": Worker, "control-plane": ControlPlane, "recovery": Recovery}
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("kind", choices=kinds)
     parser.add_argument("--top", help="folder of the run (build/qemu)")
