@@ -75,12 +75,12 @@ class EtcdCase(fleet.FleetCase):
         return said
 
     def new_disk(self, machine):
-        """A role that says bootstrap must bring an API server. None may be run, so that a small file will do."""
         machine.new_disk(*(("etcd", "etcdutl") if machine is self.cp1 else ()))
         self.without_api_server(machine)
 
     def without_api_server(self, machine):
-        machine.bring("kube-apiserver", self.fleet.provision.serve("/none", "none"), fleet.sha256(b"none"))
+        """A recovery runs etcd alone."""
+        machine.role["artifacts"] = [one for one in machine.role["artifacts"] if not one["path"].endswith("/kube-apiserver")]
 
     def uploaded(self):
         """The keys of cluster.recover for the newest upload."""
@@ -158,6 +158,10 @@ class One(EtcdCase):
         del cp1.role["cluster"]["recover"]
 
     def fill(self):
+        if "--quota" not in self.cp1.read(POD):
+            self.cp1.edit(POD, "    - --name=", "    - --quota-backend-bytes=8388608\n    - --name=")
+            self.cp1.boot()
+            self.written(self.cp1)
         for _ in range(200):
             if not self.cp1.etcdctl("put", "ballast", "x" * 120000, check=False):
                 return
@@ -177,9 +181,6 @@ class One(EtcdCase):
 
     def test_3_space(self):
         cp1 = self.cp1
-        cp1.edit(POD, "    - --name=", "    - --quota-backend-bytes=8388608\n    - --name=")
-        cp1.boot()
-        self.written(cp1)
         self.fill()
         self.assertRegex(self.show(cp1.run("etcd", "status", status=3)), "of 8 MiB .*NOSPACE")
         self.assertRegex(self.show(cp1.run("etcd", "watch")), r"state=warn .*has \d+ % of its quota")

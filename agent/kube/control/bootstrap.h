@@ -30,8 +30,8 @@ int bootstrap_look(const struct control_plane_config *config, enum bootstrap_sta
  * delivery_get(), api_apply() and writing. */
 int bootstrap_run(const struct control_plane_config *config, struct err *err) MUST_USE;
 
-/* Succeeds unless the role has a bootstrap and names nothing that could hold its programs. Errors:
- * E_ROLE. */
+/* Succeeds unless the role has a bootstrap and names nothing that could hold its programs. A
+ * recovery runs etcd alone. Errors: E_ROLE. */
 int bootstrap_check_role(const struct role *role, struct err *err) MUST_USE;
 
 /* Beside the backups on their server: names the cluster's CA and the newest of them. */

@@ -55,7 +55,8 @@ int bootstrap_check_role(const struct role *role, struct err *err)
 	if (role->cluster.action != ROLE_CLUSTER_BOOTSTRAP ||
 		role->cluster.archive_count ||
 		(bootstrap_artifact(role, "etcd") &&
-			bootstrap_artifact(role, "kube-apiserver")))
+			(role->cluster.recover.id ||
+				bootstrap_artifact(role, "kube-apiserver"))))
 		return 0;
 	return err_set(err, E_ROLE,
 		"a bootstrap runs etcd and kube-apiserver before the OS does: add their images to 'cluster.archives', or the programs to 'artifacts'");
