@@ -4,7 +4,8 @@
 SRC_base := \
 	confine err fs fs_copy log proc str str_show sys sys_default wait
 SRC_formats := \
-	boot_menu compression cpio daemon_json fstab gpt json json_text line_undo timeline toml toml_scan version
+	boot_menu compression cpio daemon_json fstab gpt json json_text line_undo timeline toml toml_scan \
+	url version
 SRC_role := \
 	cluster_document role role_address role_check role_decode role_keys role_mistake \
 	role_network role_scalar role_slip role_tree role_value role_value_k8s

@@ -71,6 +71,14 @@ int env_read_program(const struct env *env, struct buf *ret, struct err *err)
 		      : fs_read_fd(fd, "proc/self/exe", PROGRAM_BYTES_MAX, ret, err);
 }
 
+const char *env_boot_id(const struct env *env, char ret[ENV_BOOT_ID_SIZE])
+{
+	if (fs_read_line(env->run_fd, "proc/sys/kernel/random/boot_id", ret,
+		    ENV_BOOT_ID_SIZE) < 0)
+		(void)str_copy(ret, ENV_BOOT_ID_SIZE, "unknown");
+	return ret;
+}
+
 void env_done(struct env *env)
 {
 	fd_close(&env->run_fd);

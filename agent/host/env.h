@@ -61,6 +61,11 @@ int env_set_target(struct env *env, const char *path, struct err *err) MUST_USE;
 /* Reads the program that runs, to install it elsewhere. Errors: errno, E_TOO_BIG. */
 int env_read_program(const struct env *env, struct buf *ret, struct err *err) MUST_USE;
 
+#define ENV_BOOT_ID_SIZE 40
+
+/* Writes the kernel's ID of this boot to ret, or "unknown", and returns ret. */
+const char *env_boot_id(const struct env *env, char ret[ENV_BOOT_ID_SIZE]);
+
 /* Closes the fds; takes a half-built one with fds -1. */
 void env_done(struct env *env);
 

@@ -15,9 +15,7 @@
 void journal_init(struct journal *journal, struct env *env)
 {
 	*journal = (struct journal){.env = env, .target_fd = -1};
-	if (fs_read_line(env->run_fd, "proc/sys/kernel/random/boot_id", journal->boot_id,
-		    sizeof(journal->boot_id)) < 0)
-		(void)str_copy(journal->boot_id, sizeof(journal->boot_id), "unknown");
+	(void)env_boot_id(env, journal->boot_id);
 	/* In the initramfs PID 1 has made it; with --root DIR the running system is not
 	 * the one that this is about. */
 	if (strcmp(env->target_path, "/") == 0 && !fs_exists(env->run_fd, RUN_FOLDER))

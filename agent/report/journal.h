@@ -27,7 +27,7 @@
 
 struct journal {
 	struct env *env;
-	char boot_id[40];
+	char boot_id[ENV_BOOT_ID_SIZE];
 	int target_fd; /* -1 until journal_open_target() */
 };
 

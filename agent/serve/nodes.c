@@ -35,7 +35,7 @@ static long long read_time(const char *text)
 	return strptime(text, "%Y-%m-%dT%H:%M:%SZ", &parts) ? timegm(&parts) : 0;
 }
 
-static void print_node(int fd, const json_t *node)
+void nodes_print(int fd, const json_t *node)
 {
 	const json_t *conditions =
 		json_object_get(json_object_get(node, "status"), "conditions");
@@ -58,38 +58,17 @@ static void print_node(int fd, const json_t *node)
 	}
 }
 
-void nodes_print(int fd, const json_t *list)
+static int print_to(void *fd, const json_t *node, struct err *err)
 {
-	const json_t *items = json_object_get(list, "items");
-
-	for (size_t i = 0; i < json_array_size(items); i++)
-		print_node(fd, json_array_get(items, i));
-}
-
-static int list_nodes(struct api *api, int fd)
-{
-	char path[1024] = "/api/v1/nodes?limit=50";
-
-	for (;;) {
-		json_t *list CLEANUP(json_done) = NULL;
-		struct err err = ERR_INIT;
-		const char *more;
-
-		TRY(api_get(api, path, &list, &err));
-		nodes_print(fd, list);
-		more = json_text_at(
-			json_object_get(list, "metadata"), "continue"); /* base64url */
-		if (!*more)
-			return 0;
-		(void)snprintf(
-			path, sizeof(path), "/api/v1/nodes?limit=50&continue=%s", more);
-	}
+	(void)err;
+	nodes_print(*(const int *)fd, node);
+	return 0;
 }
 
 /* The child: writes a line "NAME SINCE STATE" for each node. */
 static int ask(void *context)
 {
-	const struct question *question = context;
+	struct question *question = context;
 	const struct site *site = question->site;
 	struct buf text CLEANUP(secret_done) = BUF_INIT;
 	struct kubeconfig admin CLEANUP(kubeconfig_done) = {.document = NULL};
@@ -111,7 +90,7 @@ static int ask(void *context)
 	config.client_key_pem = buf_text(&admin.key_pem);
 	config.limits.deadline_ms = 0;
 	return api_new(site->env, &config, &api, &err) < 0 ||
-	       list_nodes(api, question->answer) < 0;
+	       api_each(api, "/api/v1/nodes", print_to, &question->answer, &err) < 0;
 }
 
 /* What an API server said before it fell silent is soon no longer true. */

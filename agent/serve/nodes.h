@@ -20,8 +20,8 @@ struct nodes {
  * admin.conf. Does not block. */
 void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack);
 
-/* Writes a line "NAME SINCE STATE" to fd for each node of a NodeList, as the child does. Blocks as fd does. */
-void nodes_print(int fd, const json_t *list);
+/* Writes a line "NAME SINCE STATE" to fd for a Node, as the child does. Blocks as fd does. */
+void nodes_print(int fd, const json_t *node);
 
 /* Takes those lines from nodes->answer into the rack; without is_good it counts a failure instead. Does not block. */
 void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack);

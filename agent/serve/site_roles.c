@@ -10,6 +10,7 @@
 #include "base/fs.h"
 #include "crypto/secret.h"
 #include "formats/json.h"
+#include "formats/url.h"
 #include "kube/render/render.h"
 #include "serve/rack.h"
 #include "serve/site_parts.h"
@@ -18,7 +19,6 @@
 #define SERVED "serve/https/"
 #define KUBELET "/usr/local/bin/kubelet"
 #define PATH_SIZE 400
-#define ENDPOINT_SIZE 80
 
 /* The marked machine, else the one of that name, else the first control plane, else the first without a role. */
 static struct cluster_machine *find_first(
@@ -214,12 +214,6 @@ static int complete_kubelet(struct site *site, json_t *role, struct err *err)
 		json_string(source ? KUBELET : "/usr/bin/kubelet"), err);
 }
 
-static void name_api(const char *address, char ret[ENDPOINT_SIZE])
-{
-	(void)snprintf(ret, ENDPOINT_SIZE,
-		strchr(address, ':') ? "https://[%s]:6443" : "https://%s:6443", address);
-}
-
 /* With a new disk the first machine gets its keys without a code. Only the other control planes can then tell it that
  * the cluster is there (bootstrap_check_alone()), and its role names those that have an address. */
 static void warn_of_new_disk(struct site *site)
@@ -294,7 +288,7 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 		.refresh = true,
 		.complete = complete_role,
 		.context = site};
-	char address[ADDRESS_TEXT_MAX], endpoint[ENDPOINT_SIZE], credentials[100];
+	char address[ADDRESS_TEXT_MAX], endpoint[URL_SERVER_SIZE], credentials[100];
 	int rc;
 
 	if (!document.machine_count)
@@ -308,7 +302,7 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 	if (first && site->first.is_learned)
 		first->advertise_address = address;
 	if (first && !document.endpoint) {
-		name_api(first->advertise_address, endpoint);
+		(void)url_of_server(first->advertise_address, URL_API_PORT, endpoint);
 		document.endpoint = endpoint;
 	}
 	if (first)

@@ -29,8 +29,11 @@ static void print(const struct rack_machine *machine, int64_t now)
 
 static void take_api(struct nodes *nodes, const json_t *list, struct rack *rack)
 {
+	const json_t *items = json_object_get(list, "items");
+
 	nodes->answer = memfd_create("nodes", MFD_CLOEXEC);
-	nodes_print(nodes->answer, list);
+	for (size_t i = 0; i < json_array_size(items); i++)
+		nodes_print(nodes->answer, json_array_get(items, i));
 	nodes_take_answer(nodes, json_is_object(list), rack);
 	fd_close(&nodes->answer);
 	(void)puts("  api");

@@ -13,6 +13,7 @@
 #include "base/fs.h"
 #include "base/fs_copy.h"
 #include "formats/json.h"
+#include "formats/url.h"
 #include "kube/api/shared_config.h"
 #include "kube/control/bootstrap_record.h"
 #include "kube/control/control_plane_join_parts.h"
@@ -117,7 +118,7 @@ static void add_former_peers(struct cp_join *join)
 {
 	const struct env *env = join->node.config->env;
 	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
-	char aside[ASIDE_PATH_SIZE], path[ASIDE_PATH_SIZE + 16], url[300];
+	char aside[ASIDE_PATH_SIZE], path[ASIDE_PATH_SIZE + 16], url[URL_SERVER_SIZE];
 	struct etcd_database database;
 
 	if (!aside_newest(env, aside))
@@ -128,13 +129,10 @@ static void add_former_peers(struct cp_join *join)
 		return;
 	for (size_t i = 0; i < database.members.count; i++) {
 		const struct strlist *peers = &database.members.items[i].peer_urls;
-		const char *colon = peers->count ? strrchr(peers->items[0], ':') : NULL;
 
-		if (!colon)
-			continue;
-		(void)snprintf(url, sizeof(url), "%.*s:6443",
-			(int)(colon - peers->items[0]), peers->items[0]);
-		if (!strlist_has(&join->endpoints, url))
+		if (peers->count &&
+			!strlist_has(&join->endpoints,
+				url_at_port(peers->items[0], URL_API_PORT, url)))
 			strlist_add(&join->endpoints, url);
 	}
 	etcd_members_done(&database.members);

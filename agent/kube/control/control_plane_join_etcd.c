@@ -10,6 +10,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "formats/json.h"
+#include "formats/url.h"
 #include "kube/control/control_plane_join_parts.h"
 #include "kube/etcd/aside.h"
 #include "kube/etcd/etcd_member.h"
@@ -130,8 +131,9 @@ int cp_join_find_recovered(struct cp_join *join, struct err *err)
 		strlist_done(&join->etcd_urls);
 		strlist_done(&join->endpoints);
 		if (strlist_add(&join->etcd_urls, url) < 0 ||
-			strlist_printf(&join->endpoints, "%.*s:6443",
-				(int)(strrchr(url, ':') - url), url) < 0)
+			strlist_add(&join->endpoints,
+				url_at_port(url, URL_API_PORT,
+					(char[URL_SERVER_SIZE]){0})) < 0)
 			return err_errno(err, ENOMEM, "list the URLs");
 		return 0;
 	}

@@ -8,15 +8,13 @@
 #include <string.h>
 
 #include "base/fs.h"
-#include "crypto/secret.h"
 #include "kube/control/join_record.h"
 #include "kube/etcd/claim.h"
 #include "kube/etcd/etcd.h"
+#include "kube/etcd/local_etcd.h"
 
 #define UNIT_PATH "/etc/systemd/system/" PROMOTE_UNIT
 #define LINK_PATH "/etc/systemd/system/multi-user.target.wants/" PROMOTE_UNIT
-#define ETCD_PKI "/etc/kubernetes/pki/etcd/"
-#define PEM_MAX (256U * 1024U)
 #define PAUSE_MS 2000U
 
 /* Not of Type=oneshot, because systemd before 244 refuses Restart= there. A run that
@@ -77,11 +75,8 @@ static int clean_up(const struct env *env, struct err *err)
 	return 0;
 }
 
-/* The notes, and the client certificate of kubeadm's etcd probe, which every control
- * plane has. */
 struct notes {
-	struct buf ca, certificate, key;
-	struct strlist voters;
+	struct local_etcd voters; /* its urls and its client */
 	char node[256];
 	uint64_t member;
 	unsigned int timeout_s;
@@ -89,16 +84,7 @@ struct notes {
 
 static void notes_done(struct notes *notes)
 {
-	buf_done(&notes->ca);
-	buf_done(&notes->certificate);
-	secret_done(&notes->key);
-	strlist_done(&notes->voters);
-}
-
-static int read_pem(
-	const struct env *env, const char *path, struct buf *ret, struct err *err)
-{
-	return fs_read(env->target_fd, path, PEM_MAX, ret, err);
+	local_etcd_done(&notes->voters);
 }
 
 /* 1: there are none. */
@@ -118,15 +104,13 @@ static int read_notes(const struct env *env, struct notes *notes, struct err *er
 	if (!str_to_u64(number, UINT32_MAX / 1000, &seconds))
 		seconds = 0;
 	notes->timeout_s = (unsigned int)seconds;
-	if (claim_values(&text, "endpoint", &notes->voters) < 0)
+	if (claim_values(&text, "endpoint", &notes->voters.urls) < 0)
 		return err_errno(err, ENOMEM, "read '" PROMOTE_PATH "'");
-	if (!notes->member || !notes->timeout_s || !notes->voters.count)
+	if (!notes->member || !notes->timeout_s || !notes->voters.urls.count)
 		return err_set(err, E_FORMAT,
 			"'" PROMOTE_PATH
 			"' names no member, timeout or endpoint: remove it, and promote the member with 'etcdctl member promote'");
-	TRY(read_pem(env, ETCD_PKI "ca.crt", &notes->ca, err));
-	TRY(read_pem(env, ETCD_PKI "healthcheck-client.crt", &notes->certificate, err));
-	return read_pem(env, ETCD_PKI "healthcheck-client.key", &notes->key, err);
+	return 0;
 }
 
 static const struct etcd_member *find_member(
@@ -168,24 +152,19 @@ static bool may_pass(int rc)
 	return err_class(rc) == ERR_CLASS_RETRY || rc == -E_TLS;
 }
 
-static int promote_member(struct env *env, const struct notes *notes,
+static int promote_member(struct env *env, struct notes *notes,
 	void (*say)(const char *what), struct err *err)
 {
-	const struct call_config config = {.endpoints = &notes->voters,
-		.ca_pem = notes->ca.bytes,
-		.client_cert_pem = notes->certificate.bytes,
-		.client_key_pem = notes->key.bytes,
-		.limits = {.connect_ms = 5000,
-			.request_ms = 10000,
-			.retry_base_ms = 250,
-			.retry_cap_ms = 250}};
+	const struct call_limits limits = {.connect_ms = 5000,
+		.request_ms = 10000,
+		.retry_base_ms = 250,
+		.retry_cap_ms = 250};
 	uint64_t end = env->now_ms() + 1000ULL * notes->timeout_s;
-	struct etcd *etcd CLEANUP(etcd_free) = NULL;
 	char said[ERR_TEXT_MAX] = "";
 
-	TRY(etcd_new(env, &config, &etcd, err));
+	TRY(local_etcd_connect(env, &notes->voters, &limits, err));
 	for (;;) {
-		int rc = try_promote(etcd, notes, err);
+		int rc = try_promote(notes->voters.client, notes, err);
 
 		if (rc == 0 || !may_pass(rc) || env->now_ms() >= end)
 			return rc;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "formats/json.h"
+#include "formats/url.h"
 
 #define ANNOTATION "kubeadm.kubernetes.io/etcd.advertise-client-urls"
 #define URLS_MAX 64U
@@ -165,15 +166,10 @@ int member_urls_of_pods(const json_t *pods, struct strlist *ret)
 static void add_address_url(struct strlist *list, const char *address)
 {
 	struct in6_addr bytes;
-	char url[URL_MAX];
+	char url[URL_SERVER_SIZE];
 
-	if (inet_pton(AF_INET, address, &bytes) == 1)
-		(void)snprintf(url, sizeof(url), "https://%s:2379", address);
-	else if (inet_pton(AF_INET6, address, &bytes) == 1)
-		(void)snprintf(url, sizeof(url), "https://[%s]:2379", address);
-	else
-		return;
-	add_url(list, url);
+	if (inet_pton(strchr(address, ':') ? AF_INET6 : AF_INET, address, &bytes) == 1)
+		add_url(list, url_of_server(address, URL_ETCD_PORT, url));
 }
 
 int member_urls_of_slices(const json_t *slices, struct strlist *ret)

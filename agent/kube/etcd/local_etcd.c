@@ -9,6 +9,7 @@
 #include "base/fs_copy.h"
 #include "crypto/secret.h"
 #include "formats/json.h"
+#include "formats/url.h"
 #include "host/probe/probe.h"
 #include "host/systemd.h"
 #include "kube/assets/manifests.h"
@@ -65,17 +66,10 @@ bool local_etcd_may_run(struct env *env)
 		       kubelet.running);
 }
 
-/* Appends url with another port. */
-static void add_at_port(struct strlist *ret, const char *url, const char *port)
-{
-	const char *colon = strrchr(url, ':');
-
-	strlist_printf(ret, "%.*s:%s", (int)(colon ? colon - url : 0), url, port);
-}
-
 static int list_urls(struct local_etcd *local, struct err *err)
 {
 	const struct etcd_members *members = &local->database.members;
+	char url[URL_SERVER_SIZE];
 
 	for (size_t i = 0; i < members->count; i++) {
 		const struct etcd_member *member = &members->items[i];
@@ -86,7 +80,8 @@ static int list_urls(struct local_etcd *local, struct err *err)
 		if (member->client_urls.count)
 			strlist_add(&local->urls, member->client_urls.items[0]);
 		else
-			add_at_port(&local->urls, member->peer_urls.items[0], "2379");
+			strlist_add(&local->urls, url_at_port(member->peer_urls.items[0],
+							  URL_ETCD_PORT, url));
 	}
 	if (strlist_add(&local->urls, local->client_url) < 0)
 		return err_errno(err, ENOMEM, "list etcd's members");
@@ -151,11 +146,13 @@ int local_etcd_api_urls(const struct env *env, const struct local_etcd *local,
 	struct strlist *ret, struct err *err)
 {
 	json_t *pod CLEANUP(json_done) = NULL;
+	char url[URL_SERVER_SIZE];
 	const char *port;
 
 	TRY(manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, err));
 	port = manifest_flag(pod, "secure-port");
 	for (size_t i = 0; i < local->urls.count; i++)
-		add_at_port(ret, local->urls.items[i], *port ? port : "6443");
+		strlist_add(ret, url_at_port(local->urls.items[i],
+					 *port ? port : URL_API_PORT, url));
 	return ret->failed ? err_errno(err, ENOMEM, "list the API servers") : 0;
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "formats/url.h"
 #include "kube/pki/pki_parts.h"
 
 /* cluster.md#pki. etcd's server certificate is a client's too, because etcd's JSON
@@ -171,12 +172,11 @@ static int add_etcd_names(
 static bool server_of(
 	const struct pki_spec *spec, const struct pki_row *row, char *ret, size_t size)
 {
-	bool v6 = strchr(spec->address, ':');
+	char own[URL_SERVER_SIZE];
 
-	if (!row->local)
-		return str_copy(ret, size, spec->endpoint);
-	return (size_t)snprintf(ret, size, v6 ? "https://[%s]:6443" : "https://%s:6443",
-		       spec->address) < size;
+	return str_copy(ret, size,
+		row->local ? url_of_server(spec->address, URL_API_PORT, own)
+			   : spec->endpoint);
 }
 
 int pki_wanted_of(const struct pki_spec *spec, const struct pki_row *row,

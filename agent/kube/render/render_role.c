@@ -8,6 +8,7 @@
 
 #include "crypto/key_sign.h"
 #include "formats/json.h"
+#include "formats/url.h"
 #include "kube/assets/yaml.h"
 #include "kube/render/render_parts.h"
 
@@ -76,13 +77,11 @@ static int add_other_servers(const struct cluster_document *document,
 	for (size_t i = 0; i < document->machine_count; i++) {
 		const struct cluster_machine *other = &document->machines[i];
 		const char *address = other->advertise_address;
-		char url[80];
+		char url[URL_SERVER_SIZE];
 
 		if (other == machine || other->role == ROLE_NODE_WORKER || !address)
 			continue;
-		(void)snprintf(url, sizeof(url),
-			strchr(address, ':') ? "https://[%s]:6443" : "https://%s:6443",
-			address);
+		(void)url_of_server(address, URL_API_PORT, url);
 		if (strcmp(url, document->endpoint) != 0 &&
 			json_array_size(others) < ENDPOINTS_MAX)
 			TRY(json_array_append_new(others, json_string(url)));

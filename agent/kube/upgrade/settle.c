@@ -94,11 +94,9 @@ static int judge_node(const struct env *env, const json_t *node,
 	const json_t *status = json_object_get(node, "status");
 	const json_t *info = json_object_get(status, "nodeInfo");
 	const char *version = json_text_at(info, "kubeletVersion");
-	char boot[40] = "";
+	char boot[ENV_BOOT_ID_SIZE];
 
-	IGNORE_RESULT(fs_read_line(
-		env->run_fd, "proc/sys/kernel/random/boot_id", boot, sizeof(boot)));
-	if (strcmp(json_text_at(info, "bootID"), boot) != 0)
+	if (strcmp(json_text_at(info, "bootID"), env_boot_id(env, boot)) != 0)
 		return err_set(err, E_NOT_YET,
 			"kubelet has not reported to the cluster ('journalctl -u kubelet')");
 	if (record && record->new_kubelet &&

@@ -66,12 +66,6 @@ int turn_read(const struct env *env, struct turn_note *ret, struct err *err)
 	return 0;
 }
 
-static void read_boot(const struct env *env, char ret[40])
-{
-	if (fs_read_line(env->run_fd, "proc/sys/kernel/random/boot_id", ret, 40) < 0)
-		*ret = '\0';
-}
-
 int turn_write(struct turn *turn, enum turn_state state, struct err *err)
 {
 	struct turn_note *note = &turn->note;
@@ -82,7 +76,7 @@ int turn_write(struct turn *turn, enum turn_state state, struct err *err)
 	note->state = state;
 	if (state == TURN_NONE)
 		return fs_remove(env->sys, env->target_fd, TURN_NOTE_PATH, err);
-	read_boot(env, note->boot);
+	(void)env_boot_id(env, note->boot);
 	json = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "state", state_names[state],
 		"role", note->role, "before", note->before, "boot", note->boot,
 		"fleetLock", note->fleet_lock, "group", note->group);
@@ -95,10 +89,9 @@ int turn_write(struct turn *turn, enum turn_state state, struct err *err)
 
 bool turn_has_rebooted(const struct turn *turn)
 {
-	char boot[40];
+	char boot[ENV_BOOT_ID_SIZE];
 
-	read_boot(turn->env, boot);
-	return strcmp(boot, turn->note.boot) != 0;
+	return strcmp(env_boot_id(turn->env, boot), turn->note.boot) != 0;
 }
 
 static bool is_worker(const struct turn *turn)

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+/* URLs of a cluster's servers: "https://HOST:PORT", with brackets around an IPv6 address. */
+#ifndef PROMENADE_FORMATS_URL_H
+#define PROMENADE_FORMATS_URL_H
+
+#define URL_SERVER_SIZE 272 /* for a name of 253 bytes */
+#define URL_API_PORT "6443"
+#define URL_ETCD_PORT "2379"
+
+/* Writes the URL of the server at an address or a name to ret, and returns ret. What does not
+ * fit is cut. */
+const char *url_of_server(const char *host, const char *port, char ret[URL_SERVER_SIZE]);
+
+/* The same for the host of another such URL, which must have a port. */
+const char *url_at_port(const char *url, const char *port, char ret[URL_SERVER_SIZE]);
+
+#endif
