@@ -66,7 +66,7 @@ SRC_kube/control := \
 SRC_kube/upgrade := \
 	drain merge rules settle turn upgrade upgrade_check upgrade_objects
 SRC_kube/backup := \
-	backup members recover scratch space
+	backup leave members recover scratch space
 SRC_kube/render := \
 	render render_credential render_files render_review render_role render_write seal
 SRC_report := \
@@ -92,7 +92,7 @@ SRC_steps/network := \
 	network network_ifupdown network_os network_os_ifupdown network_os_address network_os_link \
 	network_map network_map_adopt network_map_aside network_map_write network_os_netplan
 SRC_steps/kube := \
-	cluster cluster_control_plane kubelet kubelet_unit member_version node_ip update_source upgrade_steps
+	cluster cluster_control_plane kubelet kubelet_unit leave_step member_version node_ip update_source upgrade_steps
 SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network \
 	boot_options boot_role

@@ -67,7 +67,7 @@ static bool line_is(const struct env *env, const char *path, const char *line)
 static int forget_other(const struct env *env, struct err *err)
 {
 	static const char *const paths[] = {"/etc/promenade/serial", STATE_ROLE_PATH,
-		VERSION_ROLE_PATH, UPGRADE_RECORD_PATH, TURN_NOTE_PATH};
+		UPGRADE_ROLE_PATH, UPGRADE_RECORD_PATH, TURN_NOTE_PATH};
 	char other[200];
 	int rc = 0;
 

@@ -57,7 +57,7 @@ static int finish(struct service *service, struct upgrade_record *record, struct
 	/* A later boot may have brought a role that the machine does not have yet. */
 	if (node->role.cluster.version &&
 		strcmp(node->role.cluster.version, record->to.kubernetes) == 0)
-		TRY(fs_remove(env->sys, env->target_fd, VERSION_ROLE_PATH, err));
+		TRY(fs_remove(env->sys, env->target_fd, UPGRADE_ROLE_PATH, err));
 	if (node->role.cluster.role != ROLE_NODE_WORKER)
 		rc = settle_cluster(&node->env, &node->role, record, &kept, err);
 	if (rc < 0)

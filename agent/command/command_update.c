@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "command/command_etcd.h"
 #include "host/probe/probe.h"
+#include "kube/backup/leave.h"
 #include "kube/upgrade/drain.h"
 #include "kube/upgrade/settle.h"
 #include "kube/upgrade/turn.h"
@@ -69,6 +70,7 @@ static int get_offer(struct node *node, struct offer *ret, struct err *err)
 		role_check_fresh(role, (int64_t)time(NULL),
 			probe_serial(node->env.target_fd), err) < 0)
 		return err_wrap(err, "role from %s", ret->text.from);
+	role->cluster.leaves = leave_is_due(&node->env, role);
 	return digest_of(bytes, ret->digest, err);
 }
 
@@ -128,9 +130,12 @@ static int use_turn(struct service *service, struct turn *turn, const struct rol
 	}
 	TRY(turn_write(turn, TURN_REBOOTS, err));
 	service_tell(service, REPORT_SUCCESS,
-		"it is this machine's turn: %s for Kubernetes %s, generation %u",
+		"it is this machine's turn: %s %s%s, generation %u",
 		update->kured ? "kured is to reboot it" : "it reboots",
-		next->cluster.version ? next->cluster.version : "as it is",
+		next->cluster.leaves ? "to leave its cluster" : "for Kubernetes ",
+		next->cluster.leaves    ? ""
+		: next->cluster.version ? next->cluster.version
+					: "as it is",
 		update->generation);
 	if (update->kured)
 		return fs_replace(env->sys, env->run_fd, KURED_PATH,

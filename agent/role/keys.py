@@ -523,6 +523,15 @@ ROLE = [
     Key("cluster.recover.url", URL_HTTPS, "url", "Where a snapshot is. Needs `sha256`, and excludes `file`."),
     Key("cluster.recover.sha256", SHA256, "sha256", "The digest of that snapshot."),
     Key("cluster.recover.file", PATH, "file", "A snapshot on the machine `on`, or a copy of etcd's folder *member* there."),
+    Key("cluster.leave", map_with("role_leave", present=True), "leave", """
+        Takes the machine out of the cluster that it is in: its member of etcd, its Node, and all keys and data of that
+        cluster on its disk. With the action `join` or `bootstrap` it goes on to the role's cluster in the same boot. A
+        machine that may not leave boots as the member that it was."""),
+    Key("cluster.leave.caCertHash", CA_HASH.required(), "ca_cert_hash", """
+        The pin of the cluster that is given up. A machine of any other cluster stays there."""),
+    Key("cluster.leave.force", BOOL, "force", """
+        The machine leaves also where its cluster does not answer, loses its quorum or its endpoint, or ends with it."""),
+    Member("cluster", "bool leaves", "this boot takes the machine out of its cluster"),
     Key("cluster.probes", map_with(), None, "Probes of the static pods."),
     Key("cluster.probes.factor", number(1, 100).default(1), "probe_factor", """
         How many times slower the probes are, for slow machines."""),
@@ -649,6 +658,9 @@ CLUSTER = [
     Member("machines[]", "struct role own", "keys that differ from the defaults"),
     LikeRole("machines[].archives", "own.cluster.archives", "cluster.archives", """
         The container images of this machine, instead of those of the whole document."""),
+    LikeRole("machines[].leave", "own.cluster.leave", "cluster.leave", """
+        With `{}` the machine leaves this cluster. With the `caCertHash` of another one it leaves that, and joins this one.""",
+             partial=True),
     *part_of_role("machines[]", "own"),
     Member("", "struct tree tree", "of the whole document; \"defaults\" and \"machines\" are handed through"),
 ]

@@ -51,6 +51,9 @@ int role_parse(const char *bytes, size_t len, struct role *ret,
 /* False where os.root is left out, as a system that runs already may. */
 bool role_root_is_named(const struct role_root *root) MUST_USE;
 
+/* True when pin is one of the cluster's caCertHashes, in either case. */
+bool role_has_pin(const struct role_cluster *cluster, const char *pin) MUST_USE;
+
 /* Refuses a role that was made for another machine: every given field of match must be
  * equal (uuid and mac case-insensitively). mac_list holds all MAC addresses. A role
  * without match fits every machine. Errors: E_ROLE_MATCH, naming both sides. */

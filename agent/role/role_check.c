@@ -403,6 +403,10 @@ static void check_cluster(const struct checker *checker)
 	}
 	if (cluster->action == ROLE_CLUSTER_NONE)
 		return;
+	if (cluster->leave.ca_cert_hash &&
+		role_has_pin(cluster, cluster->leave.ca_cert_hash))
+		forbid(checker, "cluster.leave",
+			"it names the cluster that the role joins; to leave that one, write 'action: none'");
 	demand(checker, "cluster", "endpoint", "it says where the API server is");
 	if (says(checker, "cluster.role", "control-plane"))
 		demand(checker, "cluster", "version",

@@ -345,6 +345,11 @@ static const struct field_section map_cluster_recover = {.fields = (const struct
 	{.key = "file", .type = FIELD_TEXT, .check = value_path, .offset = offsetof(struct role_recover, file)},
 	{.key = NULL}}};
 
+static const struct field_section map_cluster_leave = {.fields = (const struct field[]){
+	{.key = "caCertHash", .type = FIELD_TEXT, .check = value_ca_hash, .lower = true, .required = true, .offset = offsetof(struct role_leave, ca_cert_hash)},
+	{.key = "force", .type = FIELD_BOOL, .offset = offsetof(struct role_leave, force)},
+	{.key = NULL}}, .has_present = true};
+
 static const struct field_section map_cluster_probes = {.fields = (const struct field[]){
 	{.key = "factor", .type = FIELD_NUMBER, .min = 1, .max = 100, .absent = 1, .offset = offsetof(struct role_cluster, probe_factor)},
 	{.key = NULL}}};
@@ -378,6 +383,7 @@ static const struct field_section map_cluster = {.fields = (const struct field[]
 	{.key = "update", .type = FIELD_SECTION, .section = &map_cluster_update, .offset = offsetof(struct role_cluster, update)},
 	{.key = "backup", .type = FIELD_SECTION, .section = &map_cluster_backup, .offset = offsetof(struct role_cluster, backup)},
 	{.key = "recover", .type = FIELD_SECTION, .section = &map_cluster_recover, .offset = offsetof(struct role_cluster, recover)},
+	{.key = "leave", .type = FIELD_SECTION, .section = &map_cluster_leave, .offset = offsetof(struct role_cluster, leave)},
 	{.key = "probes", .type = FIELD_SECTION, .section = &map_cluster_probes},
 	{.key = "leases", .type = FIELD_SECTION, .section = &map_cluster_leases, .offset = offsetof(struct role_cluster, leases)},
 	{.key = NULL}}};
@@ -460,6 +466,7 @@ static const struct field_section map_machines = {.fields = (const struct field[
 	{.key = "match", .type = FIELD_SECTION, .required = true, .section = &map_match, .offset = offsetof(struct cluster_machine, match)},
 	{.key = "advertiseAddress", .type = FIELD_TEXT, .check = value_address, .offset = offsetof(struct cluster_machine, advertise_address)},
 	{.key = "archives", .type = FIELD_ITEMS, .max = 64, .section = &map_cluster_archives, .offset = offsetof(struct cluster_machine, own.cluster.archives)},
+	{.key = "leave", .type = FIELD_SECTION, .partial = true, .section = &map_cluster_leave, .offset = offsetof(struct cluster_machine, own.cluster.leave)},
 	{.key = "checks", .type = FIELD_SECTION, .partial = true, .section = &map_checks, .offset = offsetof(struct cluster_machine, own.checks)},
 	{.key = "os", .type = FIELD_SECTION, .partial = true, .section = &map_os, .offset = offsetof(struct cluster_machine, own.os)},
 	{.key = "node", .type = FIELD_SECTION, .partial = true, .section = &map_node, .offset = offsetof(struct cluster_machine, own.node)},

@@ -204,6 +204,12 @@ struct role_recover {
 	char *file; /* cluster.recover.file */
 };
 
+struct role_leave {
+	bool present;
+	char *ca_cert_hash; /* cluster.leave.caCertHash */
+	bool force; /* cluster.leave.force */
+};
+
 struct role_leases {
 	unsigned int duration; /* cluster.leases.durationSeconds */
 	unsigned int renew_deadline; /* cluster.leases.renewDeadlineSeconds */
@@ -238,6 +244,8 @@ struct role_cluster {
 	struct role_update update; /* cluster.update */
 	struct role_backup backup; /* cluster.backup */
 	struct role_recover recover; /* cluster.recover */
+	struct role_leave leave; /* cluster.leave */
+	bool leaves; /* this boot takes the machine out of its cluster */
 	unsigned int probe_factor; /* cluster.probes.factor */
 	struct role_leases leases; /* cluster.leases */
 };

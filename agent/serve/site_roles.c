@@ -241,7 +241,7 @@ static int complete_role(
 	TRY(set_default(map_at(role, "report"), "url",
 		json_sprintf("%s/events", site->https), err));
 	TRY(complete_os(site, role, err));
-	if (!params)
+	if (!params || strcmp(json_text_at(cluster, "action"), "none") == 0)
 		return 0;
 	if (site->first.joins &&
 		json_object_set_new(cluster, "action", json_string("join")) < 0)

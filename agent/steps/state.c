@@ -24,7 +24,7 @@ static void add_secret(
 static int add_role_of_version(
 	struct step_context *context, struct edits *edits, struct err *err)
 {
-	static const char path[] = VERSION_ROLE_PATH;
+	static const char path[] = UPGRADE_ROLE_PATH;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	int fd = context->env->target_fd;
 	int rc;

@@ -318,9 +318,7 @@ class Fleet:
         (self.folder / "cluster.yaml").write_text(DOCUMENT.format(version=self.old.version, machines="".join(
             f"- {{name: {name}, match: {{serial: {name}}}, role: {'control-plane' if name.startswith('cp') else 'worker'}, "
             f"bootstrap: {str(name == 'cp1').lower()}}}\n" for name in names)))
-        subprocess.run([AGENT, "render", "--cluster", self.folder / "cluster.yaml", "--out", self.folder / "out"],
-                       check=True, capture_output=True)
-        self.pin = lab.ca_hash(self.folder / "out/pki/ca.crt")
+        self.pin = lab.ca_hash(self.render("out") / "pki/ca.crt")
         (self.folder / "admin.pem").write_bytes(lab.client_of(self.folder / "out/admin.conf"))
         self.home = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
         if ctypes.CDLL(None).unshare(CLONE_NEWNET):
@@ -330,6 +328,12 @@ class Fleet:
         self.provision = Provision(self.folder, HUB)
         for i, name in enumerate(names):
             self.machines[name] = Machine(self, name, 10 + int(name[2:]) if name.startswith("cp") else 100 + i)
+
+    def render(self, name):
+        """Makes keys and credentials of a cluster of these machines, and returns their folder."""
+        subprocess.run([AGENT, "render", "--cluster", self.folder / "cluster.yaml", "--out", self.folder / name],
+                       check=True, capture_output=True)
+        return self.folder / name
 
     def request(self, method, path, body=None, *, at=None, pem=None, limit=20):
         """(status, object or text) from the API server of a machine, or from any that answers; status 0: none does."""

@@ -127,6 +127,13 @@ int api_put(struct api *api, const char *path, const json_t *body, struct err *e
 }
 
 /* The token is base64 for URLs (apiserver, pkg/storage/continue.go). */
+int api_delete(struct api *api, const char *path, struct err *err)
+{
+	struct call call = {.method = "DELETE", .path = path};
+
+	return exchange_json(api, &call, NULL, NULL, err);
+}
+
 int api_each(struct api *api, const char *path,
 	int (*visit)(void *context, const json_t *item, struct err *err), void *context,
 	struct err *err)

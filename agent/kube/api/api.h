@@ -74,6 +74,9 @@ int api_post_early(struct api *api, const char *path, const json_t *body, json_t
 int api_put(
 	struct api *api, const char *path, const json_t *body, struct err *err) MUST_USE;
 
+/* Deletes an object. */
+int api_delete(struct api *api, const char *path, struct err *err) MUST_USE;
+
 /* Calls visit for each item of a list of any length, until it returns other than 0, which is the
  * result then. The item is borrowed, and has no apiVersion and kind. */
 int api_each(struct api *api, const char *path,

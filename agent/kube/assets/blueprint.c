@@ -28,6 +28,7 @@ static const struct {
 	FILE_OF(BLUEPRINT_KUBE_PROXY, kube_proxy),
 	FILE_OF(BLUEPRINT_CORE_DNS, core_dns),
 	FILE_OF(BLUEPRINT_FLANNEL, flannel),
+	FILE_OF(BLUEPRINT_LEAVE, leave),
 #undef FILE_OF
 };
 

@@ -159,6 +159,7 @@ int objects_make(const struct cluster_params *params, const char *ca_pem, json_t
 		TRY(add_kube_proxy(objects, params, err));
 	if (params->core_dns)
 		TRY(add_blueprint(objects, BLUEPRINT_CORE_DNS, params, err));
+	TRY(add_blueprint(objects, BLUEPRINT_LEAVE, params, err));
 	if (params->flannel)
 		TRY(add_blueprint(objects, BLUEPRINT_FLANNEL, params, err));
 	*ret = json_incref(objects);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The objects of a new cluster: those that `kubeadm init` creates in its phases
- * upload-config, bootstrap-token and addon, and flannel. Nothing is sent from here.
+ * upload-config, bootstrap-token and addon, flannel, and the right of a node to leave. Nothing is
+ * sent from here.
  */
 #ifndef PROMENADE_KUBE_ASSETS_OBJECTS_H
 #define PROMENADE_KUBE_ASSETS_OBJECTS_H

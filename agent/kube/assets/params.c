@@ -54,6 +54,7 @@ static const struct {
 	{"probePort", 34, 0},
 	{"schedulerLivez", 32, 0},
 	{"flexVolume", 20, 35},
+	{"admissionPolicy", 30, 0}, /* ValidatingAdmissionPolicy of v1 */
 	/* etcd: which health URLs the probes ask, and flags that had a version */
 	{"etcdHealthSerializable", 25, 30},
 	{"etcdLivez", 31, 0},

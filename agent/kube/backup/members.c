@@ -60,8 +60,8 @@ static bool is_same_cluster(const struct env *env, struct etcd *etcd, const char
 	return uid && memmem(db.bytes, db.len, uid, UID_LEN);
 }
 
-/* 0: not known. The database of a learner may still name an earlier member of this machine. */
-static uint64_t own_id(const struct env *env, const struct local_etcd *local)
+/* The database of a learner may still name an earlier member of this machine. */
+uint64_t members_own_id(const struct env *env, const struct local_etcd *local)
 {
 	const struct etcd_member *own =
 		etcd_members_by_peer(&local->database.members, local->peer_url);
@@ -87,7 +87,7 @@ static bool is_stale(struct env *env)
 		local_etcd_connect(env, &local, &limits, &ignored) < 0)
 		return false;
 	for (size_t i = 0; i + 1 < local.urls.count && env->now_ms() < end; i++) {
-		const uint64_t id = own_id(env, &local);
+		const uint64_t id = members_own_id(env, &local);
 		const struct etcd_member *listed;
 
 		if (list_agreed(local.client, local.urls.items[i], &members, &ignored) <
@@ -114,6 +114,30 @@ bool members_is_stale(struct env *env)
 	stale = is_stale(env);
 	env->small_packets = was_small;
 	return stale;
+}
+
+int members_probe_quorum(void *local, struct err *err)
+{
+	struct etcd_members members CLEANUP(etcd_members_done) = {NULL, 0};
+
+	return list_agreed(((struct local_etcd *)local)->client, NULL, &members, err);
+}
+
+bool members_need_own_vote(const struct local_etcd *local)
+{
+	const struct etcd_members *members = &local->database.members;
+	struct etcd_status status;
+	unsigned int voters = 0, up = 0;
+
+	for (size_t i = 0; i < members->count; i++) {
+		const struct etcd_member *member = &members->items[i];
+
+		voters += !member->learner;
+		up += !member->learner && member->client_urls.count &&
+		      etcd_status(local->client, member->client_urls.items[0], &status,
+			      NULL) == 0;
+	}
+	return 2 * up == voters;
 }
 
 static const struct etcd_member *find_member(
@@ -163,7 +187,7 @@ int members_remove(
 	if (2 * working <= voters)
 		return err_set(err, E_CONFLICT,
 			"without '%.100s' etcd would have no quorum, for %u of the %u other voters work: %s",
-			name, working, voters,
+			leaving->name, working, voters,
 			voters ? "first start or remove those that are down"
 			       : "it is the last one");
 	/* etcd refuses for 5 s after a member has connected. */

@@ -14,6 +14,17 @@ int members_open(struct env *env, struct local_etcd *local, struct err *err) MUS
  * once comes back. Blocks up to about 10 s. */
 bool members_is_stale(struct env *env) MUST_USE;
 
+/* The ID of this machine's member, 0 where it is not known. Reads the target. */
+uint64_t members_own_id(const struct env *env, const struct local_etcd *local) MUST_USE;
+
+/* For a member that does not run: true when exactly half of the voters that it knows answer, so that
+ * its vote decides. Blocks up to 10 s for each. */
+bool members_need_own_vote(const struct local_etcd *local) MUST_USE;
+
+/* Succeeds when a member with a quorum answers; local is a struct local_etcd. Blocks up to 10 s for
+ * each. Errors: those of etcd_post(). */
+int members_probe_quorum(void *local, struct err *err) MUST_USE;
+
 /* Removes the member of this name or ID, if those that stay and answer are a majority of those
  * that stay. Blocks up to a minute. Errors: E_NOT_FOUND, E_CONFLICT (no majority), those of
  * etcd_member_remove(). */

@@ -123,9 +123,8 @@ int claim_check_owner(const struct env *env, const char *path, const struct clai
 	claim_value(&record, "caCertHash", pin, sizeof(pin));
 	if (!accepts_pin(claim, pin))
 		return err_set(err, E_EXISTS,
-			"this machine is a control plane of another cluster, its CA is %s: correct caCertHashes; or, to give that cluster up, empty '" CLAIM_DATA_DIR
-			"' and remove '%s'",
-			pin, path);
+			"this machine is a control plane of another cluster, its CA is %s: correct caCertHashes; or, to take it out of that cluster, name that pin in cluster.leave.caCertHash",
+			pin);
 	return 0;
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 
 #include "crypto/key_sign.h"
@@ -17,7 +18,7 @@
 
 /* Keys of a machine that are no keys of a role. */
 static const char *const machine_keys[] = {
-	"name", "role", "bootstrap", "match", "advertiseAddress", "archives"};
+	"name", "role", "bootstrap", "match", "advertiseAddress", "archives", "leave"};
 
 /* Keys of the document that go into section cluster as they are. */
 static const char *const shared_keys[] = {"endpoints", "networking", "images", "archives",
@@ -91,6 +92,24 @@ static int add_other_servers(const struct cluster_document *document,
 		       : 0;
 }
 
+static bool leaves_this(
+	const struct render *render, const struct cluster_machine *machine)
+{
+	const struct role_leave *leave = &machine->own.cluster.leave;
+
+	return leave->present && (!leave->ca_cert_hash || strcasecmp(leave->ca_cert_hash,
+								  render->pin) == 0);
+}
+
+/* With update the machine takes a turn and drains its node first. */
+static int fill_leave(const struct render *render, json_t *cluster)
+{
+	TRY(copy_entry(cluster, render->input->document->tree.root, "update"));
+	TRY(json_object_set_new(json_object_get(cluster, "leave"), "caCertHash",
+		json_string(render->pin)));
+	return json_object_set_new(cluster, "action", json_string("none"));
+}
+
 /* Fills section cluster; node is the machine in the document. */
 static int fill_cluster(const struct render *render,
 	const struct cluster_machine *machine, const struct tree_node *node,
@@ -98,6 +117,9 @@ static int fill_cluster(const struct render *render,
 {
 	const struct cluster_document *document = render->input->document;
 
+	TRY(copy_entry(cluster, node, "leave"));
+	if (leaves_this(render, machine))
+		return fill_leave(render, cluster);
 	for (size_t i = 0; i < ARRAY_LEN(shared_keys); i++)
 		TRY(copy_entry(cluster, document->tree.root, shared_keys[i]));
 	if (machine->role != ROLE_NODE_WORKER) {

@@ -288,7 +288,7 @@ int turn_take(struct turn *turn, const struct role *next, struct err *err)
 	struct turn_note *note = &turn->note;
 	int rc;
 
-	TRY(check_order(turn, next->cluster.version, err));
+	TRY(check_order(turn, next->cluster.leaves ? NULL : next->cluster.version, err));
 	if (strcmp(note->fleet_lock, server) != 0 || strcmp(note->group, group) != 0)
 		TRY(turn_end(turn, TURN_NONE, err));
 	(void)str_copy(note->fleet_lock, sizeof(note->fleet_lock), server);

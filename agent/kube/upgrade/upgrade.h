@@ -24,6 +24,7 @@
 #include "role/role.h"
 
 #define UPGRADE_RECORD_PATH "/etc/promenade/upgrade"
+#define UPGRADE_ROLE_PATH "/etc/promenade/role-of-version.yaml"
 #define UPGRADE_DIR "/var/lib/promenade/upgrade"
 /* Has each file that is put back, by its path from the root. */
 #define UPGRADE_FILES UPGRADE_DIR "/files"

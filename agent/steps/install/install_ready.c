@@ -89,42 +89,45 @@ struct cluster {
 	struct step_context *context;
 	const struct role_cluster *role;
 	struct strlist endpoints;
+	struct buf ca; /* that the credential has brought */
 };
 
 static void cluster_done(struct cluster *cluster)
 {
 	strlist_done(&cluster->endpoints);
+	buf_done(&cluster->ca);
 }
 
 typedef int secret_check(
-	const struct cluster *cluster, const struct buf *secret, struct err *err);
+	struct cluster *cluster, const struct buf *secret, struct err *err);
 
 static int check_certificate(
-	const struct cluster *cluster, const struct buf *secret, struct err *err)
+	struct cluster *cluster, const struct buf *secret, struct err *err)
 {
 	const struct identity_wanted wanted = {
 		cluster->context->role->name, &cluster->role->ca_cert_hashes, time(NULL)};
 	struct identity identity CLEANUP(identity_done) = IDENTITY_INIT;
 
 	TRY(identity_parse(secret, "the credential", &identity, err));
+	buf_add(&cluster->ca, identity.ca.bytes, identity.ca.len);
 	return identity_check(&identity, &wanted, "the credential", err);
 }
 
 static int check_authorities(
-	const struct cluster *cluster, const struct buf *secret, struct err *err)
+	struct cluster *cluster, const struct buf *secret, struct err *err)
 {
 	struct authorities found CLEANUP(authorities_done) = {0};
 	const struct buf *ca = &found.ca.certificate_pem;
 
 	TRY(control_plane_read_keys(secret, "its server", time(NULL), &found, err));
+	buf_add(&cluster->ca, ca->bytes, ca->len);
 	return certificate_pin_check(
 		&(struct certificate_text){ca->bytes, ca->len, "the credential's CA"},
 		&cluster->role->ca_cert_hashes, err);
 }
 
 /* A cluster signs its cluster-info with each token that it still takes. */
-static int check_token(
-	const struct cluster *cluster, const struct buf *secret, struct err *err)
+static int check_token(struct cluster *cluster, const struct buf *secret, struct err *err)
 {
 	struct call_config call = api_config(cluster->role, &cluster->endpoints, NULL);
 	struct buf ca CLEANUP(buf_done) = BUF_INIT;
@@ -138,8 +141,8 @@ static int check_token(
 	return rc;
 }
 
-static int reserve_secret(const struct cluster *cluster, const char *what,
-	const char *url, secret_check *check, struct err *err)
+static int reserve_secret(struct cluster *cluster, const char *what, const char *url,
+	secret_check *check, struct err *err)
 {
 	const struct step_context *context = cluster->context;
 	const struct delivery delivery = {.env = context->env,
@@ -160,13 +163,15 @@ static int reserve_secret(const struct cluster *cluster, const char *what,
 
 /*
  * An API server is not ready while etcd lacks its quorum, which the old OS of a control plane may be
- * needed for. A worker also takes one that answers nobody without a credential. The server is not
- * verified: its answer can only hold back what the role asks for.
+ * needed for. A worker also takes one that answers nobody without a credential. The server is verified
+ * where the CA is known by now; else its answer can only hold back what the role asks for.
  */
 static int check_servers(const struct cluster *cluster, struct err *err)
 {
 	const struct fetch_config config = {.trust = FETCH_TRUST_CLUSTER,
-		.unverified = true,
+		.ca_pem = cluster->ca.bytes,
+		.ca_len = cluster->ca.len,
+		.unverified = !cluster->ca.len,
 		.user_agent = "promenade",
 		.limits = FETCH_LIMITS_DEFAULT};
 	const bool joins = cluster->role->action == ROLE_CLUSTER_JOIN;
@@ -186,7 +191,7 @@ static int check_servers(const struct cluster *cluster, struct err *err)
 		buf_done(&answer.body);
 		if (!joins && answer.status)
 			return err_set(err, E_INSTALL,
-				"the new OS could make no cluster, because one answers at '%s'; give this machine a role with 'action: join'",
+				"this machine could make no cluster, because one answers at '%s'; give this machine a role with 'action: join'",
 				cluster->endpoints.items[i]);
 		if (rc == 0 || (rc == -E_HTTP && cluster->role->role == ROLE_NODE_WORKER))
 			return 0;
@@ -194,10 +199,10 @@ static int check_servers(const struct cluster *cluster, struct err *err)
 	return joins ? err_wrap(err, "the cluster is not ready without this machine") : 0;
 }
 
-static int check_cluster(struct step_context *context, struct err *err)
+int install_check_cluster(struct step_context *context, struct err *err)
 {
 	const struct role_cluster *role = &context->role->cluster;
-	struct cluster cluster CLEANUP(cluster_done) = {context, role, STRLIST_INIT};
+	struct cluster cluster CLEANUP(cluster_done) = {.context = context, .role = role};
 
 	TRY(api_endpoints(role, &cluster.endpoints, err));
 	TRY(check_servers(&cluster, err));
@@ -208,9 +213,11 @@ static int check_cluster(struct step_context *context, struct err *err)
 	if (role->token_url)
 		return reserve_secret(
 			&cluster, "token", role->token_url, check_token, err);
-	return reserve_secret(&cluster, "credential", role->credential_url,
+	TRY(reserve_secret(&cluster, "credential", role->credential_url,
 		role->role == ROLE_NODE_WORKER ? check_certificate : check_authorities,
-		err);
+		err));
+	/* The server that has answered may be another cluster's. */
+	return role->action == ROLE_CLUSTER_JOIN ? check_servers(&cluster, err) : 0;
 }
 
 int install_check_ready(struct step_context *context, bool has_data, struct err *err)
@@ -226,6 +233,6 @@ int install_check_ready(struct step_context *context, bool has_data, struct err 
 	TRY(bootstrap_check_role(role, err));
 	TRY(check_files(context, has_data, err));
 	return has_data && role->cluster.action != ROLE_CLUSTER_NONE
-		       ? check_cluster(context, err)
+		       ? install_check_cluster(context, err)
 		       : 0;
 }

@@ -14,6 +14,7 @@
 
 #include "base/fs.h"
 #include "host/machine_key.h"
+#include "kube/backup/leave.h"
 #include "kube/etcd/claim.h"
 #include "kube/node/join.h"
 #include "kube/pki/kubeconfig.h"
@@ -37,7 +38,7 @@ static int make_config(struct step_context *context, struct join_config *ret,
 		.role = context->role,
 		.address = address,
 		.local = kubelet_local(context),
-		.is_member = fs_exists(context->env->target_fd, CLUSTER_RECORD_PATH),
+		.is_member = fs_exists(context->env->target_fd, JOIN_WORKER_RECORD_PATH),
 		.now = (int64_t)time(NULL)};
 	return 0;
 }
@@ -67,8 +68,8 @@ static bool record_is(const struct env *env, const struct buf *record)
 {
 	struct buf found CLEANUP(buf_done) = BUF_INIT;
 
-	return fs_read(env->target_fd, CLUSTER_RECORD_PATH, FS_TEXT_MAX, &found, NULL) ==
-		       0 &&
+	return fs_read(env->target_fd, JOIN_WORKER_RECORD_PATH, FS_TEXT_MAX, &found,
+		       NULL) == 0 &&
 	       strcmp(buf_text(&found), buf_text(record)) == 0;
 }
 
@@ -82,7 +83,8 @@ bool cluster_worker_version(
 	struct err err = ERR_INIT;
 	bool conf;
 
-	if (fs_read(env->target_fd, CLUSTER_RECORD_PATH, FS_TEXT_MAX, &record, NULL) < 0)
+	if (fs_read(env->target_fd, JOIN_WORKER_RECORD_PATH, FS_TEXT_MAX, &record, NULL) <
+		0)
 		return false;
 	claim_value(&record, "version", version, size);
 	return join_look(&config, &found, &conf, why, sizeof(why), &err) == 0 &&
@@ -133,6 +135,11 @@ static int cluster_check(struct step_context *context, const struct step *step,
 	struct join_config config;
 	char address[64];
 
+	/* Only a preview comes here before step leave has run. */
+	if (leave_is_due(context->env, context->role)) {
+		strlist_add(&ret->changes, step->reason);
+		return 0;
+	}
 	if (cluster_is_control_plane(&context->role->cluster))
 		return cluster_control_plane_check(context, ret, err);
 	TRY(make_config(context, &config, address, err));
@@ -225,7 +232,7 @@ static int join_worker(struct step_context *context, struct err *err)
 	TRY(write_files(&config, &files, err));
 	TRY(join_register(join, err));
 	make_record(&config, &record);
-	return write_file(&config, NULL, CLUSTER_RECORD_PATH, &record, err);
+	return write_file(&config, NULL, JOIN_WORKER_RECORD_PATH, &record, err);
 }
 
 static int cluster_apply(

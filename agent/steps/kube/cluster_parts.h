@@ -8,9 +8,6 @@
 #include "kube/upgrade/upgrade.h"
 #include "steps/step.h"
 
-/* Written when this machine has joined as a worker: what its files were made from. */
-#define CLUSTER_RECORD_PATH "/etc/promenade/cluster"
-
 /* True when the role makes the machine a control plane. */
 bool cluster_is_control_plane(const struct role_cluster *cluster) MUST_USE;
 

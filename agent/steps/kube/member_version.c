@@ -10,6 +10,7 @@
 #include "fetch/artifact/artifact.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
+#include "kube/backup/leave.h"
 #include "kube/backup/recover.h"
 #include "kube/control/bootstrap_record.h"
 #include "kube/control/join_record.h"
@@ -37,9 +38,9 @@ static void member_done(struct member *member)
 	role_done(&member->earlier);
 }
 
-static void read_earlier(const struct env *env, struct role *ret)
+void version_read_earlier(const struct env *env, struct role *ret)
 {
-	static const char *const paths[] = {VERSION_ROLE_PATH, STATE_ROLE_PATH};
+	static const char *const paths[] = {UPGRADE_ROLE_PATH, STATE_ROLE_PATH};
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	struct role_mistakes mistakes = {.count = 0};
 	int rc = -ENOENT;
@@ -62,7 +63,7 @@ static bool find_member(struct env *env, const struct role *role, struct member 
 	const char *image = NULL;
 	unsigned int minor, patch;
 
-	read_earlier(env, &ret->earlier);
+	version_read_earlier(env, &ret->earlier);
 	if (fs_read(env->target_fd, API_SERVER_PATH, FS_TEXT_MAX, &text, NULL) == 0)
 		image = strstr(buf_text(&text), API_SERVER_IMAGE);
 	ret->control_plane = text.len ||
@@ -399,7 +400,7 @@ static int choose_for_newcomer(
 		params_check_role(role, &why) == 0)
 		return 0;
 	if (why.code != -ENOMEM && role->cluster.role == ROLE_NODE_WORKER &&
-		fs_exists(env->target_fd, JOIN_KUBELET_CONF))
+		!role->cluster.leaves && fs_exists(env->target_fd, JOIN_KUBELET_CONF))
 		return keep_version(env, role, member, why.text, err);
 	*err = why;
 	return why.code;
@@ -413,9 +414,13 @@ int version_choose(struct env *env, struct role *role, const struct buf *text,
 	struct upgrade_record last;
 	struct err why = ERR_INIT;
 
+	/* The role of an earlier boot must not take the machine back into a cluster that it has left. */
+	if (is_stale && leave_has_left(env, role))
+		cluster->action = ROLE_CLUSTER_NONE;
+	cluster->leaves = leave_is_due(env, role);
 	if (cluster->action == ROLE_CLUSTER_NONE)
 		return 0;
-	if (!find_member(env, role, &member))
+	if (cluster->leaves || !find_member(env, role, &member))
 		return choose_for_newcomer(env, role, &member, err);
 	TRY(upgrade_read(env, &last, err));
 	/* Without a server the files of the new version may be out of reach. */
@@ -449,6 +454,8 @@ int version_is_due(
 {
 	struct member member CLEANUP(member_done) = {.control_plane = false};
 
+	if (leave_is_due(env, role))
+		return 1;
 	if (role->cluster.action == ROLE_CLUSTER_NONE ||
 		!find_member(env, role, &member) ||
 		!wants_other_version(role, &member.version, &member.earlier))
@@ -477,7 +484,7 @@ int version_begin(
 	static const char *const files[] = {MANIFEST_DIR, JOIN_KUBELET_CONFIG,
 		KUBELET_INSTANCE_CONFIG, KUBELET_FLAGS_PATH, UNIT_DIR "/kubelet.service",
 		UNIT_DIR "/kubelet.service.d", IMAGE_ARCHIVE_DIR "/list",
-		CLUSTER_RECORD_PATH};
+		JOIN_WORKER_RECORD_PATH};
 	struct member member CLEANUP(member_done) = {.control_plane = false};
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 	struct upgrade_record record;

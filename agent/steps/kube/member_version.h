@@ -21,9 +21,12 @@
 #include "role/role.h"
 
 #define STATE_ROLE_PATH "/etc/promenade/role.yaml"
-#define VERSION_ROLE_PATH "/etc/promenade/role-of-version.yaml"
 
-/* Decides that before the role is planned, and sets upgrades, goes_back and kept in
+/* Reads the role that the machine has its version from; without one ret stays as it is. Caller
+ * role_done()s. */
+void version_read_earlier(const struct env *env, struct role *ret);
+
+/* Decides that before the role is planned, and sets leaves, upgrades, goes_back and kept in
  * role->cluster; with kept the role becomes one for the version that the machine has. text is the
  * role's; is_stale says that it is an earlier boot's. A machine without kubelet.conf is refused a
  * version that it cannot join or bootstrap with, before anything is written. Reads the target,
@@ -32,8 +35,8 @@
 int version_choose(struct env *env, struct role *role, const struct buf *text,
 	bool is_stale, struct err *err) MUST_USE;
 
-/* For a machine that runs: 1 when a boot with this role would begin an upgrade now, 0 when the
- * role asks for none. Reads and blocks as version_choose(). Errors: why the machine would keep its
+/* For a machine that runs: 1 when a boot with this role would begin an upgrade now, or take it
+ * out of its cluster; 0 when the role asks for neither. Reads and blocks as version_choose(). Errors: why the machine would keep its
  * version; E_NOT_YET where that may pass by itself. */
 int version_is_due(struct env *env, const struct role *role, const struct buf *text,
 	struct err *err) MUST_USE;

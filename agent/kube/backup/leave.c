@@ -1,0 +1,350 @@
+/* SPDX-License-Identifier: MIT */
+#include "kube/backup/leave.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/fs.h"
+#include "crypto/certificate.h"
+#include "formats/json.h"
+#include "formats/url.h"
+#include "kube/api/client.h"
+#include "kube/assets/manifests.h"
+#include "kube/backup/members.h"
+#include "kube/backup/scratch.h"
+#include "kube/control/bootstrap_record.h"
+#include "kube/control/join_record.h"
+#include "kube/control/promote.h"
+#include "kube/etcd/aside.h"
+#include "kube/node/join.h"
+#include "kube/pki/identity.h"
+#include "kube/upgrade/turn.h"
+#include "kube/upgrade/upgrade.h"
+
+/* Both hold the pin of the cluster. */
+#define LEAVING_PATH "/etc/promenade/leaving"
+#define LEFT_PATH "/etc/promenade/left"
+
+#define CNI_DIR "/etc/cni/net.d"
+#define NODE_PREFIX "system:node:"
+#define API_MS 20000U
+
+/* kubelet's unit starts only where one of the first two is, so a kill leaves nothing that runs. */
+static const char *const files[] = {JOIN_KUBELET_CONF, JOIN_BOOTSTRAP_CONF, CLIENT_ADMIN,
+	"/etc/kubernetes/super-admin.conf", "/etc/kubernetes/controller-manager.conf",
+	"/etc/kubernetes/scheduler.conf", JOIN_WORKER_RECORD_PATH, JOIN_RECORD_PATH,
+	BOOTSTRAP_RECORD_PATH, PROMOTE_PATH, UPGRADE_RECORD_PATH, TURN_NOTE_PATH,
+	ASIDE_RECOVERED_PATH, UPGRADE_ROLE_PATH, CNI_DIR "/10-flannel.conflist"};
+
+/* They are emptied, because each may be a file system of its own. The images of the engine stay,
+ * and kubelet removes containers that its next cluster does not know. */
+static const char *const folders[] = {MANIFEST_DIR, ASIDE_PARKED_TOP,
+	"/etc/kubernetes/pki", CLAIM_DATA_DIR, SCRATCH_HOME, UPGRADE_DIR,
+	"/var/lib/kubelet", "/var/lib/cni"};
+
+/* 0: the machine's CA is one of these; E_TRUST: it is another. */
+static int check_ca(const struct env *env, const struct strlist *pins, struct err *err)
+{
+	struct buf pem CLEANUP(buf_done) = BUF_INIT;
+
+	TRY(fs_read(env->target_fd, IDENTITY_CA_PATH, FS_TEXT_MAX, &pem, err));
+	return certificate_pin_check(
+		&(struct certificate_text){buf_text(&pem), pem.len, IDENTITY_CA_PATH},
+		pins, err);
+}
+
+/* While a CA is replaced, the file has the old one and the new one. */
+static bool stays(const struct env *env, const struct role_cluster *cluster)
+{
+	return cluster->action != ROLE_CLUSTER_NONE &&
+	       check_ca(env, &cluster->ca_cert_hashes, &(struct err)ERR_INIT) == 0;
+}
+
+bool leave_has_begun(const struct env *env)
+{
+	return fs_exists(env->target_fd, LEAVING_PATH);
+}
+
+bool leave_is_due(const struct env *env, const struct role *role)
+{
+	char *pin = role->cluster.leave.ca_cert_hash;
+	const struct strlist pins = {.items = &pin, .count = 1};
+
+	return leave_has_begun(env) ||
+	       (pin && check_ca(env, &pins, &(struct err)ERR_INIT) == 0 &&
+		       !stays(env, &role->cluster));
+}
+
+bool leave_has_left(const struct env *env, const struct role *role)
+{
+	char pin[CERTIFICATE_PIN_SIZE + 1];
+	const bool has_begun = leave_has_begun(env);
+
+	return fs_read_line(env->target_fd, has_begun ? LEAVING_PATH : LEFT_PATH, pin,
+		       sizeof(pin)) == 0 &&
+	       role_has_pin(&role->cluster, pin) &&
+	       (has_begun || !stays(env, &role->cluster));
+}
+
+void leave_warn(const struct env *env, const struct role *role, struct strlist *warnings)
+{
+	char *pin = role->cluster.leave.ca_cert_hash;
+	struct err why = ERR_INIT;
+
+	if (pin && !stays(env, &role->cluster) &&
+		check_ca(env, &(struct strlist){.items = &pin, .count = 1}, &why) ==
+			-E_TRUST)
+		strlist_printf(warnings,
+			"this machine does not leave, because cluster.leave names another cluster than its own: %s",
+			why.text);
+}
+
+void leave_places(struct strlist *ret)
+{
+	for (size_t i = 0; i < ARRAY_LEN(folders); i++)
+		strlist_add(ret, folders[i]);
+}
+
+/* One of two voters can only be removed with its own vote. So its etcd runs as its pod would. */
+static int start_member(const struct leave *leave, struct local_etcd *local,
+	struct scratch *scratch, struct err *err)
+{
+	const json_t *words = json_object_get(manifest_container(local->pod), "command");
+	struct strlist command CLEANUP(strlist_done) = STRLIST_INIT;
+
+	TRY(scratch_find_programs(scratch, err));
+	if (!*scratch->etcd)
+		return scratch_lacks(scratch, "etcd", err);
+	for (size_t i = 0; json_is_string(json_array_get(words, i)); i++)
+		strlist_add(&command, json_string_value(json_array_get(words, i)));
+	if (command.failed || !command.count)
+		return err_errno(err, ENOMEM, "start etcd");
+	TRY(temporary_loopback_up(leave->env, err));
+	TRY(temporary_start(leave->env,
+		&(struct temporary_program){
+			"etcd", scratch->etcd, &command, local->name, "127.0.0.1"},
+		&scratch->server, err));
+	return temporary_wait(scratch->server,
+		&(struct temporary_probe){members_probe_quorum, local, 60}, err);
+}
+
+/* Workers and add-ons have the endpoint that admin.conf has. */
+static int check_endpoint(
+	const struct leave *leave, const struct strlist *servers, struct err *err)
+{
+	struct client admin CLEANUP(client_done) = {.api = NULL};
+
+	if (leave->role->cluster.leave.force ||
+		client_open(leave->env, CLIENT_ADMIN, NULL, 0, &admin, NULL) < 0 ||
+		strcmp(admin.config.server, servers->items[servers->count - 1]) != 0)
+		return 0;
+	return err_set(err, E_CONFLICT,
+		"the cluster's endpoint '%.100s' is this machine, and the workers would be cut off",
+		admin.config.server);
+}
+
+/* The member is named by its ID: a machine that has replaced this one may have its name. ret gets
+ * the API servers of the others. */
+static int leave_etcd(const struct leave *leave, struct strlist *ret, struct err *err)
+{
+	struct env *env = leave->env;
+	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
+	struct scratch scratch CLEANUP(scratch_done) = {.env = env,
+		.role = leave->earlier->name ? leave->earlier : leave->role,
+		.facts = leave->facts};
+	char id[24];
+	int rc;
+
+	TRY(local_etcd_open(env, &local, err));
+	TRY(local_etcd_api_urls(env, &local, ret, err));
+	if (members_is_stale(env))
+		return 0;
+	if (local.urls.count == 1)
+		return err_set(err, E_CONFLICT,
+			"it is the last control plane, and the cluster would end with it");
+	TRY(check_endpoint(leave, ret, err));
+	scratch.image = local.image;
+	if (members_need_own_vote(&local) &&
+		start_member(leave, &local, &scratch, err) < 0)
+		return err_wrap(err,
+			"etcd needs this member's vote; while the machine runs, 'promenade etcd remove %s' does the same",
+			local.name);
+	(void)snprintf(id, sizeof(id), "%" PRIx64, members_own_id(env, &local));
+	rc = members_remove(env, &local, id, err);
+	return rc == -E_NOT_FOUND ? 0 : rc;
+}
+
+/* The name in kubelet's certificate: the role may give the machine a new one. */
+static int read_name(
+	const struct client *node, char name[CERTIFICATE_NAME_MAX + 1], struct err *err)
+{
+	const struct buf *pem = &node->config.certificate_pem;
+	struct certificate_info info CLEANUP(certificate_info_done) = {.ca = false};
+
+	TRY(certificate_read(buf_text(pem), pem->len, CLIENT_NODE, &info, err));
+	if (!str_has_prefix(info.common_name, NODE_PREFIX))
+		return err_set(err, E_FORMAT, "'" CLIENT_NODE "' is not of a node");
+	(void)str_copy(
+		name, CERTIFICATE_NAME_MAX + 1, info.common_name + strlen(NODE_PREFIX));
+	return 0;
+}
+
+/* True when a machine with another disk has taken the name since. */
+static bool is_of_another(const struct env *env, const json_t *node)
+{
+	const char *id =
+		json_text_at(json_object_get(json_object_get(node, "status"), "nodeInfo"),
+			"machineID");
+	char own[40];
+
+	return *id &&
+	       fs_read_line(env->target_fd, "/etc/machine-id", own, sizeof(own)) == 0 &&
+	       strcmp(id, own) != 0;
+}
+
+/* A turn never expires, and would stop the updates of all others. */
+static void end_turn(
+	const struct leave *leave, struct turn *turn, struct strlist *warnings)
+{
+	struct err why = ERR_INIT;
+
+	if (turn_read(leave->env, &turn->note, &why) < 0 ||
+		(turn->note.state != TURN_NONE && turn_end(turn, TURN_NONE, &why) < 0))
+		strlist_printf(
+			warnings, "this machine may still have its turn: %s", why.text);
+}
+
+/* name gets that of the Node. 1: the machine may not delete it. An API server may be starting, or have lost its etcd for a moment. */
+static int leave_api(const struct leave *leave, const struct strlist *servers,
+	char name[CERTIFICATE_NAME_MAX + 1], struct strlist *warnings, struct err *err)
+{
+	struct env *env = leave->env;
+	struct turn turn CLEANUP(turn_done) = {env, leave->earlier, .http = leave->http};
+	struct client client CLEANUP(client_done) = {.api = NULL};
+	json_t *node CLEANUP(json_done) = NULL;
+	const uint64_t end_ms = env->now_ms() + API_MS;
+	char path[32 + CERTIFICATE_NAME_MAX];
+	int rc;
+
+	TRY(client_open(
+		env, CLIENT_NODE, servers->items, servers->count, &turn.client, err));
+	TRY(read_name(&turn.client, name, err));
+	TRY(client_open(env,
+		fs_exists(env->target_fd, CLIENT_ADMIN) ? CLIENT_ADMIN : CLIENT_NODE,
+		servers->items, servers->count, &client, err));
+	(void)snprintf(path, sizeof(path), "/api/v1/nodes/%s", name);
+	while ((rc = api_get(client.api, path, &node, err)) < 0 &&
+		(rc == -E_FORBIDDEN || err_class(rc) == ERR_CLASS_RETRY) &&
+		rc != -E_NOT_FOUND && env->now_ms() < end_ms)
+		env->sleep_ms(1000);
+	if ((rc < 0 && rc != -E_NOT_FOUND) || is_of_another(env, node))
+		return rc;
+	if (leave->earlier->name)
+		end_turn(leave, &turn, warnings);
+	rc = api_delete(client.api, path, err);
+	return rc == -E_NOT_FOUND ? 0 : rc == -E_FORBIDDEN ? 1 : rc;
+}
+
+static int leave_cluster(
+	const struct leave *leave, struct strlist *warnings, struct err *err)
+{
+	const int fd = leave->env->target_fd;
+	const bool has_etcd = fs_exists(fd, MANIFEST_DIR "/etcd.yaml");
+	const bool force = leave->role->cluster.leave.force;
+	struct strlist servers CLEANUP(strlist_done) = STRLIST_INIT;
+	char name[CERTIFICATE_NAME_MAX + 1] = "NAME";
+	int rc;
+
+	if (has_etcd && leave_etcd(leave, &servers, err) < 0) {
+		if (!force)
+			return err->code;
+		strlist_printf(warnings,
+			"its member may still be in etcd ('promenade etcd remove' on another control plane): %s",
+			err->text);
+	}
+	if (!has_etcd && leave->earlier->cluster.endpoint)
+		TRY(api_endpoints(&leave->earlier->cluster, &servers, err));
+	/* A join has not come so far, or this was the only API server. */
+	if (!fs_exists(fd, CLIENT_NODE) || (has_etcd && servers.count == 1))
+		return 0;
+	rc = leave_api(leave, &servers, name, warnings, err);
+	/* Without its member a control plane has nothing to go back to. */
+	if (rc < 0 && !force && !has_etcd)
+		return rc;
+	if (rc)
+		strlist_printf(warnings,
+			"its Node stays, so run 'kubectl delete node %s': %s", name,
+			err->text);
+	return 0;
+}
+
+/* What is mounted beneath may be a volume, which is not the node's. */
+static int empty_folder(const struct env *env, const char *folder,
+	struct strlist *warnings, struct err *err)
+{
+	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
+	int fd CLEANUP(fd_close) =
+		fs_open(env->target_fd, folder, O_RDONLY | O_DIRECTORY);
+	int rc = fd < 0 ? fd : fs_list(fd, ".", &names);
+
+	if (rc < 0)
+		return rc == -ENOENT ? 0 : err_errno(err, -rc, "list '%s'", folder);
+	for (size_t i = 0; i < names.count; i++) {
+		char path[320];
+
+		(void)snprintf(path, sizeof(path), "%s/%s", folder, names.items[i]);
+		rc = strcmp(names.items[i], "lost+found") == 0
+			     ? 0
+			     : fs_remove_tree(env->sys, env->target_fd, path, err);
+		if (rc == -EXDEV)
+			strlist_printf(warnings, "what is mounted in '%s' stays", path);
+		else if (rc < 0)
+			return rc;
+	}
+	return env->sys->syncfs(fd) < 0 ? err_errno(err, errno, "sync '%s'", folder) : 0;
+}
+
+/* The engine takes the first of them, and the pods of another network may have written it. */
+static void warn_of_networks(const struct leave *leave, struct strlist *warnings)
+{
+	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+	const char *own = leave->earlier->cni.config_name;
+
+	IGNORE_RESULT(fs_glob(leave->env->target_fd, CNI_DIR "/*.conf*", &paths));
+	for (size_t i = 0; i < paths.count; i++)
+		if (!own || !str_has_suffix(paths.items[i], own))
+			strlist_printf(warnings,
+				"'%s' stays: remove it if it is of the earlier cluster's network",
+				paths.items[i]);
+}
+
+static int begin(const struct leave *leave, struct strlist *warnings, struct err *err)
+{
+	const char *pin = leave->role->cluster.leave.ca_cert_hash;
+
+	if (leave_cluster(leave, warnings, err) < 0)
+		return err_wrap(err,
+			"this machine stays in its cluster, unless cluster.leave has 'force: true'");
+	return fs_replace(leave->env->sys, leave->env->target_fd, LEAVING_PATH,
+		&(struct fs_content){pin, strlen(pin), 0644}, err);
+}
+
+int leave_run(const struct leave *leave, struct strlist *warnings, struct err *err)
+{
+	struct env *env = leave->env;
+
+	if (local_etcd_may_run(env))
+		return err_set(err, E_NOT_YET,
+			"a machine leaves only while kubelet and etcd do not run: reboot it with this role");
+	if (!leave_has_begun(env))
+		TRY(begin(leave, warnings, err));
+	for (size_t i = 0; i < ARRAY_LEN(files); i++)
+		TRY(fs_remove(env->sys, env->target_fd, files[i], err));
+	for (size_t i = 0; i < ARRAY_LEN(folders); i++)
+		TRY(empty_folder(env, folders[i], warnings, err));
+	warn_of_networks(leave, warnings);
+	return aside_rename(env, LEAVING_PATH, LEFT_PATH, 0, err);
+}

@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: MIT
+"""cluster.leave on the machines of fleet.py: out of one cluster, and into a second one."""
+import shutil
+import signal
+import subprocess
+
+import fleet
+import lab
+import test_update
+from fleet import until
+from test_etcd import MEMBER, POD, EtcdCase
+
+NODES = "/api/v1/nodes/"
+OF_A_MEMBER = ("etc/kubernetes/*.conf", "etc/kubernetes/*/*", "var/lib/etcd/*", "var/lib/promenade/etcd/*",
+               "var/lib/kubelet/p*", "etc/promenade/cluster", "etc/promenade/control-plane", "etc/promenade/bootstrap")
+
+
+class LeaveCase(EtcdCase):
+    def leave(self, machine, **keys):
+        machine.role["cluster"] = {"action": "none", "leave": {"caCertHash": self.fleet.pin, **keys}}
+
+    def has_node(self, name):
+        return self.fleet.request("GET", NODES + name)[0] == 200
+
+    def is_out(self, machine):
+        self.assertEqual([path for pattern in OF_A_MEMBER for path in machine.root.glob(pattern)], [])
+
+    def stays(self, machine, reason, **keys):
+        """It is refused, and boots with its last role as the member that it was."""
+        machine.stop()
+        with machine.other_role():
+            self.leave(machine, **keys)
+            self.assertRegex(self.show(machine.apply(status=None)), f"step=leave state=failed .*stays in its cluster.*{reason}")
+        self.assertIn("done: 0 step", machine.apply())
+        machine.start()
+
+
+class Leave(LeaveCase):
+    """The second cluster is made by the first control plane that leaves."""
+    MACHINES = ("cp1", "cp2", "cp3", "w1", "w2")
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.w1.role["cluster"]["update"] = {}
+        cls.w1.join()
+        cls.w2.join()
+        cls.second = cls.fleet.render("second")
+
+    def hand_over(self, machine, action):
+        pin, name = lab.ca_hash(self.second / "pki/ca.crt"), "cp1" if action == "bootstrap" else machine.name
+        credential = next(self.second.glob(f"credentials/{name}.*")).read_text()
+        machine.role["cluster"].pop("backup")
+        machine.role["cluster"].update(
+            action=action, endpoint=f"https://{self.cp3.address}:6443", endpoints=[], caCertHashes=[pin],
+            credential={"url": self.fleet.provision.serve(f"/second/{name}", credential)}, leave={"caCertHash": self.fleet.pin})
+
+    def nodes_of_second(self):
+        done = subprocess.run([self.fleet.old.program("kubectl"), "--kubeconfig", self.second / "admin.conf", "get", "nodes",
+                               "-o", "name", f"--server=https://{self.cp3.address}:6443"], capture_output=True, text=True, check=False)
+        return done.stdout.replace("node/", "").split()
+
+    def test_1_refusals(self):
+        cp1, cp2, cp3, w2 = self.cp1, self.cp2, self.cp3, self.w2
+        with w2.other_role():
+            self.leave(w2, caCertHash="sha256:" + "0" * 64)
+            self.assertIn("does not leave", w2.boot())
+        with w2.other_role():
+            self.hand_over(w2, "join")
+            self.assertIn("until the next one can take it", w2.apply(status=1))
+        w2.boot()
+        self.assertTrue(self.has_node("w2"))
+        self.stays(cp1, "the workers would be cut off")
+        cp2.stop()
+        self.stays(cp3, "quorum")
+        cp2.start()
+        self.write("first")
+        self.assertEqual(self.voters(cp1), ["cp1", "cp2", "cp3"])
+
+    def test_2_worker_by_its_update(self):
+        w1 = self.w1
+        self.cp1.await_api()
+        self.cp1.run("update")
+        for path in ("var/lib/kubelet/pods/a/volumes/b", "etc/cni/net.d/10-calico.conflist", "srv/volume/data"):
+            (w1.root / path).parent.mkdir(parents=True)
+            (w1.root / path).touch()
+        (w1.root / "var/lib/kubelet/pods/a/link").symlink_to("/srv/volume")
+        self.leave(w1)
+        w1.role["cluster"]["update"] = {}
+        w1.publish()
+        self.assertIn("it reboots to leave its cluster", w1.run("update"))
+        self.assertEqual(self.fleet.api("GET", test_update.LOCK)["data"], {"w1": "worker"})
+        self.assertIn("10-calico.conflist' stays", self.show(w1.boot()))
+        self.assertNotIn("data", self.fleet.api("GET", test_update.LOCK))
+        self.assertFalse(self.has_node("w1"))
+        self.is_out(w1)
+        self.assertTrue(w1.exists("srv/volume/data"))
+        self.assertIn("done: 0 step", w1.apply())
+
+    def test_3_one_of_three_makes_a_second_cluster(self):
+        cp3 = self.cp3
+        self.write("first")
+        self.hand_over(cp3, "bootstrap")
+        cp3.stop()
+        cp3.bring_programs(self.fleet.old, "etcd", "kube-apiserver")
+        self.show(cp3.boot())
+        del self.fleet.machines["cp3"]  # it answers for the first cluster no longer
+        self.addClassCleanup(cp3.close)
+        self.assertEqual(self.voters(self.cp1), ["cp1", "cp2"])
+        self.assertFalse(self.has_node("cp3"))
+        self.assertEqual(until("the second cluster", self.nodes_of_second), ["cp3"])
+        self.assertEqual(cp3.etcdctl("get", "/registry/configmaps/default/first"), "")
+        self.assertIn("done: 0 step", cp3.apply())
+
+        # A node must not get rid of a taint by registering again.
+        self.fleet.api("PATCH", NODES + "w2", {"spec": {"taints": [{"key": "untrusted", "effect": "NoSchedule"}]}})
+        self.hand_over(self.w2, "join")
+        self.assertRegex(self.show(self.w2.boot()), "kubectl delete node w2.*only an administrator")
+        self.assertTrue(self.has_node("w2"))
+        self.assertEqual(self.nodes_of_second(), ["cp3", "w2"])
+
+    def test_4_down_to_the_last(self):
+        cp1, cp2 = self.cp1, self.cp2
+        self.write("first")
+        for machine in (self.fleet.machines[name] for name in reversed(self.voters(cp1)[1:])):
+            machine.run("etcd", "backup")  # keeps etcd's program, as the timer does
+            self.leave(machine)
+            self.show(machine.boot())
+            self.is_out(machine)
+        self.assertEqual(self.voters(cp1), ["cp1"])
+        self.write("alone")
+        self.assertFalse(self.has_node(cp2.name))
+        self.stays(cp1, "it is the last control plane")
+        self.assertLessEqual({"first", "alone"}, self.written(cp1))
+        self.leave(cp1, force=True)
+        cp1.boot()
+        self.is_out(cp1)
+
+
+class Killed(LeaveCase):
+    """One of three control planes is killed before each effect of step leave, and the next boot finishes it."""
+    MACHINES = ("cp1", "cp2", "cp3")
+
+    def test_each_effect(self):
+        cp3, saved = self.cp3, self.fleet.folder / "saved"
+        self.write("first")
+        cp3.stop()
+        self.leave(cp3)
+        subprocess.run(["cp", "-al", cp3.root, saved], check=True)
+        for number in range(1, 1000):
+            shutil.rmtree(cp3.root)
+            subprocess.run(["cp", "-al", saved, cp3.root], check=True)
+            if "step=leave state=done" in cp3.apply(status=-signal.SIGKILL, FAULT_KILL_AT=number):
+                break
+            with self.subTest(effect=number):
+                # What kubelet would start from the disk is a whole member, or nothing.
+                self.assertTrue(not cp3.exists("etc/kubernetes/kubelet.conf") or cp3.exists(POD) and cp3.exists(MEMBER))
+                cp3.apply()
+                self.is_out(cp3)
+                self.assertEqual(self.voters(self.cp1), ["cp1", "cp2"])
+                self.assertFalse(self.has_node("cp3"))
+        print(f"{number} effects", flush=True)
+        self.assertGreater(number, 40)
