@@ -226,6 +226,20 @@ class Etcd(UpgradeCase):
         cls.fleet = fleet.Fleet("cp1")
         cls.addClassCleanup(cls.fleet.close)
 
+    def recovers(self, cp1):
+        """From a snapshot; then from its own data without etcdutl, which images of 3.5 may lack."""
+        self.assertIn("restored, it has", cp1.run("etcd", "backup"))
+        backup = next(cp1.root.glob("var/lib/promenade/etcd/backups/*.db")).relative_to(cp1.root)
+        for number, source, later in ((1, {"file": f"/{backup}"}, ""), (2, {}, "1\n")):
+            cp1.etcdctl("put", "later", "1")
+            with cp1.other_role() as role:
+                if not source:
+                    next(cp1.root.glob("var/lib/promenade/etcd/programs/*/etcdutl")).unlink()
+                role["cluster"]["recover"] = {"id": number, "on": "cp1", **source}
+                self.assertIn("the recovered data have", cp1.boot())
+            cp1.await_api()
+            self.assertEqual(cp1.etcdctl("get", "--print-value-only", "later"), later)
+
     def test_minor_by_minor(self):
         cp1, (debian_bin, previous, newest) = self.fleet.machines["cp1"], self.folders
         self.fleet.releases[:] = []
@@ -238,6 +252,7 @@ class Etcd(UpgradeCase):
         self.fleet.old = v3_5_16
         cp1.ask_for(v3_5_16)
         cp1.join().etcdctl("put", "from", "3.5")
+        self.recovers(cp1)
 
         def go(release, refusal=None):
             cp1.ask_for(release)
