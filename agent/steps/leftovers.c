@@ -161,13 +161,16 @@ static int take_back(struct env *env, const struct made *made,
 	if (can_undo < 0)
 		return can_undo;
 	if (saved && (own || can_undo)) {
+		if (ret->apply)
+			TRY(original_give_back(env, &at, own ? NULL : &text, err));
 		strlist_add(&ret->back, thing->path);
-		return ret->apply ? original_give_back(env, &at, own ? NULL : &text, err)
-				  : 0;
+		return 0;
 	}
 	if (rc == 0 ? own : artifact_is_half_removed(env, thing->path)) {
+		if (ret->apply)
+			TRY(artifact_remove(env, thing->path, err));
 		strlist_add(&ret->gone, thing->path);
-		return ret->apply ? artifact_remove(env, thing->path, err) : 0;
+		return 0;
 	}
 	if (saved)
 		strlist_printf(&ret->kept,
@@ -217,10 +220,18 @@ static int find_leftovers(
 	TRY(list_wanted(context, &wanted, err));
 	for (size_t i = 0; i < made.count;) {
 		const struct made_thing *thing = next_thing(context->env, &made, &i);
+		int rc = is_wanted(context, &wanted, thing)
+				 ? 1
+				 : take_back(context->env, &made, thing, ret, err);
 
-		if (!is_wanted(context, &wanted, thing))
-			TRY(take_back(context->env, &made, thing, ret, err));
-		else if (made_add(&ret->made, thing) < 0)
+		/* It stays on record, so that the next role tries again. */
+		if (rc == -EROFS)
+			strlist_printf(&ret->kept,
+				"the role no longer asks for '%s', which stays: its file system is read-only",
+				thing->path);
+		else if (rc < 0)
+			return rc;
+		if (rc && made_add(&ret->made, thing) < 0)
 			ret->gone.failed = true;
 	}
 	(void)str_copy(ret->made.settled, sizeof(ret->made.settled), role);
@@ -279,7 +290,8 @@ static int remove_dirs(struct env *env, struct leftovers *leftovers, struct err 
 		if (fd < 0 || env->sys->unlinkat(fd, name, AT_REMOVEDIR) == 0 ||
 			errno == ENOENT || errno == ENOTDIR)
 			continue;
-		if (errno != ENOTEMPTY && errno != EEXIST && errno != EBUSY)
+		if (errno != ENOTEMPTY && errno != EEXIST && errno != EBUSY &&
+			errno != EROFS)
 			return err_errno(err, errno, "remove '%s'", thing->path);
 		if (made_add(&leftovers->made, thing) < 0)
 			return err_errno(err, ENOMEM, "record '%s'", thing->path);
