@@ -17,6 +17,10 @@
 #include "kube/node/join.h"
 #include "kube/upgrade/merge.h"
 
+/* A second copy of the files holds the room that the way back needs: the new version's images
+ * and logs may fill the disk during the trial. */
+#define UPGRADE_ROOM UPGRADE_DIR "/room"
+
 static const char *const state_names[] = {[UPGRADE_NONE] = "",
 	[UPGRADE_BEGUN] = "begun",
 	[UPGRADE_TRIAL] = "trial",
@@ -57,6 +61,8 @@ int upgrade_write(
 
 	if (record->state == UPGRADE_NONE)
 		return fs_remove(env->sys, env->target_fd, UPGRADE_RECORD_PATH, err);
+	if (record->state == UPGRADE_PROVEN || record->state == UPGRADE_FAILED)
+		TRY(fs_remove_tree(env->sys, env->target_fd, UPGRADE_ROOM, err));
 	if (buf_printf(&text,
 		    "state=%s\nfrom=%s\nfromEtcd=%s\nto=%s\ntoEtcd=%s\nnewKubelet=%d\nrole=%s\nboot=%s\nreason=%s\n",
 		    state_names[record->state], record->from.kubernetes,
@@ -131,6 +137,7 @@ static int make_copy(const struct env *env, const struct strlist *paths, bool ha
 			return err_errno(err, ENOMEM, "copy '%s'", paths->items[i]);
 		TRY(fs_copy(env->sys, env->target_fd, paths->items[i], copy.bytes, err));
 	}
+	TRY(fs_copy(env->sys, env->target_fd, UPGRADE_FILES, UPGRADE_ROOM, err));
 	return has_etcd ? fs_copy(env->sys, env->target_fd, CLAIM_MEMBER_DIR,
 				  UPGRADE_ETCD, err)
 			: 0;

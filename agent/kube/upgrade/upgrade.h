@@ -59,7 +59,8 @@ struct upgrade_record {
 int upgrade_read(
 	const struct env *env, struct upgrade_record *ret, struct err *err) MUST_USE;
 
-/* Writes the record durably; with UPGRADE_NONE it removes it. Errors: errno. */
+/* Writes the record durably; with UPGRADE_NONE it removes it. A verdict first frees the
+ * room that upgrade_begin() has reserved for the way back. Errors: errno. */
 int upgrade_write(const struct env *env, const struct upgrade_record *record,
 	struct err *err) MUST_USE;
 
