@@ -19,8 +19,6 @@
 #include "steps/ops.h"
 #include "steps/root/kexec.h"
 
-#define AGENT_PATH "/usr/local/sbin/promenade"
-
 /* Flatcar and others have /usr/local in a /usr that takes no writes. In the initramfs every
  * file system is read-only until a step writes. */
 static bool is_read_only(const struct env *env)

@@ -6,6 +6,9 @@
 
 #include "steps/step.h"
 
+/* Where step agent installs the running agent on the target. */
+#define AGENT_PATH "/usr/local/sbin/promenade"
+
 extern const struct step_ops step_kernel_ops;
 extern const struct step_ops step_nic_ops;
 extern const struct step_ops step_machine_ops;

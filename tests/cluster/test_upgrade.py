@@ -4,6 +4,7 @@ import contextlib
 import copy
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -96,13 +97,15 @@ class One(UpgradeCase):
             role["cluster"]["timeouts"]["ready"] = 8
             role["node"]["files"] = [{"path": "/etc/new.conf", "content": "new"}]
             cp1.stop()
-            cp1.apply()
+            backup = shutil.copy(cp1.root / API_SERVER, cp1.root / f"{API_SERVER}.bak")
+            self.assertEqual(re.findall("state=warn .*kubelet may run '/([^']*)'", cp1.apply()), [f"{API_SERVER}.bak"])
             cp1.start(("etcd",))
             until("a write", lambda: cp1.etcdctl("put", "during", "the trial", check=False))
             with cp1.other_role():
                 cp1.ask_for(self.fleet.old)
                 self.assertIn("reboot the machine with this role", cp1.apply(status=3))
             self.assertRegex(cp1.run("settle"), "has failed, and the machine reboots into .*: kube-apiserver: ")
+            os.unlink(backup)
             after = files_of(cp1)
             if self.fleet.new.etcd != self.fleet.old.etcd:
                 self.assertIn(self.fleet.new.etcd, after.pop(ETCD))
@@ -159,6 +162,49 @@ class One(UpgradeCase):
             cp1.await_api()
             self.keeps(w1, w1.boot(), "it went back from there")
         self.upgrade(w1)
+
+    def late_patch(self):
+        """A version to which the worker may go, whichever tests have run."""
+        return re.sub(r"\d+$", "99", self.w1.read(KUBELET)[1:])
+
+    def test_6_way_back_on_a_full_disk(self):
+        w1, root, before = self.w1, self.w1.root, files_of(self.w1)
+        w1.stop()
+        small = w1.folder / "small"
+        small.mkdir()
+        subprocess.run(w1.inside("sh", "-ec", 'mount -t tmpfs -o size=4m small "$1"; cp -a "$0/." "$1"', root, small), check=True)
+        w1.root = pathlib.Path(f"/proc/{w1.holder.pid}/root{small}")
+        self.addCleanup(w1.start)
+        self.addCleanup(setattr, w1, "root", root)
+        self.addCleanup(w1.stop)
+        with w1.other_role() as role:
+            w1.ask_for(self.fleet.new, kubelet="crashes")
+            role["cluster"]["version"] = self.late_patch()
+            role["cluster"]["timeouts"]["ready"] = 1
+            w1.boot()
+            with self.assertRaisesRegex(OSError, "No space"):
+                (w1.root / "var/images").write_bytes(bytes(4 << 20))
+            self.assertIn("has failed, and the machine reboots", w1.run("settle"))
+            self.assertEqual(files_of(w1), before)
+
+    def test_7_kubelet_leaves_a_read_only_usr(self):
+        w1, usr = self.w1, self.w1.root / "usr"
+        w1.boot()
+        (usr / "local/sbin/promenade").unlink()
+        subprocess.run(w1.inside("mount", "--bind", "-o", "ro", usr, usr), check=True)
+        with w1.other_role() as role:
+            role["artifacts"][-1]["path"] = role["node"]["kubelet"]["binary"] = "/opt/bin/kubelet"
+            try:
+                self.assertIn(f"'/{KUBELET}', which stays: its file system is read-only", w1.boot())
+                self.assertIn("done: 0 step", w1.apply())
+                with w1.other_role() as later:
+                    w1.ask_for(self.fleet.new, kubelet="later")
+                    later["artifacts"][-1]["path"], later["cluster"]["version"] = "/opt/bin/kubelet", self.late_patch()
+                    self.assertIn("no unit judges this upgrade", w1.boot())
+                self.assertIn("go back from the upgrade", w1.boot())
+            finally:
+                subprocess.run(w1.inside("umount", usr), check=True)
+        w1.boot()
 
 
 class Three(UpgradeCase):

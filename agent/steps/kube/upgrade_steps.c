@@ -4,9 +4,13 @@
  * change the node: it makes the copy, puts it back, or says why the machine keeps its version.
  * Step upgrade comes after them, and begins the trial.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"
+#include "formats/json.h"
+#include "kube/assets/manifests.h"
+#include "kube/assets/yaml.h"
 #include "steps/kube/cluster_parts.h"
 #include "steps/kube/member_version.h"
 #include "steps/ops.h"
@@ -36,6 +40,32 @@ static bool keeps_copy(const struct role_cluster *cluster)
 		       str_is_beneath(cluster->recover.file, UPGRADE_DIR));
 }
 
+/* kubelet reads each file of the folder whose name does not begin with a dot, so it may run an
+ * editor's backup in the place of the upgraded pod (kubernetes/kubeadm, issue 2823). */
+static void warn_of_second_pods(const struct env *env, struct strlist *ret)
+{
+	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+
+	IGNORE_RESULT(fs_list_layers(
+		env->target_fd, (const char *const[]){MANIFEST_DIR, NULL}, "", &paths));
+	for (size_t i = 0; i < paths.count; i++) {
+		struct buf text CLEANUP(buf_done) = BUF_INIT;
+		json_t *pod CLEANUP(json_done) = NULL;
+		const char *path = paths.items[i], *name;
+		char own[128];
+
+		if (fs_read(env->target_fd, path, FS_TEXT_MAX, &text, NULL) < 0 ||
+			yaml_read(buf_text(&text), text.len, path, &pod, NULL) < 0)
+			continue;
+		name = json_text_at(json_object_get(pod, "metadata"), "name");
+		(void)snprintf(own, sizeof(own), MANIFEST_DIR "/%.63s.yaml", name);
+		if (strcmp(path, own) != 0 && fs_exists(env->target_fd, own))
+			strlist_printf(ret,
+				"kubelet may run '%s' in the place of '%s', and then the upgrade fails: move it out of that folder",
+				path, own);
+	}
+}
+
 static int version_check(struct step_context *context, const struct step *step UNUSED,
 	struct step_report *ret, struct err *err)
 {
@@ -43,6 +73,8 @@ static int version_check(struct step_context *context, const struct step *step U
 	struct upgrade_record record;
 
 	TRY(upgrade_read(context->env, &record, err));
+	if (cluster->upgrades)
+		warn_of_second_pods(context->env, &ret->warnings);
 	if (cluster->upgrades && !is_under_way(&record))
 		strlist_printf(&ret->changes, "copy kubelet%s to '" UPGRADE_DIR "'",
 			cluster_is_control_plane(cluster)
@@ -117,6 +149,11 @@ static int upgrade_step_check(struct step_context *context,
 			"write the static pods and kubelet's configuration");
 	if (record.state != UPGRADE_TRIAL || strcmp(record.role, role) != 0)
 		strlist_add(&ret->changes, "have the node prove itself after the boot");
+	/* Step agent leaves a read-only /usr alone. */
+	if (!fs_exists(context->env->target_fd, AGENT_PATH))
+		strlist_add(&ret->warnings,
+			"no unit judges this upgrade, because '" AGENT_PATH
+			"' is missing: run 'promenade settle' when kubelet has started");
 	return 0;
 }
 
