@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 """For how long the API is away when the only control plane is upgraded: by a new role and a reboot, and by `kubeadm
-upgrade apply`. Both begin with the same disk, on the machine of tests/cluster/system.py."""
+upgrade apply`. Both begin with the same disk, on a machine of tests/cluster/system.py."""
 import concurrent.futures
 import contextlib
 import shutil
@@ -16,28 +16,31 @@ ASKED = "/api/v1/namespaces/default"  # needs etcd too
 
 
 class Upgrades(system.System):
+    def __init__(self):
+        super().__init__("cp1")
+        self.cp1 = self.machines["cp1"]
+
     def ours(self):
-        self.halt(orderly=True)
-        self.boot()
-        self.await_settle()
+        self.cp1.halt()
+        self.cp1.boot()
+        self.cp1.await_settle()
 
     def theirs(self):
         """Its preflight asks for cgroup controllers, a registry and a network of pods, which are not here."""
-        self.call("/usr/local/bin/kubeadm", "upgrade", "apply", "--yes", f"v{self.fleet.new.version}",
-                  "--skip-phases=preflight")
-        self.call("sh", "-ec", f"mv /kubelet /{fleet.KUBELET}; systemctl restart kubelet")
+        self.cp1.call("/usr/local/bin/kubeadm", "upgrade", "apply", "--yes", f"v{self.new.version}",
+                      "--skip-phases=preflight")
+        self.cp1.call("sh", "-ec", f"mv /kubelet /{fleet.KUBELET}; systemctl restart kubelet")
 
     def measure(self, disk, upgrade):
         """Seconds without an answer, and those of the whole upgrade."""
-        shutil.rmtree(self.machine.root)
-        subprocess.run(["cp", "-a", disk, self.machine.root], check=True)
-        self.ask_for(self.fleet.old)
-        self.boot()
-        self.await_version(self.fleet.old)
-        self.ask_for(self.fleet.new)
+        shutil.rmtree(self.cp1.root)
+        subprocess.run(["cp", "-a", disk, self.cp1.root], check=True)
+        self.cp1.ask_for(self.old)
+        self.cp1.join()
+        self.cp1.ask_for(self.new)
         away, began = 0, time.monotonic()
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            work = pool.submit(lambda: (upgrade(), self.await_version(self.fleet.new)))
+            work = pool.submit(lambda: (upgrade(), self.cp1.await_version(self.new)))
             while not work.done():
                 asked = time.monotonic()
                 answer = self.get(ASKED)
@@ -45,7 +48,7 @@ class Upgrades(system.System):
                 away += 0 if answer else time.monotonic() - asked
             work.result()
             whole = time.monotonic() - began
-            self.halt()
+            self.cp1.stop()
         print(f"bench: upgrade, {upgrade.__name__}: away for {away:.1f} of {whole:.1f} s")
         return away, whole
 
@@ -53,10 +56,8 @@ class Upgrades(system.System):
 def upgrade_rows(pairs):
     """In turns. As root."""
     with contextlib.closing(Upgrades()) as one:
-        old, new, root, disk = one.fleet.old, one.fleet.new, one.machine.root, one.machine.folder / "disk"
-        one.boot()
-        one.await_version(old)
-        one.halt(orderly=True)
+        old, new, root, disk = one.old, one.new, one.cp1.root, one.cp1.folder / "disk"
+        one.cp1.join().halt()
         shutil.copy(new.program("kubeadm"), root / "usr/local/bin")
         shutil.copy(new.program("kubelet"), root)
         subprocess.run(["cp", "-a", root, disk], check=True)

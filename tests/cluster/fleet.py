@@ -244,6 +244,9 @@ class Machine:
             self.kubelet[0].join()
         self.kubelet = None
 
+    def has_api(self):
+        return "kube-apiserver" in self.processes
+
     def await_api(self):
         until(f"{self.name} serves", lambda: self.fleet.request("GET", "/readyz", at=self)[0] == 200)
 
@@ -304,6 +307,7 @@ class Machine:
 class Fleet:
     """Machines with blank disks, by name: cp1 makes the cluster, cp2 and on join it, all others are workers. The thread
     that makes it moves into the namespace of the bridge until close()."""
+    MACHINE = Machine
 
     def __init__(self, *names):
         if os.environ.get("UPGRADE") == "minor":
@@ -327,7 +331,7 @@ class Fleet:
                         "ip link set br0 address 02:00:00:00:00:01"], check=True)
         self.provision = Provision(self.folder, HUB)
         for i, name in enumerate(names):
-            self.machines[name] = Machine(self, name, 10 + int(name[2:]) if name.startswith("cp") else 100 + i)
+            self.machines[name] = self.MACHINE(self, name, 10 + int(name[2:]) if name.startswith("cp") else 100 + i)
 
     def render(self, name):
         """Makes keys and credentials of a cluster of these machines, and returns their folder."""
@@ -340,7 +344,7 @@ class Fleet:
         context = ssl.create_default_context(cafile=self.folder / "out/pki/ca.crt")
         context.load_cert_chain(pem or self.folder / "admin.pem")
         kind = "application/strategic-merge-patch+json" if method == "PATCH" else "application/json"
-        for machine in [at] if at else [m for m in list(self.machines.values()) if "kube-apiserver" in m.processes]:
+        for machine in [at] if at else [m for m in list(self.machines.values()) if m.has_api()]:
             server = http.client.HTTPSConnection(machine.address, 6443, timeout=limit, context=context)
             with contextlib.suppress(OSError, http.client.HTTPException), contextlib.closing(server):
                 server.request(method, path, None if body is None else json.dumps(body), {"Content-Type": kind})

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: MIT
-"""A machine of fleet.py that boots Debian's systemd and containerd and the real kubelet in its namespaces, as those of
-tests/cloud do it. Its static pods are containers. The add-ons have no images, because kube-proxy would change settings of
-the host's kernel. Needs root, and a TMPDIR that can hold an overlay."""
+"""Machines of fleet.py that boot Debian's systemd and containerd and the real kubelet in their namespaces, as those of
+tests/cloud do it. Their static pods are containers. The add-ons have no images, because kube-proxy would change settings of
+the host's kernel. So a pod needs hostNetwork; workers have the image of busybox. Needs root, and a TMPDIR that can hold an
+overlay."""
 import json
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import uuid
 
@@ -44,102 +46,136 @@ for word; do
 done
 exec /usr/sbin/runc "$@"
 """
+ENV = {**lab.KUBEADM_ENV, "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin"}
 NETWORK = {"cniVersion": "0.4.0", "name": "none", "plugins": [{"type": "bridge"}]}  # no pod needs it
 
 
-class System:
-    """A fleet of one control plane, whose disk has the OS. It is off; close() ends the fleet."""
+class Machine(fleet.Machine):
+    """boot() is a netboot, and start() a boot from the disk."""
 
-    def __init__(self):
-        tree = subprocess.run([fleet.TOP / "tests/cloud/tree.sh"], stdout=subprocess.PIPE, text=True, check=True).stdout.split()[-1]
-        packages = [debian.package("trixie", name) for name in ("containerd", "runc")]
-        self.fleet, self.process = fleet.Fleet("cp1"), None
-        self.machine = machine = self.fleet.machines["cp1"]
-        root = machine.root
-        shutil.rmtree(root)
-        subprocess.run(["cp", "-a", tree, root], check=True)
-        for package in packages:
-            subprocess.run(["cp", "-a", f"{package}/usr", root], check=True)
+    def __init__(self, system, name, number):
+        super().__init__(system, name, number)
+        self.process = None
+        subprocess.run(self.inside("ip", "route", "add", "default", "via", fleet.HUB), check=True)
+        mounts = [line.split() for line in pathlib.Path("/proc/self/mounts").read_text().splitlines()]
+        self.cgroup = pathlib.Path(next(words[1] for words in mounts if words[2] == "cgroup2"), f"{system.folder.name}.{name}")
+        self.role["node"]["engine"] = {"name": "containerd", "sandboxImage": system.old.archive("pause")["image"]}
+        self.role["node"]["kubelet"]["extraArgs"].update({"cgroups-per-qos": "false", "enforce-node-allocatable": "none"})
+        self.role["cni"] = {"config": {"name": "10-none.conflist", "content": json.dumps(NETWORK)}}
+        if name == "cp1":
+            self.role["cluster"]["addons"] = {"flannel": False}
+
+    def make_disk(self):
+        """A copy takes two seconds. With hard links a write in place would change the cache, and containerd cannot have
+        its overlays on an overlay."""
+        root = self.root
+        shutil.rmtree(root, ignore_errors=True)
+        self.folder.mkdir(exist_ok=True)
+        subprocess.run(["cp", "-a", self.fleet.tree, root], check=True)
+        subprocess.run(["cp", "-a", *(f"{package}/usr" for package in self.fleet.packages), root], check=True)
         (root / f"lib/modules/{os.uname().release}").mkdir(parents=True)
         for path, text in {f"lib/modules/{os.uname().release}/modules.dep": "", "etc/cloud/cloud-init.disabled": "",
-                           "usr/local/sbin/runc": RUNC, "etc/hostname": machine.name}.items():
+                           "usr/local/sbin/runc": RUNC, "etc/hostname": self.name}.items():
             (root / path).write_text(text)
         (root / "usr/local/sbin/runc").chmod(0o755)
         subprocess.run(["systemctl", "--quiet", "--root", root, "mask", "console-getty", "ssh", "systemd-networkd"], check=True)
-        subprocess.run(machine.inside("ip", "route", "add", "default", "via", fleet.HUB), check=True)
-        mounts = [line.split() for line in pathlib.Path("/proc/self/mounts").read_text().splitlines()]
-        self.cgroup = pathlib.Path(next(words[1] for words in mounts if words[2] == "cgroup2"), self.fleet.folder.name)
-        machine.role["node"]["engine"] = {"name": "containerd", "sandboxImage": self.fleet.old.archive("pause")["image"]}
-        machine.role["node"]["kubelet"]["extraArgs"].update({"cgroups-per-qos": "false", "enforce-node-allocatable": "none"})
-        machine.role["cni"] = {"config": {"name": "10-none.conflist", "content": json.dumps(NETWORK)}}
-        machine.role["cluster"]["addons"] = {"flannel": False}
-        self.ask_for(self.fleet.old)
 
     def ask_for(self, release):
         """The archives of both versions are there from the start, so that neither side waits for an image."""
-        self.machine.ask_for(release)
-        self.machine.role["artifacts"][-1].update(self.serve(release.program("kubelet")))
-        archives = {one.archive(name)["path"] for one in self.fleet.releases for name in ("pause", *lab.COMPONENTS)}
-        self.machine.role["cluster"]["archives"] = [self.serve(pathlib.Path(path)) for path in sorted(archives)]
+        super().ask_for(release)
+        self.role["artifacts"][-1].update(self.fleet.serve(release.program("kubelet")))
+        names = ("pause", *(lab.COMPONENTS if self.name.startswith("cp") else ["busybox"]))
+        archives = {one.archive(name)["path"] for one in self.fleet.releases for name in names}
+        self.role["cluster"]["archives"] = [self.fleet.serve(pathlib.Path(path)) for path in sorted(archives)]
 
-    def serve(self, path):
-        digest = fleet.sha256(path.read_bytes())
-        self.fleet.provision.answers[f"/{digest}"] = lambda: (200, path.read_bytes())
-        return {"url": self.fleet.provision.url(f"/{digest}"), "sha256": digest}
-
-    def boot(self):
-        """As a netboot. Returns what the agent has said."""
-        said = self.machine.apply(agent=AGENT)
-        self.start()
-        return said
+    def apply(self, agent=AGENT, **how):
+        return super().apply(agent, **how)
 
     def start(self):
-        """As a boot from the disk."""
-        (self.machine.folder / "boot_id").write_text(f"{uuid.uuid4()}\n")
+        (self.folder / "boot_id").write_text(f"{uuid.uuid4()}\n")
         self.cgroup.mkdir()
         self.process = subprocess.Popen(
-            self.machine.inside("sh", "-ec", 'echo 0 >"$0/cgroup.procs"; exec "$@"', self.cgroup, "unshare", "--pid", "--mount",
-                                "--uts", "--ipc", "--cgroup", "--kill-child", "sh", "-ec", INIT, "sh", self.machine.root),
+            self.inside("sh", "-ec", 'echo 0 >"$0/cgroup.procs"; exec "$@"', self.cgroup, "unshare", "--pid", "--mount",
+                        "--uts", "--ipc", "--cgroup", "--kill-child", "sh", "-ec", INIT, "sh", self.root),
             stdin=subprocess.DEVNULL, preexec_fn=lab.die_with_parent)
 
     def call(self, *words):
+        """Runs a command in the OS, which must succeed. Returns what it has said."""
         init = pathlib.Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text().strip()
-        done = subprocess.run(["nsenter", "--target", init, "--all", *words], stdin=subprocess.DEVNULL, capture_output=True,
-                              text=True, env=lab.KUBEADM_ENV, timeout=900, check=False)
+        done = subprocess.run(["nsenter", "--target", init, "--all", *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, env=ENV, timeout=900, check=False)
         if done.returncode:
-            raise lab.LabError(f"{' '.join(words)}: {done.stdout[-2000:]}{done.stderr[-2000:]}")
+            raise lab.LabError(f"{self.name}: {' '.join(words)}: {done.stdout[-4000:]}")
+        return done.stdout
 
-    def halt(self, orderly=False):
-        if orderly:
-            self.call("systemctl", "--no-block", "poweroff")
-            self.process.wait(600)
-        if self.cgroup.exists():
+    def halt(self):
+        """Shuts the OS down."""
+        self.call("systemctl", "--no-block", "poweroff")
+        self.process.wait(600)
+        self.stop()
+
+    def stop(self):
+        """Cuts the power."""
+        if self.process:
             (self.cgroup / "cgroup.kill").write_text("1")
             self.process.wait()
             until("its processes end", lambda: "populated 0" in (self.cgroup / "cgroup.events").read_text())
             for folder, _, _ in os.walk(self.cgroup, topdown=False):
                 os.rmdir(folder)
+        self.process = None
 
-    def get(self, path):
-        status, found = self.fleet.request("GET", path, at=self.machine, limit=1)
-        return found if status == 200 else {}
+    def await_reboot(self, limit=300):
+        """Until the OS reboots by itself. The machine is off then."""
+        until(f"{self.name} reboots", lambda: self.process.poll() is not None, limit)
+        # So ends the first process of a PID namespace that calls for a restart (reboot(2)).
+        if self.process.returncode != -signal.SIGHUP:
+            raise AssertionError(f"{self.name} has ended with status {self.process.returncode}, not by a reboot")
+        self.stop()
+
+    def has_api(self):
+        return self.name.startswith("cp") and self.process is not None
 
     def runs(self, release):
         """True when kubelet has reported in this boot, with all static pods of the version ready."""
-        info = self.get("/api/v1/nodes/cp1").get("status", {}).get("nodeInfo", {})
-        pods = self.get("/api/v1/namespaces/kube-system/pods").get("items", [])
+        info = self.fleet.get(f"/api/v1/nodes/{self.name}").get("status", {}).get("nodeInfo", {})
+        pods = self.fleet.get(f"/api/v1/namespaces/kube-system/pods?fieldSelector=spec.nodeName%3D{self.name}").get("items", [])
         ready = [pod["spec"]["containers"][0]["image"] for pod in pods
                  for one in pod["status"].get("containerStatuses", []) if one["ready"]]
-        return (info.get("bootID") == (self.machine.folder / "boot_id").read_text().strip()
+        return (info.get("bootID") == (self.folder / "boot_id").read_text().strip()
                 and info.get("kubeletVersion") == f"v{release.version}"
-                and sum(image == release.etcd or image.endswith(f":v{release.version}") for image in ready) == 4)
+                and sum(image == release.etcd or image.endswith(f":v{release.version}") for image in ready)
+                == (len(lab.COMPONENTS) if self.has_api() else 0))
 
     def await_version(self, release):
-        until(f"{release.version} runs", lambda: self.runs(release), 600)
+        until(f"{release.version} runs on {self.name}", lambda: self.runs(release), 600)
 
     def await_settle(self):
-        until("promenade settle", lambda: not self.machine.exists("etc/promenade/upgrade"), 900)
+        until("promenade settle", lambda: not self.exists("etc/promenade/upgrade"), 900)
 
-    def close(self):
-        self.halt()
-        self.fleet.close()
+    def join(self):
+        self.boot()
+        self.await_version(self.fleet.old)
+        return self
+
+
+class System(fleet.Fleet):
+    """A fleet whose disks have the OS. All machines are off."""
+    MACHINE = Machine
+
+    def __init__(self, *names):
+        self.tree = subprocess.run([fleet.TOP / "tests/cloud/tree.sh"], stdout=subprocess.PIPE, text=True, check=True).stdout.split()[-1]
+        self.packages, self.served = [debian.package("trixie", name) for name in ("containerd", "runc")], {}
+        super().__init__(*names)
+
+    def serve(self, path):
+        """The keys of a role for a file."""
+        if path not in self.served:
+            digest = fleet.sha256(path.read_bytes())
+            self.provision.answers[f"/{digest}"] = lambda: (200, path.read_bytes())
+            self.served[path] = {"url": self.provision.url(f"/{digest}"), "sha256": digest}
+        return dict(self.served[path])
+
+    def get(self, path):
+        """The object, or an empty one if no API server gives it within a second."""
+        status, found = self.request("GET", path, limit=1)
+        return found if status == 200 else {}
