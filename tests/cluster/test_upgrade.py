@@ -133,7 +133,8 @@ class One(UpgradeCase):
         api("PATCH", DNS, {"spec": {"replicas": 5}})
         api("PATCH", MAPS + "kubeadm-config", {"data": {"ClusterConfiguration": self.cluster_config().replace(
             "apiServer: {}", "apiServer:\n  extraArgs:\n  - {name: event-ttl, value: 7h}")}})
-        self.assertIn("workers may follow", self.upgrade(cp1))
+        api("PATCH", MAPS + "coredns", {"metadata": {"labels": {"app.kubernetes.io/managed-by": "Helm"}}})
+        self.assertRegex(self.upgrade(cp1), "(?s)ConfigMap 'coredns' is managed by Helm, and stays.*workers may follow")
         self.assertIn("--event-ttl=7h", cp1.read(API_SERVER))
         self.assertIn("maxPods: 77", cp1.read("var/lib/kubelet/config.yaml"))
         self.assertFalse(cp1.exists("var/lib/kubelet/cpu_manager_state"))

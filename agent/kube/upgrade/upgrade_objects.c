@@ -192,6 +192,7 @@ static int upgrade_object(struct api *api, const struct cluster_params *params,
 		{json_incref(find_object(before, object)), json_incref(object), NULL}};
 	struct buf path CLEANUP(buf_done) = BUF_INIT;
 	json_t *merged CLEANUP(json_done) = NULL;
+	const char *manager;
 	int rc;
 
 	TRY(api_object_path(api, object, &path, err));
@@ -200,6 +201,15 @@ static int upgrade_object(struct api *api, const struct cluster_params *params,
 		return sides.of[BEFORE] ? 0 : api_apply(api, object, err);
 	if (rc < 0)
 		return rc;
+	manager = json_text_at(
+		json_object_get(json_object_get(sides.of[FOUND], "metadata"), "labels"),
+		"app.kubernetes.io/managed-by");
+	if (*manager) {
+		strlist_printf(ret_kept,
+			"%s '%s' is managed by %.63s, and stays as it is",
+			json_text_at(object, "kind"), name_of(object), manager);
+		return 0;
+	}
 	merged = merge_upgrade(sides.of[BEFORE], object, sides.of[FOUND]);
 	if (!merged)
 		return no_memory(err);
