@@ -695,7 +695,8 @@ class ControlPlane(unittest.TestCase):
         said = promotion.communicate(timeout=240)[0]
         self.assertNotIn(promotion.returncode, (0, 3), said)
         self.assertIn("somebody removed 'cp2'", said)
-        self.assertFalse(node.exists(UNIT))
+        self.assertIn("join anew", node.good())
+        self.check_joined(node)
 
     def test_promotion_gives_up_and_stays(self):
         """etcd never starts: the unit is tried again, by systemd and at the next boot."""

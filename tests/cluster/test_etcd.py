@@ -245,6 +245,26 @@ class Three(EtcdCase):
         self.assertIn("--snapshot-count=9999", cp1.read(POD))
         self.whole({"first", "second"}, cp1, cp2, cp3)
 
+    def test_2_learner_loses_its_data(self):
+        """It boots from its disk first, where its etcd makes an empty database and panics."""
+        cp1, cp3 = self.cp1, self.cp3
+        self.write("first")
+        cp3.stop()
+        cp1.run("etcd", "remove", "cp3")
+        cp3.boot()
+        until("cp3 has run", lambda: cp3.etcdctl("endpoint", "status", check=False))
+        cp3.stop()
+        shutil.rmtree(cp3.root / MEMBER)
+        cp3.start(("etcd",))
+        until("its etcd ends", lambda: cp3.processes["etcd"].poll())
+        cp3.edit("etc/promenade/promote", "timeout=120", "timeout=1")
+        promotion = subprocess.run(cp3.inside(fleet.AGENT, "promote", "--root", cp3.root), capture_output=True, text=True)
+        self.assertIn("does not answer", promotion.stderr)
+        self.assertEqual(self.voters(cp1), ["cp1", "cp2"])
+        self.assertIn("lost its data as a learner", self.come_back(cp3))
+        self.whole({"first"}, cp1, self.cp2, cp3)
+        shutil.rmtree(cp3.root / ASIDE)
+
     def test_3_two_are_lost(self):
         """One of them comes back before the survivor, the other with a new disk."""
         cp1, cp2, cp3 = self.cp1, self.cp2, self.cp3
@@ -281,6 +301,7 @@ class Three(EtcdCase):
 class Members(Three):
     """The rarer ways. In tests/suites-long."""
     test_1_all_lose_power = test_2_one_is_lost = test_3_two_are_lost = test_4_all_are_lost = None
+    test_2_learner_loses_its_data = None
 
     def test_0_damaged_database(self):
         """The operator does what the machine says."""

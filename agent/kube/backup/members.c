@@ -11,6 +11,7 @@
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
 #include "kube/control/join_record.h"
+#include "kube/control/promote.h"
 #include "kube/etcd/etcd_json.h"
 
 #define ASK_MS 8000U
@@ -60,47 +61,79 @@ static bool is_same_cluster(const struct env *env, struct etcd *etcd, const char
 	return uid && memmem(db.bytes, db.len, uid, UID_LEN);
 }
 
+/* The member that a join has added, until it has its vote; else 0. */
+static uint64_t learner_id(const struct env *env)
+{
+	struct buf marker CLEANUP(buf_done) = BUF_INIT;
+	char text[32] = "";
+
+	if (fs_read(env->target_fd, JOIN_MARKER_PATH, FS_TEXT_MAX, &marker, NULL) == 0)
+		claim_value(&marker, "member", text, sizeof(text));
+	return strtoull(text, NULL, 16);
+}
+
 /* The database of a learner may still name an earlier member of this machine. */
 uint64_t members_own_id(const struct env *env, const struct local_etcd *local)
 {
 	const struct etcd_member *own =
 		etcd_members_by_peer(&local->database.members, local->peer_url);
-	struct buf marker CLEANUP(buf_done) = BUF_INIT;
-	char text[32] = "";
-	uint64_t id;
+	const uint64_t id = learner_id(env);
 
-	if (fs_read(env->target_fd, JOIN_MARKER_PATH, FS_TEXT_MAX, &marker, NULL) == 0)
-		claim_value(&marker, "member", text, sizeof(text));
-	id = strtoull(text, NULL, 16);
 	return id || !own ? id : own->id;
+}
+
+/* The members as the first of count URLs with a quorum has them. Returns that URL, or NULL. */
+static const char *ask(
+	struct env *env, struct local_etcd *local, size_t count, struct etcd_members *ret)
+{
+	const struct call_limits limits = {.connect_ms = 1500, .request_ms = 2000};
+	const uint64_t end = env->now_ms() + ASK_MS;
+	struct err ignored = ERR_INIT;
+
+	if (local_etcd_connect(env, local, &limits, &ignored) < 0)
+		return NULL;
+	for (size_t i = 0; i < count && env->now_ms() < end; i++)
+		if (list_agreed(local->client, local->urls.items[i], ret, &ignored) == 0)
+			return local->urls.items[i];
+	return NULL;
+}
+
+/* For a learner whose data do not name it. It has a name once it has run, and etcd panics where
+ * its log then lacks what it has confirmed to the leader. */
+static bool is_void(struct env *env, uint64_t id)
+{
+	struct local_etcd voters CLEANUP(local_etcd_done) = {.pod = NULL};
+	struct etcd_members members CLEANUP(etcd_members_done) = {NULL, 0};
+	struct buf notes CLEANUP(buf_done) = BUF_INIT;
+	const struct etcd_member *own;
+
+	if (fs_read(env->target_fd, PROMOTE_PATH, FS_TEXT_MAX, &notes, NULL) < 0 ||
+		claim_values(&notes, "endpoint", &voters.urls) < 0 ||
+		!ask(env, &voters, voters.urls.count, &members))
+		return false;
+	own = etcd_members_by_id(&members, id);
+	return !own || own->name[0];
 }
 
 static bool is_stale(struct env *env)
 {
-	const struct call_limits limits = {.connect_ms = 1500, .request_ms = 2000};
-	const uint64_t end = env->now_ms() + ASK_MS;
 	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
 	struct etcd_members members CLEANUP(etcd_members_done) = {NULL, 0};
-	struct err ignored = ERR_INIT;
+	uint64_t id = learner_id(env);
+	const char *url;
+	int rc;
 
-	if (local_etcd_may_run(env) || local_etcd_open(env, &local, &ignored) < 0 ||
-		local_etcd_connect(env, &local, &limits, &ignored) < 0)
+	if (local_etcd_may_run(env))
 		return false;
-	for (size_t i = 0; i + 1 < local.urls.count && env->now_ms() < end; i++) {
-		const uint64_t id = members_own_id(env, &local);
-		const struct etcd_member *listed;
-
-		if (list_agreed(local.client, local.urls.items[i], &members, &ignored) <
-			0)
-			continue;
-		listed = etcd_members_by_peer(&members, local.peer_url);
-		for (size_t k = 0; k < members.count; k++)
-			if (members.items[k].id == id)
-				return false;
-		return (id || !listed) &&
-		       is_same_cluster(env, local.client, local.urls.items[i]);
-	}
-	return false;
+	rc = local_etcd_open(env, &local, &(struct err)ERR_INIT);
+	if (id && !etcd_members_by_id(&local.database.members, id))
+		return is_void(env, id);
+	if (rc < 0 || !(url = ask(env, &local, local.urls.count - 1, &members)))
+		return false;
+	id = members_own_id(env, &local);
+	return !(id ? etcd_members_by_id(&members, id)
+		    : etcd_members_by_peer(&members, local.peer_url)) &&
+	       is_same_cluster(env, local.client, url);
 }
 
 /* A member without a quorum is silent, which with large packets would be reported as a fault of
@@ -154,15 +187,6 @@ static const struct etcd_member *find_member(
 	return NULL;
 }
 
-static bool works(struct etcd *etcd, const struct etcd_member *member)
-{
-	struct etcd_status status;
-
-	return member->client_urls.count &&
-	       etcd_status(etcd, member->client_urls.items[0], &status, NULL) == 0 &&
-	       status.member_id == member->id && status.leader;
-}
-
 int members_remove(
 	struct env *env, struct local_etcd *local, const char *name, struct err *err)
 {
@@ -182,7 +206,7 @@ int members_remove(
 		if (&members.items[i] == leaving || members.items[i].learner)
 			continue;
 		voters++;
-		working += works(local->client, &members.items[i]);
+		working += etcd_member_works(local->client, &members.items[i]);
 	}
 	if (2 * working <= voters)
 		return err_set(err, E_CONFLICT,

@@ -10,8 +10,8 @@
 int members_open(struct env *env, struct local_etcd *local, struct err *err) MUST_USE;
 
 /* True when this machine's etcd does not run, and another member with a quorum says that the same
- * cluster goes on without it. Any doubt is false, so that a cluster whose machines all start at
- * once comes back. Blocks up to about 10 s. */
+ * cluster goes on without it, or that it has run as a learner and has no data of that. Any doubt
+ * is false, so that a cluster whose machines all start at once comes back. Blocks up to about 10 s. */
 bool members_is_stale(struct env *env) MUST_USE;
 
 /* The ID of this machine's member, 0 where it is not known. Reads the target. */

@@ -113,15 +113,6 @@ static int read_notes(const struct env *env, struct notes *notes, struct err *er
 	return 0;
 }
 
-static const struct etcd_member *find_member(
-	const struct etcd_members *members, uint64_t id)
-{
-	for (size_t i = 0; i < members->count; i++)
-		if (members->items[i].id == id)
-			return &members->items[i];
-	return NULL;
-}
-
 /* 0 when the member has its vote. */
 static int try_promote(struct etcd *etcd, const struct notes *notes, struct err *err)
 {
@@ -129,12 +120,11 @@ static int try_promote(struct etcd *etcd, const struct notes *notes, struct err 
 	const struct etcd_member *member;
 
 	TRY(etcd_member_list(etcd, &members, err));
-	member = find_member(&members, notes->member);
+	member = etcd_members_by_id(&members, notes->member);
 	if (!member)
 		return err_set(err, E_NOT_FOUND,
 			"etcd has no member %" PRIx64
-			" any more: somebody removed '%s'; to join anew, empty '" CLAIM_DATA_DIR
-			"', remove '" JOIN_RECORD_PATH "' and boot by the network",
+			" any more: somebody removed '%s'; to join anew, boot by the network",
 			notes->member, notes->node);
 	if (!member->learner)
 		return 0;
@@ -142,6 +132,11 @@ static int try_promote(struct etcd *etcd, const struct notes *notes, struct err 
 	if (!member->name[0])
 		return err_set(err, E_NOT_YET,
 			"etcd of '%s' has not started yet: its static pod may wait for its image; see 'crictl ps -a --name etcd'",
+			notes->node);
+	/* The leader goes by what the learner has once confirmed, also if that has ended since. */
+	if (!etcd_member_works(etcd, member))
+		return err_set(err, E_NOT_YET,
+			"etcd of '%s' has started, but does not answer: see 'crictl ps -a --name etcd'; if its data are lost or damaged, " ETCD_RENEW_ADVICE,
 			notes->node);
 	return etcd_member_promote(etcd, notes->member, err);
 }
@@ -182,8 +177,5 @@ int promote_run(struct env *env, void (*say)(const char *what), struct err *err)
 
 	if (rc == 0)
 		rc = promote_member(env, &notes, say, err);
-	/* The error of a member that is gone matters more than one of cleaning up. */
-	if (rc == -E_NOT_FOUND)
-		IGNORE_RESULT(clean_up(env, NULL));
 	return rc < 0 ? rc : clean_up(env, err);
 }

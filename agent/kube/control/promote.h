@@ -30,11 +30,11 @@ struct promotion {
 int promote_leave(const struct env *env, const struct promotion *promotion,
 	struct err *err) MUST_USE;
 
-/* Waits until the member that the notes name has started and is in sync, promotes it,
+/* Waits until the member that the notes name answers and is in sync, promotes it,
  * and removes notes, unit and marker. Without notes it only removes them. say tells a
  * person what is awaited, each thing once. Blocks up to the notes' timeout. Errors:
- * E_NOT_YET naming what is missing (notes and unit stay); E_NOT_FOUND: etcd no longer
- * has the member (they are removed); E_FORMAT; those of etcd_member_list(). */
+ * E_NOT_YET naming what is missing; E_NOT_FOUND: etcd no longer has the member;
+ * E_FORMAT; those of etcd_member_list(). Notes, unit and marker then stay. */
 int promote_run(struct env *env, void (*say)(const char *what), struct err *err) MUST_USE;
 
 #endif

@@ -228,6 +228,15 @@ static int check_members(struct etcd *etcd, struct err *err)
 	return check_alarms(etcd, err);
 }
 
+bool etcd_member_works(struct etcd *etcd, const struct etcd_member *member)
+{
+	struct etcd_status status;
+
+	return member->client_urls.count &&
+	       etcd_status(etcd, member->client_urls.items[0], &status, NULL) == 0 &&
+	       status.member_id == member->id && status.leader;
+}
+
 int etcd_check_health(struct etcd *etcd, struct err *err)
 {
 	int rc = check_members(etcd, err);

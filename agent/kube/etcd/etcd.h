@@ -46,6 +46,14 @@ void etcd_members_done(struct etcd_members *members);
 const struct etcd_member *etcd_members_by_peer(
 	const struct etcd_members *members, const char *peer_url) MUST_USE;
 
+/* The member with this ID, or NULL; borrowed from members. */
+const struct etcd_member *etcd_members_by_id(
+	const struct etcd_members *members, uint64_t id) MUST_USE;
+
+/* How a member gets its data from the others anew. */
+#define ETCD_RENEW_ADVICE                                                                \
+	"run 'promenade etcd remove NAME' on another control plane, and boot NAME by the network"
+
 struct etcd_status {
 	char version[32];
 	uint64_t cluster_id;
@@ -93,6 +101,9 @@ int etcd_member_remove(struct etcd *etcd, uint64_t id, struct err *err) MUST_USE
  * endpoints, with retries. */
 int etcd_status(struct etcd *etcd, const char *client_url, struct etcd_status *ret,
 	struct err *err) MUST_USE;
+
+/* True when this very member answers at its client URL, in one attempt, and has a leader. */
+bool etcd_member_works(struct etcd *etcd, const struct etcd_member *member) MUST_USE;
 
 /* 0 when every voter has started and answers, all name the same leader, and there is no
  * alarm; checked once. E_NOT_YET names the first voter that fails; else the common

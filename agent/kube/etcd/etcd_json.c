@@ -20,6 +20,15 @@ void etcd_members_done(struct etcd_members *members)
 	*members = (struct etcd_members){NULL, 0};
 }
 
+const struct etcd_member *etcd_members_by_id(
+	const struct etcd_members *members, uint64_t id)
+{
+	for (size_t i = 0; i < members->count; i++)
+		if (members->items[i].id == id)
+			return &members->items[i];
+	return NULL;
+}
+
 const struct etcd_member *etcd_members_by_peer(
 	const struct etcd_members *members, const char *peer_url)
 {

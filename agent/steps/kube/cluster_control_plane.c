@@ -200,7 +200,7 @@ static int check_member(const struct control_plane_config *config,
 	check_database(config->env, &ret->warnings);
 	if (members_is_stale(config->env))
 		strlist_add(&ret->changes,
-			"set etcd's data aside and join anew: the cluster has removed this member");
+			"set etcd's data aside and join anew: the cluster has removed this member, or it has lost its data as a learner");
 	else if (space_is_wasted(config->env))
 		strlist_add(&ret->changes, "defragment etcd's database");
 	return check_renewals(config, ret, err);
