@@ -199,6 +199,23 @@ class One(EtcdCase):
         cp1.start()
         self.assertIn("room", self.written(cp1))
 
+    def test_3_without_data_no_empty_cluster(self):
+        """The machine enters its OS after the step has failed. Then the data are there again, as on a late mount."""
+        self.write("first")
+        cp1, names = self.cp1, self.written(self.cp1)
+        cp1.stop()
+        cp1.edit(POD, "    - --name=", "    - --initial-cluster-state=new\n    - --name=")
+        (cp1.root / MEMBER).rename(cp1.root / "away")
+        self.assertIn("etcd's data is not in", cp1.apply(status=1))
+        cp1.start(("etcd",))
+        until("etcd ends", lambda: cp1.processes["etcd"].poll(), 20)
+        cp1.stop()
+        self.assertIn("seems damaged", cp1.apply())
+        shutil.rmtree(cp1.root / MEMBER)
+        (cp1.root / "away").rename(cp1.root / MEMBER)
+        cp1.boot()
+        self.assertEqual(self.written(cp1), names)
+
     def test_4_new_disk(self):
         """The snapshot is of a cluster that is full."""
         cp1, names = self.cp1, self.written(self.cp1)

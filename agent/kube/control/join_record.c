@@ -43,6 +43,12 @@ int join_record_look(const struct env *env, const struct claim *claim,
 	return rc;
 }
 
+bool join_record_exists(const struct env *env)
+{
+	return fs_exists(env->target_fd, JOIN_RECORD_PATH) ||
+	       fs_exists(env->target_fd, BOOTSTRAP_RECORD_PATH);
+}
+
 int join_record_begin(const struct env *env, const struct claim *claim, struct err *err)
 {
 	return claim_data_begin(env, CLAIM_JOIN_MARKER, claim, err);

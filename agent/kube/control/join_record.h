@@ -43,6 +43,9 @@ struct join_record {
 int join_record_look(const struct env *env, const struct claim *claim,
 	struct join_record *ret, struct err *err) MUST_USE;
 
+/* True when the target has the record of a join or of a bootstrap. */
+bool join_record_exists(const struct env *env) MUST_USE;
+
 /* Writes the marker into the data folder. Only after join_record_look() has said
  * JOIN_NEW. Errors: errno. */
 int join_record_begin(

@@ -113,20 +113,40 @@ static int set_flag(json_t *command, const char *flag, const char *value)
 	return json_array_append_new(command, word);
 }
 
-int aside_unpark_pod(const struct env *env, const char *members, struct err *err)
+/* Writes the pod beneath top, at path, as one of a cluster that exists. members may be NULL. */
+static int make_existing(const struct env *env, const char *top, const char *path,
+	const char *members, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	json_t *pod CLEANUP(json_done) = NULL, *command;
 
-	TRY(manifest_read(env->target_fd, ASIDE_PARKED_TOP, COMPONENT_ETCD, &pod, err));
+	TRY(manifest_read(env->target_fd, top, COMPONENT_ETCD, &pod, err));
 	command = json_object_get(manifest_container(pod), "command");
-	if (set_flag(command, "--initial-cluster=", members) < 0 ||
+	if ((members && set_flag(command, "--initial-cluster=", members) < 0) ||
 		set_flag(command, "--initial-cluster-state=", "existing") < 0 ||
 		yaml_write(pod, &text) < 0)
-		return err_set(
-			err, E_FORMAT, "set the flags of etcd in '" PARKED_PATH "'");
-	TRY(fs_replace(env->sys, env->target_fd, PARKED_PATH,
-		&(struct fs_content){text.bytes, text.len, 0600}, err));
+		return err_set(err, E_FORMAT, "set the flags of etcd in '%s'", path);
+	return fs_replace(env->sys, env->target_fd, path,
+		&(struct fs_content){text.bytes, text.len, 0600}, err);
+}
+
+bool aside_pod_would_begin(const struct env *env)
+{
+	json_t *pod CLEANUP(json_done) = NULL;
+
+	return !fs_exists(env->target_fd, CLAIM_MEMBER_DIR) &&
+	       manifest_read(env->target_fd, "", COMPONENT_ETCD, &pod, NULL) == 0 &&
+	       strcmp(manifest_flag(pod, "initial-cluster-state"), "existing") != 0;
+}
+
+int aside_forbid_beginning(const struct env *env, struct err *err)
+{
+	return make_existing(env, "", POD_PATH, NULL, err);
+}
+
+int aside_unpark_pod(const struct env *env, const char *members, struct err *err)
+{
+	TRY(make_existing(env, ASIDE_PARKED_TOP, PARKED_PATH, members, err));
 	TRY(aside_rename(env, PARKED_PATH, POD_PATH, 0, err));
 	return fs_remove_tree(env->sys, env->target_fd, ASIDE_PARKED_TOP, err);
 }

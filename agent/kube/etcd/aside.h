@@ -49,6 +49,13 @@ bool aside_is_parked(const struct env *env) MUST_USE;
 /* Parks etcd's static pod, if kubelet has one. Errors: errno. */
 int aside_park_pod(const struct env *env, struct err *err) MUST_USE;
 
+/* True when the member's data are missing, and kubelet's pod would begin an empty cluster. */
+bool aside_pod_would_begin(const struct env *env) MUST_USE;
+
+/* Changes that pod so that etcd ends without data; with data it starts as before. Errors: E_FORMAT,
+ * errno. */
+int aside_forbid_beginning(const struct env *env, struct err *err) MUST_USE;
+
 /* Gives the parked pod back to kubelet, as that of a member of a cluster that exists, with this
  * value of --initial-cluster. Errors: E_FORMAT, errno. */
 int aside_unpark_pod(

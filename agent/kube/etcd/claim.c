@@ -137,7 +137,8 @@ int claim_check_record(const struct env *env, const char *path, const struct cla
 		!fs_exists(env->target_fd, CLAIM_DATA_DIR "/" CLAIM_JOIN_MARKER))
 		return err_set(err, E_EXISTS,
 			"this machine is a control plane, but etcd's data is not in '" CLAIM_DATA_DIR
-			"': mount it; or remove '%s' to join anew, if the others have a quorum; else restore a snapshot by cluster.recover",
+			"': mount it; or, to join anew if the others have a quorum, stop kubelet, remove '" CLAIM_MEMBER_DIR
+			"' and '%s', and reboot; else restore a snapshot by cluster.recover",
 			path);
 	return 0;
 }

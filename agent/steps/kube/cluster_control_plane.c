@@ -173,21 +173,23 @@ static int check_renewals(const struct control_plane_config *config,
 	return 0;
 }
 
-/* Without its database the machine cannot ask whether it is still a member. */
+/* Without its database the machine cannot ask whether it is still a member. An etcd that has
+ * ended for lack of data leaves one without members, which only a learner may have. */
 static void check_database(const struct env *env, struct strlist *ret_warnings)
 {
 	struct etcd_database database;
 	int rc =
 		local_etcd_runs(env) ? 1 : local_etcd_read_database(env, &database, NULL);
+	const bool empty = rc == 0 && !database.members.count;
 
 	if (rc == 0)
 		etcd_members_done(&database.members);
-	if (rc == -E_FORMAT)
+	if ((empty || rc == -E_FORMAT) && !fs_exists(env->target_fd, JOIN_MARKER_PATH))
 		strlist_printf(ret_warnings,
 			"'" LOCAL_ETCD_DB
-			"' seems damaged: if etcd does not start and the others have a quorum, move '" CLAIM_MEMBER_DIR
+			"' seems damaged: if etcd does not start and the others have a quorum, stop kubelet, move '" CLAIM_MEMBER_DIR
 			"' out of '" CLAIM_DATA_DIR
-			"', remove '%s', and reboot; the static pods then come from the role anew, without edits by hand",
+			"', remove '%s', and reboot; the static pods then come from the role anew, without edits by hand. Without a quorum use cluster.recover",
 			fs_exists(env->target_fd, JOIN_RECORD_PATH)
 				? JOIN_RECORD_PATH
 				: BOOTSTRAP_RECORD_PATH);
@@ -206,6 +208,13 @@ static int check_member(const struct control_plane_config *config,
 	return check_renewals(config, ret, err);
 }
 
+/* The step fails without etcd's data, but the machine then enters its OS all the same. Kubelets that
+ * reach an empty cluster end their pods. */
+static bool would_begin_empty(const struct env *env)
+{
+	return join_record_exists(env) && aside_pod_would_begin(env);
+}
+
 int cluster_control_plane_check(
 	struct step_context *context, struct step_report *ret, struct err *err)
 {
@@ -217,6 +226,10 @@ int cluster_control_plane_check(
 	check_address(&address, &ret->warnings);
 	if (recover_look(&config, &ret->changes, &ret->warnings))
 		return 0;
+	if (would_begin_empty(config.env)) {
+		strlist_add(&ret->changes, "keep etcd from beginning an empty cluster");
+		return 0;
+	}
 	TRY(find_change(&config, &change, err));
 	if (!change)
 		return check_member(&config, ret, err);
@@ -255,6 +268,8 @@ int cluster_control_plane_apply(struct step_context *context, struct err *err)
 	TRY(make_config(context, &config, &address, err));
 	if (control_plane_is_adoptable(&config))
 		TRY(control_plane_adopt(&config, err));
+	if (would_begin_empty(config.env))
+		TRY(aside_forbid_beginning(config.env, err));
 	TRY(recover_run(&config, err));
 	TRY(find_change(&config, &change, err));
 	if (!change)
