@@ -332,6 +332,22 @@ class Members(Three):
             self.come_back(machine)
             self.whole({"first"}, self.cp1, self.cp2, self.cp3)
 
+    def test_0_another_address(self):
+        """The first control plane moves away and back, as its warning says."""
+        cp1 = self.cp1
+        self.write("first")
+        for address in ("192.0.2.21", "192.0.2.11"):
+            cp1.stop()
+            subprocess.run(cp1.inside("sh", "-ec", f"ip addr flush eth0; ip addr add {address}/24 dev eth0"), check=True)
+            cp1.address = cp1.role["cluster"]["advertiseAddress"] = cp1.role["node"]["kubelet"]["extraArgs"]["node-ip"] = address
+            record = re.search("To move it .*remove '/(.*?)'", cp1.apply()).group(1)
+            shutil.rmtree(cp1.root / MEMBER)
+            (cp1.root / record).unlink()
+            self.fleet.api("DELETE", "/api/v1/nodes/cp1")  # these machines have no UUID to tell that it is theirs
+            self.come_back(cp1)
+            cp1.await_api()
+            self.whole({"first"}, cp1, self.cp2, self.cp3)
+
     def test_1_bootstrap_machine_with_a_new_disk_joins(self):
         self.write("first")
         self.new_disk(self.cp1)

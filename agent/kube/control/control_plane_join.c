@@ -195,6 +195,7 @@ int control_plane_join_run(const struct control_plane_config *config, struct err
 			join.recovery =
 				aside_recovered(config->env, ASIDE_RECOVERED_PATH);
 		TRY(join_record_anew(config->env, &join.claim, err));
+		TRY(join_record_look(config->env, &join.claim, &join.record, err));
 	}
 	return join_cluster(&join, err);
 }

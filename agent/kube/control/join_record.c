@@ -73,6 +73,9 @@ int join_record_anew(const struct env *env, const struct claim *claim, struct er
 {
 	TRY(join_record_member(env, claim, 0, err));
 	TRY(aside_park_pod(env, err));
+	/* A person has removed the record, and the pod may be that of another address. */
+	if (!join_record_exists(env))
+		TRY(fs_remove_tree(env->sys, env->target_fd, ASIDE_PARKED_TOP, err));
 	if (!aside_is_parked(env)) {
 		TRY(fs_remove(env->sys, env->target_fd, BOOTSTRAP_RECORD_PATH, err));
 		TRY(fs_remove(env->sys, env->target_fd, JOIN_RECORD_PATH, err));

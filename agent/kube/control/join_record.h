@@ -56,7 +56,7 @@ int join_record_member(const struct env *env, const struct claim *claim, uint64_
 	struct err *err) MUST_USE;
 
 /* Makes the machine one that has to join, whatever it was: etcd cannot start, and its data are
- * set aside. No etcd may run. May be killed and repeated. Errors: errno. */
+ * set aside. Only one with a record keeps its static pods. No etcd may run. May be killed and repeated. Errors: errno. */
 int join_record_anew(
 	const struct env *env, const struct claim *claim, struct err *err) MUST_USE;
 

@@ -94,8 +94,15 @@ static int find_address(
 	return 0;
 }
 
+static const char *record_path(const struct env *env)
+{
+	return fs_exists(env->target_fd, JOIN_RECORD_PATH) ? JOIN_RECORD_PATH
+							   : BOOTSTRAP_RECORD_PATH;
+}
+
 /* Says what may keep etcd and the API server from their address. */
-static void check_address(const struct advertised *address, struct strlist *ret_warnings)
+static void check_address(const struct env *env, const struct advertised *address,
+	struct strlist *ret_warnings)
 {
 	if (!*address->node) /* a boot without network tells nothing */
 		return;
@@ -106,8 +113,10 @@ static void check_address(const struct advertised *address, struct strlist *ret_
 	if (address->recorded && address->certain &&
 		strcmp(address->node, address->address) != 0)
 		strlist_printf(ret_warnings,
-			"this control plane was made with the address %s, and the node will have %s: etcd and the API server cannot start until the installed OS has %s again",
-			address->address, address->node, address->address);
+			"this control plane was made with the address %s, and the node will have %s: etcd and the API server cannot start until the installed OS has %s again. To move it while the others have a quorum, stop kubelet, move '" CLAIM_MEMBER_DIR
+			"' out of '" CLAIM_DATA_DIR "', remove '%s', and reboot",
+			address->address, address->node, address->address,
+			record_path(env));
 }
 
 /* Borrows from context and address. */
@@ -190,9 +199,7 @@ static void check_database(const struct env *env, struct strlist *ret_warnings)
 			"' seems damaged: if etcd does not start and the others have a quorum, stop kubelet, move '" CLAIM_MEMBER_DIR
 			"' out of '" CLAIM_DATA_DIR
 			"', remove '%s', and reboot; the static pods then come from the role anew, without edits by hand. Without a quorum use cluster.recover",
-			fs_exists(env->target_fd, JOIN_RECORD_PATH)
-				? JOIN_RECORD_PATH
-				: BOOTSTRAP_RECORD_PATH);
+			record_path(env));
 }
 
 /* For a machine that is a control plane. */
@@ -223,7 +230,7 @@ int cluster_control_plane_check(
 	struct advertised address;
 
 	TRY(make_config(context, &config, &address, err));
-	check_address(&address, &ret->warnings);
+	check_address(config.env, &address, &ret->warnings);
 	if (recover_look(&config, &ret->changes, &ret->warnings))
 		return 0;
 	if (would_begin_empty(config.env)) {
