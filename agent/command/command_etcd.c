@@ -17,6 +17,10 @@
 /* The timer runs about once an hour: a backup is made at the run that is nearest to its time. */
 #define EARLY_S 1800
 #define DEFRAGMENT_MS 600000U
+/* A boot does not notice a log that is damaged, or older than the leader knows it. */
+#define DOWN_ADVICE                                                                                      \
+	"if a member's etcd keeps ending over its data ('crictl ps -a --name etcd'), " ETCD_RENEW_ADVICE \
+	"; if half of the voters are lost, use cluster.recover"
 
 static unsigned int percent(
 	const struct local_etcd *local, const struct etcd_status *status)
@@ -24,7 +28,8 @@ static unsigned int percent(
 	return (unsigned int)(100 * status->size_bytes / space_quota(local, status));
 }
 
-static void print_member(const struct local_etcd *local, const struct etcd_member *member)
+/* False: it does not answer. */
+static bool print_member(const struct local_etcd *local, const struct etcd_member *member)
 {
 	struct etcd_status status;
 	char name[256];
@@ -36,7 +41,7 @@ static void print_member(const struct local_etcd *local, const struct etcd_membe
 		status.member_id != member->id) {
 		(void)printf(
 			"%s, does not answer\n", member->learner ? "learner" : "voter");
-		return;
+		return false;
 	}
 	(void)printf("%-8s %-8s %-11" PRIu64 " %u of %u MiB (%u %%), %u in use%s%s\n",
 		member->learner               ? "learner"
@@ -45,6 +50,7 @@ static void print_member(const struct local_etcd *local, const struct etcd_membe
 		status.version, status.revision, MIB(status.size_bytes),
 		MIB(space_quota(local, &status)), percent(local, &status),
 		MIB(status.used_bytes), *status.trouble ? "; " : "", status.trouble);
+	return true;
 }
 
 /* Without a quorum the members are those of this machine's data. */
@@ -56,6 +62,7 @@ static int run_status(
 	struct etcd_members listed CLEANUP(etcd_members_done) = {NULL, 0};
 	const struct etcd_members *members = &local.database.members;
 	struct backup backup;
+	bool all = true;
 
 	TRY(members_open(&node->env, &local, err));
 	if (etcd_member_list(local.client, &listed, err) == 0)
@@ -63,7 +70,9 @@ static int run_status(
 	(void)printf("%-16s %-16s %-8s %-8s %-11s DATABASE\n", "MEMBER", "ID", "IS",
 		"VERSION", "REVISION");
 	for (size_t i = 0; i < members->count; i++)
-		print_member(&local, &members->items[i]);
+		all &= print_member(&local, &members->items[i]);
+	if (!all)
+		(void)puts(DOWN_ADVICE);
 	backup_newest(&node->env, &node->role, &backup);
 	if (*backup.path)
 		(void)printf("last backup: %s, %" PRId64 " min old%s\n", backup.path,
@@ -129,7 +138,8 @@ static int run_watch(
 	struct etcd_status status;
 
 	TRY(members_open(&node->env, &local, err));
-	TRY(etcd_status(local.client, local.client_url, &status, err));
+	if (etcd_status(local.client, local.client_url, &status, err) < 0)
+		return err_wrap(err, "this machine's etcd does not answer; " DOWN_ADVICE);
 	if (percent(&local, &status) >= SPACE_WARN_PERCENT ||
 		strstr(status.trouble, "NOSPACE"))
 		service_tell(service, REPORT_WARN,

@@ -183,6 +183,11 @@ static int restore(const struct control_plane_config *config, struct scratch *sc
 		return err_set(err, E_ROLE,
 			"'%.200s' is neither a snapshot nor the data of a member: name another machine, file or url in cluster.recover",
 			from);
+	/* A snapshot is whole pages and their SHA-256. */
+	if (st.st_size % 512 != 32 && !str_has_suffix(from, "/snap/db"))
+		return err_set(err, E_FORMAT,
+			"'%.200s' has no checksum: take a snapshot that is whole; or, if it is a copy of a member's database, give it a path that ends in /snap/db and name that as cluster.recover.file",
+			from);
 	TRY(scratch_restore(scratch, from, WORK_DATA, 0, err));
 	TRY(scratch_start(scratch, WORK_DATA, false, err));
 	TRY(scratch_stop(scratch, err));

@@ -141,6 +141,7 @@ static void add_former_peers(struct cp_join *join)
 static int join_cluster(struct cp_join *join, struct err *err)
 {
 	struct control_plane *node = &join->node;
+	int rc;
 
 	control_plane_say(node, "take the cluster's keys");
 	TRY(api_endpoints(&node->config->role->cluster, &join->endpoints, err));
@@ -154,7 +155,11 @@ static int join_cluster(struct cp_join *join, struct err *err)
 		api_free(&join->api);
 		TRY(connect_api(join, err));
 	}
-	TRY(control_plane_check_name(node, join->api, err));
+	rc = control_plane_check_name(node, join->api, err);
+	if (rc < 0 && err_class(rc) == ERR_CLASS_RETRY)
+		return err_wrap(err,
+			"no API server works; start the other control planes, or use cluster.recover if half of them have lost their data");
+	TRY(rc);
 	if (join->record.state == JOIN_ANEW) {
 		TRY(keep_files(join, err));
 	} else {
