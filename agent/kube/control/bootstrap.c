@@ -79,6 +79,9 @@ int bootstrap_run(const struct control_plane_config *config, struct err *err)
 	TRY(control_plane_params(&bootstrap.node, err));
 	if (state != BOOTSTRAP_UNFINISHED)
 		TRY(make_cluster(&bootstrap, err));
+	/* Unlike kubeadm's pod: where /var/lib/etcd is not mounted, or lost, etcd then fails instead of
+	 * serving an empty cluster, for which all kubelets would end their pods. */
+	bootstrap.node.params.initial_cluster_existing = true;
 	TRY(control_plane_write_manifests(&bootstrap.node, err));
 	return bootstrap_record_end(config->env, err);
 }
