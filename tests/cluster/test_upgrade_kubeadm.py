@@ -69,6 +69,7 @@ class Kubeadm(UpgradeCase):
         cls.cp1 = cls.fleet.machines["cp1"]
         # kubeadm takes the machine's address from it.
         subprocess.run(cls.cp1.inside("ip", "route", "add", "default", "via", fleet.HUB), check=True)
+        cls().take_over_and_upgrade()  # by an instance, which has the assertions
 
     def kubeadm(self, root, *words):
         done = subprocess.run(
@@ -112,7 +113,7 @@ class Kubeadm(UpgradeCase):
                            pem=admin)
         self.init(root, "upload-config all", "mark-control-plane", "bootstrap-token", "addon all")
 
-    def test_1_taken_over_and_upgraded(self):
+    def take_over_and_upgrade(self):
         cp1 = self.cp1
         self.make_cluster()
         self.fleet.api("POST", SECRETS, {"metadata": {"name": "kept"}, "data": {"word": "a2VwdA=="}})
@@ -129,9 +130,11 @@ class Kubeadm(UpgradeCase):
             self.assertEqual(cp1.read(path := f"etc/kubernetes/manifests/{name}.yaml"), before[path])
         self.assertIn("done: 0 step", cp1.apply())
         self.assertIn("workers may follow", self.upgrade(cp1))
+
+    def test_1_secrets_stay_encrypted(self):
         self.assertEqual(self.fleet.api("GET", SECRETS + "/kept")["data"], {"word": "a2VwdA=="})
         self.assertIn(base64.b64encode(b"k8s:enc:secretbox:v1:one:"[:24]).decode(),
-                      cp1.etcdctl("get", "-w", "json", "/registry/secrets/default/kept"))
+                      self.cp1.etcdctl("get", "-w", "json", "/registry/secrets/default/kept"))
 
     def test_2_files_are_kubeadms(self):
         root = self.fleet.folder / "new"
