@@ -18,6 +18,7 @@ from fleet import until
 
 AGENT = fleet.TOP / "build/promenade"  # the static one, because it installs itself
 # $1 the root. Nothing of the host can be changed: /proc/sys is read-only, and kubelet finds the values that it would set.
+# $2 the MAC address that the roles match. A veth has no device, without which the agent takes it for no NIC.
 INIT = r"""
 mount --bind "$1" "$1"; cd "$1"
 mount -t proc proc proc
@@ -30,6 +31,8 @@ for pair in vm/overcommit_memory=1 vm/panic_on_oom=0 kernel/panic=10 kernel/pani
     echo "${pair#*=}" >run/value; mount --bind run/value "proc/sys/${pair%=*}"; rm run/value
 done
 mount -t sysfs -o ro sysfs sys
+mkdir -p run/eth0/device; cp sys/class/net/eth0/flags sys/class/net/eth0/mtu run/eth0; echo "$2" >run/eth0/address
+mount --bind run/eth0 sys/class/net/eth0
 mount -t cgroup2 cgroup2 sys/fs/cgroup
 mount -t tmpfs -o mode=755 tmpfs dev
 for name in null zero full random urandom tty; do touch dev/$name; mount --bind /dev/$name dev/$name; done
@@ -96,7 +99,7 @@ class Machine(fleet.Machine):
         self.cgroup.mkdir()
         self.process = subprocess.Popen(
             self.inside("sh", "-ec", 'echo 0 >"$0/cgroup.procs"; exec "$@"', self.cgroup, "unshare", "--pid", "--mount",
-                        "--uts", "--ipc", "--cgroup", "--kill-child", "sh", "-ec", INIT, "sh", self.root),
+                        "--uts", "--ipc", "--cgroup", "--kill-child", "sh", "-ec", INIT, "sh", self.root, self.fleet.mac),
             stdin=subprocess.DEVNULL, preexec_fn=lab.die_with_parent)
 
     def call(self, *words):

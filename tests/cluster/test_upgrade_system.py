@@ -1,8 +1,18 @@
 # SPDX-License-Identifier: MIT
 """Upgrades with real systemd, containerd and kubelet, on the machines of system.py."""
+import json
+import shutil
+import ssl
 import unittest
+import urllib.request
 
+import fleet
 import system
+from fleet import until
+from test_update import LOCK, NOTE, PODS
+from worker import Provision, openssl
+
+BACKUP = r"backups/cp1-\w+\.db' has \d+ MiB; restored, it has [1-9]\d\d+ keys"
 
 
 class Upgrade(unittest.TestCase):
@@ -25,3 +35,124 @@ class Upgrade(unittest.TestCase):
         self.assertIn("step=upgrade state=done", cp1.boot())
         cp1.await_settle()
         cp1.await_version(one.new)
+
+
+class Timers(unittest.TestCase):
+    """The test serves roles, and is the netboot of a machine that has rebooted. systemd starts all else."""
+
+    def setUp(self):
+        self.fleet = system.System("cp1", "w1")
+        self.addCleanup(self.fleet.close)
+        self.folder = folder = self.fleet.folder / "roles"
+        folder.mkdir()
+        for name in ("signer", "client"):
+            openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}",
+                    "-keyout", folder / f"{name}.key", "-out", folder / f"{name}.crt")
+        self.roles = Provision(folder, fleet.HUB)
+        self.addCleanup(self.roles.close)
+        self.roles.server.socket.context.load_verify_locations(folder / "client.crt")
+        self.roles.server.socket.context.verify_mode = ssl.CERT_REQUIRED
+        for machine in self.fleet.machines.values():
+            machine.role.update(serial=1, notAfter="2099-01-01T00:00:00Z", report={"url": self.fleet.provision.serve("/events", "")})
+            machine.role["cluster"]["update"] = {"everyMinutes": 1}
+            self.leave_policy(machine, self.publish(machine))
+            self.netboot(machine)
+            machine.await_version(self.fleet.old)
+
+    def leave_policy(self, machine, url):
+        """`promenade apply` takes no policy. These are the files that a netboot leaves of its own (tests/ns/kept.py)."""
+        source = machine.root / "etc/promenade/source"
+        (source / "keys").mkdir(parents=True)
+        (source / "request").write_text(f"url {url}\n")
+        (source / "policy.conf").write_text("require-signature yes\n")
+        (source / "keys/all.pem").write_text(openssl("pkey", "-pubout", "-in", self.folder / "signer.key"))
+        (source / "client.pem").write_text("".join((self.folder / name).read_text() for name in ("client.crt", "client.key")))
+        shutil.copy(self.folder / "https.crt", source / "ca.pem")
+        shutil.copy(self.fleet.folder / "https.crt", source.parent / "ca.pem")
+
+    def publish(self, machine, key="signer.key"):
+        role = self.folder / f"{machine.name}.yaml"
+        role.write_text(json.dumps(machine.role))
+        openssl("dgst", "-sha256", "-sign", self.folder / key, "-out", self.folder / "sig", role)
+        self.roles.serve(f"/{role.name}.sig", (self.folder / "sig").read_bytes())
+        return self.roles.serve(f"/{role.name}", role.read_text())
+
+    def netboot(self, machine):
+        """A role from a file leaves the policy as it is."""
+        machine.run("apply", self.folder / f"{machine.name}.yaml", agent=system.AGENT)
+        machine.start()
+
+    def told(self, machine):
+        events = map(json.loads, self.fleet.provision.posted)
+        return "\n".join(event["description"] for event in events if event["node"]["hostname"] == machine.name)
+
+    def awaits(self, machine, text):
+        try:
+            until(text, lambda: text in self.told(machine), 300)
+        except AssertionError:
+            self.fail(f"{machine.name} has not told '{text}':\n{machine.call('journalctl', '-n', '40', '-u', 'promenade-*')}")
+
+    def is_cordoned(self, machine):
+        return self.fleet.get(f"/api/v1/nodes/{machine.name}").get("spec", {}).get("unschedulable")
+
+    def follows(self, machine):
+        until(f"{machine.name} is cordoned", lambda: self.is_cordoned(machine), 300)
+        self.assertEqual(list(self.fleet.api("GET", LOCK)["data"]), [machine.name])
+        machine.await_reboot()
+        self.assertIn(f"it reboots for Kubernetes {self.fleet.new.version}", self.told(machine))
+        self.netboot(machine)
+        self.awaits(machine, f"this machine is on Kubernetes {self.fleet.new.version}")
+        machine.await_version(self.fleet.new)
+        self.assertNotIn("unschedulable", self.fleet.api("GET", f"/api/v1/nodes/{machine.name}")["spec"])
+        self.assertFalse(machine.exists(NOTE))
+        self.assertEqual(self.fleet.request("GET", f"{PODS}/on-{machine.name}")[0], 404)
+
+    def start_pod(self, machine, image, **container):
+        """It takes five seconds to end, in which the test sees the cordon."""
+        name = f"on-{machine.name}"
+        until("the pod is taken", lambda: self.fleet.request("POST", PODS, {"metadata": {"name": name}, "spec": {
+            "nodeName": machine.name, "hostNetwork": True,
+            "containers": [{"name": "a", "image": self.fleet.old.archive(image)["image"], "imagePullPolicy": "Never",
+                            "lifecycle": {"preStop": {"sleep": {"seconds": 5}}}, **container}]}})[0] == 201)
+        until(f"{name} runs", lambda: self.fleet.api("GET", f"{PODS}/{name}")["status"]["phase"] == "Running")
+
+    def drop_programs(self, machine):
+        """After this only the pod has etcd and etcdutl. A netboot brings the archives again."""
+        for archive in machine.root.glob("var/lib/promenade/images/*.tar"):
+            archive.unlink()
+        self.assertFalse(list(machine.root.glob("var/lib/promenade/etcd/programs/*")))
+
+    def test_fleet_follows_its_roles(self):
+        cp1, w1 = self.fleet.machines.values()
+        with self.assertRaises(OSError):  # without a client certificate
+            urllib.request.urlopen(self.publish(w1), context=ssl.create_default_context(cafile=self.folder / "https.crt"))
+        self.start_pod(cp1, "pause")
+        self.start_pod(w1, "busybox", command=["sh", "-c", "trap exit TERM; sleep 9999 & wait"])
+        self.drop_programs(cp1)
+        for machine in (cp1, w1):
+            machine.ask_for(self.fleet.new)
+            machine.role["serial"] += 1
+        self.publish(cp1, key="client.key")
+        self.publish(w1)
+        self.awaits(cp1, "the signature is by no key of the policy")
+        self.awaits(w1, "the update waits")
+        self.assertFalse(cp1.exists(NOTE) or self.is_cordoned(cp1) or self.is_cordoned(w1))
+
+        self.publish(cp1)
+        self.follows(cp1)
+        self.assertRegex(self.told(cp1), f"(?s){BACKUP}.*it reboots.*its turn is over.*workers may follow")
+        self.follows(w1)
+        self.assertFalse(self.fleet.api("GET", LOCK).get("data"))
+
+        # The timer of etcd would wait for ten minutes, and its command for the next backup to be due.
+        shutil.rmtree(cp1.root / "var/lib/promenade/etcd")
+        self.drop_programs(cp1)
+        self.fleet.provision.posted.clear()
+        drop_in = cp1.root / "etc/systemd/system/promenade-etcd.timer.d/soon.conf"
+        drop_in.parent.mkdir()
+        drop_in.write_text("[Timer]\nOnActiveSec=1\nRandomizedDelaySec=0\nAccuracySec=1\n")
+        cp1.call("systemctl", "daemon-reload")
+        self.awaits(cp1, "restored")
+        self.assertRegex(self.told(cp1), BACKUP)
+        for machine in (cp1, w1):
+            self.assertEqual(machine.call("systemctl", "list-units", "--failed", "--no-legend", "promenade-*"), "")
