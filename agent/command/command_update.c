@@ -109,7 +109,7 @@ static int check_again(struct node *node, struct turn *turn, struct err *err)
 	TRY(get_offer(node, &offer, err));
 	if (strcmp(offer.digest, turn->note.role) != 0)
 		return err_set(err, E_NOT_YET, "the role has changed during the drain");
-	return 0;
+	return turn_confirm(turn, &offer.role, err);
 }
 
 /* All that a machine does between getting its turn and its reboot. */

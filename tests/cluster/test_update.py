@@ -107,6 +107,8 @@ class UpdateCase(fleet.FleetCase):
         return [e for e in events if e["node"]["hostname"] == machine.name and text in e["description"]]
 
     def pod(self, name, phase="Running", grace=0, **metadata):
+        until("the namespace has its account", lambda: self.fleet.request(
+            "GET", "/api/v1/namespaces/default/serviceaccounts/default")[0] == 200)
         self.fleet.api("POST", PODS, {"metadata": {"name": name, "labels": {"app": name}, **metadata}, "spec": {
             "nodeName": "w1", "terminationGracePeriodSeconds": grace, "containers": [{"name": "a", "image": "a"}]}})
         self.addCleanup(self.fleet.request, "DELETE", f"{PODS}/{name}?gracePeriodSeconds=0")
@@ -150,8 +152,6 @@ class Turns(UpdateCase):
     def test_3_budget_is_not_forced(self):
         w1, api = self.w1, self.fleet.api
         self.cp1.run("update")
-        until("the namespace has its account", lambda: self.fleet.request(
-            "GET", "/api/v1/namespaces/default/serviceaccounts/default")[0] == 200)
         for name in ("db", "web"):
             self.pod(name)
         self.pod("done", "Succeeded")
@@ -177,6 +177,23 @@ class Turns(UpdateCase):
             self.assertIn(REBOOTS, w1.run("update"))
             self.assertTrue(self.is_cordoned(w1))
             self.assertEqual(pods() & {"db", "done", "static", proxy}, {"done", "static", proxy})
+
+    def test_3_change_during_the_drain(self):
+        w1, api = self.w1, self.fleet.api
+        self.cp1.run("update")
+        for path, change, reason in ((LOCK, {"data": {"pause": "now"}}, "it is the turn of pause;"),
+                                     (LOCK, {"data": {"w1": None, "w2": "worker"}}, "it is the turn of w2;"),
+                                     ("/api/v1/nodes/w1", {"spec": {"unschedulable": False}}, "has uncordoned the node")):
+            with self.subTest(reason), self.rolled(w1):
+                self.pod("slow", grace=600)
+                update = w1.begin("update")
+                until("the eviction", lambda: "deletionTimestamp" in api("GET", PODS + "/slow")["metadata"])
+                api("PATCH", path, change)
+                api("DELETE", PODS + "/slow?gracePeriodSeconds=0")
+                said = w1.finish(update, None)
+                api("PATCH", LOCK, {"data": {"pause": None, "w2": None}})
+                self.assertRegex(said, f"stays as it runs: .*{reason}")
+                self.is_free(w1)
 
     def test_4_dead_machine_holds_the_turn(self):
         """w2 was cordoned by a person, and then boots from its disk."""

@@ -63,6 +63,20 @@ int drain_undo(struct api *api, const char *name, struct err *err)
 	return set_cordon(api, name, false, err);
 }
 
+/* Pods that came after the first list were not evicted; without the cordon any may have come. */
+static int check_cordon(struct api *api, const char *name, struct err *err)
+{
+	json_t *node CLEANUP(json_done) = NULL;
+	char path[128];
+
+	(void)snprintf(path, sizeof(path), "/api/v1/nodes/%s", name);
+	TRY(api_get(api, path, &node, err));
+	if (json_is_true(json_object_get(json_object_get(node, "spec"), "unschedulable")))
+		return 0;
+	return err_set(
+		err, E_NOT_YET, "somebody has uncordoned the node during the drain");
+}
+
 static bool stays(const json_t *pod)
 {
 	const json_t *metadata = json_object_get(pod, "metadata");
@@ -136,7 +150,7 @@ int drain_node(struct env *env, struct api *api, const char *name, unsigned int 
 		else if (drain.left)
 			drain.is_listed = true;
 		else
-			return 0;
+			return check_cordon(api, name, err);
 		if (env->now_ms() >= wait.end_ms)
 			return err_set(err, E_TIMEOUT,
 				"the node is not drained after %u s; make room for its pods, or raise cluster.update.drainSeconds: %s",

@@ -15,7 +15,7 @@
 /* Cordons the node, evicts its pods as far as their PodDisruptionBudgets allow, and waits until
  * they are gone. Those of DaemonSets, static pods and finished ones stay. Blocks up to seconds.
  * The node stays cordoned, also on failure. Errors: E_TIMEOUT naming a pod and what keeps it;
- * those of api_patch(). */
+ * E_NOT_YET if somebody has uncordoned the node meanwhile; those of api_patch(). */
 int drain_node(struct env *env, struct api *api, const char *name, unsigned int seconds,
 	struct err *err) MUST_USE;
 

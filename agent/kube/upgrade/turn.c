@@ -163,15 +163,16 @@ static int take_in_cluster(struct turn *turn, unsigned int at_once, struct err *
 	if (rc < 0)
 		return rc;
 	data = json_object_get(lock, "data");
+	json_object_foreach(data, name, value)
+	{
+		is_shared &= strcmp(json_text_at(data, name), "worker") == 0;
+		if (strcmp(name, turn->role->name) != 0)
+			str_add_item(holders, sizeof(holders), "%s", name);
+	}
 	/* Any node can write a control plane's key, so that this counts only alone. */
 	if (json_object_get(data, turn->role->name) &&
 		(is_shared || json_object_size(data) == 1))
 		return 0;
-	json_object_foreach(data, name, value)
-	{
-		is_shared &= strcmp(json_text_at(data, name), "worker") == 0;
-		str_add_item(holders, sizeof(holders), "%s", name);
-	}
 	if (json_object_size(data) >= (is_shared ? at_once : 1))
 		return err_set(err, E_NOT_YET,
 			"it is the turn of %s; if a machine is gone for good, remove its line by 'kubectl -n kube-system edit configmap " LOCK
@@ -280,6 +281,14 @@ static bool may_have_turn(const struct turn *turn)
 	return turn->note.state != TURN_NONE && turn->note.state != TURN_MISSED;
 }
 
+/* A FleetLock server is not asked: it may be a pod that the drain has just evicted. */
+int turn_confirm(struct turn *turn, const struct role *next, struct err *err)
+{
+	return uses_cluster(turn)
+		       ? take_in_cluster(turn, next->cluster.update.at_once, err)
+		       : 0;
+}
+
 int turn_take(struct turn *turn, const struct role *next, struct err *err)
 {
 	const struct role_update *update = &next->cluster.update;
@@ -299,8 +308,7 @@ int turn_take(struct turn *turn, const struct role *next, struct err *err)
 		call_fleet_lock(turn, "steady-state", err) < 0)
 		return err_wrap(err, "cluster.update.fleetLock");
 	TRY(turn_write(turn, TURN_BEGUN, err));
-	if (uses_cluster(turn))
-		TRY(take_in_cluster(turn, update->at_once, err));
+	TRY(turn_confirm(turn, next, err));
 	rc = *server ? call_fleet_lock(turn, "pre-reboot", err) : 0;
 	return rc > 0 ? err_set(err, E_NOT_YET,
 				"it is the turn of another machine in the group '%s' of the FleetLock server",

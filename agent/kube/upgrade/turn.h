@@ -72,6 +72,10 @@ int turn_make_lock(struct turn *turn, struct err *err) MUST_USE;
  * comes first; those of api_patch() and fetch_small(). */
 int turn_take(struct turn *turn, const struct role *next, struct err *err) MUST_USE;
 
+/* After turn_take(): asks the cluster's lock again, where a person may have paused the turns or
+ * removed the machine's key. Blocks for two calls. Errors: E_NOT_YET; those of api_patch(). */
+int turn_confirm(struct turn *turn, const struct role *next, struct err *err) MUST_USE;
+
 /* Uncordons the node, gives the turn back unless state is TURN_KEPT, and writes the note with that
  * state. May be repeated. Blocks for a few calls. Errors: those of api_patch() and fetch_small();
  * the note stays then. */
