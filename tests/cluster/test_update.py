@@ -195,6 +195,13 @@ class Turns(UpdateCase):
                 self.assertRegex(said, f"stays as it runs: .*{reason}")
                 self.is_free(w1)
 
+    def test_3_pods_too_large_for_one_page(self):
+        self.cp1.run("update")
+        for i in range(18):
+            self.pod(f"large{i}", annotations={"a": "a" * 250000})
+        with self.rolled(self.w1, drainSeconds=30):
+            self.assertIn(REBOOTS, self.w1.run("update"))
+
     def test_4_dead_machine_holds_the_turn(self):
         """w2 was cordoned by a person, and then boots from its disk."""
         cp1, w1, w2 = self.cp1, self.w1, self.w2

@@ -15,7 +15,7 @@
 /* How long a new cluster may take to fill in its roles, namespaces and custom kinds. */
 #define SETTLE_MS 30000U
 
-/* So that a page of large Pods fits into CALL_ANSWER_MAX. */
+/* A page that does not fit into CALL_ANSWER_MAX is asked for again with fewer. */
 #define PAGE_ITEMS 50U
 
 struct api {
@@ -134,6 +134,22 @@ int api_delete(struct api *api, const char *path, struct err *err)
 	return exchange_json(api, &call, NULL, NULL, err);
 }
 
+static int get_page(struct api *api, const char *path, const char *token, json_t **ret,
+	struct err *err)
+{
+	int rc = -E_TOO_BIG;
+
+	for (unsigned int items = PAGE_ITEMS; items && rc == -E_TOO_BIG; items /= 3) {
+		struct buf page CLEANUP(buf_done) = BUF_INIT;
+
+		if (buf_printf(&page, "%s%climit=%u&continue=%s", path,
+			    strchr(path, '?') ? '&' : '?', items, token) < 0)
+			return err_errno(err, ENOMEM, "make the path");
+		rc = api_get(api, page.bytes, ret, err);
+	}
+	return rc;
+}
+
 int api_each(struct api *api, const char *path,
 	int (*visit)(void *context, const json_t *item, struct err *err), void *context,
 	struct err *err)
@@ -142,14 +158,12 @@ int api_each(struct api *api, const char *path,
 	const char *token = "";
 
 	do {
-		struct buf page CLEANUP(buf_done) = BUF_INIT;
+		json_t *page = NULL;
 		const json_t *items;
 
-		if (buf_printf(&page, "%s%climit=%u&continue=%s", path,
-			    strchr(path, '?') ? '&' : '?', PAGE_ITEMS, token) < 0)
-			return err_errno(err, ENOMEM, "make the path");
+		TRY(get_page(api, path, token, &page, err));
 		json_done(&list);
-		TRY(api_get(api, page.bytes, &list, err));
+		list = page;
 		items = json_object_get(list, "items");
 		for (size_t i = 0; i < json_array_size(items); i++)
 			TRY(visit(context, json_array_get(items, i), err));
