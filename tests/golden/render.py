@@ -150,6 +150,8 @@ def case_keys_to_snapshots(folder):
     for name, count in (("cp-02", 2), ("worker-01", 0)):
         with open(f"{folder}/out/roles/{name}.yaml", encoding="utf-8") as file:
             assert file.read().count("s3cret") == count, name
+    status, _, err = render(folder, text=document().replace("name: cp-02", "name: cp-02\n    leave: {}") + more)
+    assert status == 2 and "'cp-02' has 'leave'" in err, err
 
 
 def case_signed(folder):

@@ -284,14 +284,19 @@ static int add_role(struct render *render, const struct cluster_machine *machine
 }
 
 /* All control planes would set their data aside, and wait for a machine that is not there. */
-static int check_recover(const struct cluster_document *document, struct err *err)
+static int check_recover(const struct render *render, struct err *err)
 {
+	const struct cluster_document *document = render->input->document;
 	const char *on = document->shared.recover.on;
 
 	for (size_t i = 0; on && i < document->machine_count; i++)
 		if (document->machines[i].role != ROLE_NODE_WORKER &&
 			strcmp(document->machines[i].name, on) == 0)
-			return 0;
+			return leaves_this(render, &document->machines[i])
+				       ? err_set(err, E_ROLE,
+						 "cluster document: 'recover.on': '%s' has 'leave', and so recovers nothing: take one of the two keys out",
+						 on)
+				       : 0;
 	return on ? err_set(err, E_ROLE,
 			    "cluster document: 'recover.on': no control plane is named '%s': give the name of the one that is to restore the snapshot",
 			    on)
@@ -303,7 +308,7 @@ int render_roles(struct render *render)
 	const struct cluster_document *document = render->input->document;
 	const struct tree_node *node = tree_child(document->tree.root, "machines")->first;
 
-	TRY(check_recover(document, render->err));
+	TRY(check_recover(render, render->err));
 	for (size_t i = 0; i < document->machine_count; i++, node = node->next)
 		TRY(add_role(render, &document->machines[i], node));
 	return 0;
