@@ -73,6 +73,9 @@ static int run_status(
 		all &= print_member(&local, &members->items[i]);
 	if (!all)
 		(void)puts(DOWN_ADVICE);
+	if (listed.count && !etcd_members_by_peer(&listed, local.peer_url))
+		(void)puts(
+			"this machine is no member: boot it by the network to have it join anew");
 	backup_newest(&node->env, &node->role, &backup);
 	if (*backup.path)
 		(void)printf("last backup: %s, %" PRId64 " min old%s\n", backup.path,

@@ -258,6 +258,7 @@ class Three(EtcdCase):
         self.assertRegex(self.show(cp2.run("etcd", "status", status=3)), "(?s)cp1 .* does not answer.*etcd remove NAME")
         self.assertIn("would have no quorum", self.show(cp2.run("etcd", "remove", "cp3", status=3)))
         self.show(cp2.run("etcd", "remove", "cp1"))
+        self.assertIn("this machine is no member", cp1.run("etcd", "status"))
         self.assertIn("the cluster has removed this member", self.show(self.come_back(cp1)))
         self.assertTrue(cp1.exists(f"{ASIDE}/000001/snap/db"))
         self.assertIn("--snapshot-count=9999", cp1.read(POD))
