@@ -523,6 +523,8 @@ ROLE = [
     Key("cluster.recover.url", URL_HTTPS, "url", "Where a snapshot is. Needs `sha256`, and excludes `file`."),
     Key("cluster.recover.sha256", SHA256, "sha256", "The digest of that snapshot."),
     Key("cluster.recover.file", PATH, "file", "A snapshot on the machine `on`, or a copy of etcd's folder *member* there."),
+    Key("cluster.recover.force", BOOL, "force", """
+        Takes data also where they are of a cluster with another CA than that of `caCertHashes`."""),
     Key("cluster.leave", map_with("role_leave", present=True), "leave", """
         Takes the machine out of the cluster that it is in: its member of etcd, its Node, and all keys and data of that
         cluster on its disk. With the action `join` or `bootstrap` it goes on to the role's cluster in the same boot. A

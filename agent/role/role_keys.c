@@ -343,6 +343,7 @@ static const struct field_section map_cluster_recover = {.fields = (const struct
 	{.key = "url", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .offset = offsetof(struct role_recover, url)},
 	{.key = "sha256", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .offset = offsetof(struct role_recover, sha256)},
 	{.key = "file", .type = FIELD_TEXT, .check = value_path, .offset = offsetof(struct role_recover, file)},
+	{.key = "force", .type = FIELD_BOOL, .offset = offsetof(struct role_recover, force)},
 	{.key = NULL}}};
 
 static const struct field_section map_cluster_leave = {.fields = (const struct field[]){

@@ -202,6 +202,7 @@ struct role_recover {
 	char *url; /* cluster.recover.url */
 	char sha256[65]; /* cluster.recover.sha256 */
 	char *file; /* cluster.recover.file */
+	bool force; /* cluster.recover.force */
 };
 
 struct role_leave {

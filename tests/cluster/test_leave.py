@@ -8,7 +8,7 @@ import fleet
 import lab
 import test_update
 from fleet import until
-from test_etcd import MEMBER, POD, EtcdCase
+from test_etcd import BACKUPS, MEMBER, POD, EtcdCase
 
 NODES = "/api/v1/nodes/"
 OF_A_MEMBER = ("etc/kubernetes/*.conf", "etc/kubernetes/*/*", "var/lib/etcd/*", "var/lib/promenade/etcd/*",
@@ -118,6 +118,16 @@ class Leave(LeaveCase):
         self.assertRegex(self.show(self.w2.boot()), "kubectl delete node w2.*only an administrator")
         self.assertTrue(self.has_node("w2"))
         self.assertEqual(self.nodes_of_second(), ["cp3", "w2"])
+
+        # The second cluster is given a backup of the first.
+        self.cp1.run("etcd", "backup")
+        shutil.copy(max((self.cp1.root / BACKUPS).iterdir()), cp3.root / "first.db")
+        cp3.stop()
+        cp3.bring_programs(self.fleet.old, "etcdutl")
+        cp3.role["cluster"]["recover"] = {"id": 1, "on": "cp3", "file": "/first.db"}
+        self.assertRegex(cp3.apply(status=2), "data are as before.*another CA")
+        cp3.role["cluster"]["recover"]["force"] = True
+        cp3.apply()
 
     def test_4_down_to_the_last(self):
         cp1, cp2 = self.cp1, self.cp2

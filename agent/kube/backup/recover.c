@@ -10,6 +10,7 @@
 #include "base/fs.h"
 #include "base/fs_copy.h"
 #include "base/log.h"
+#include "crypto/certificate.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
 #include "kube/backup/backup.h"
@@ -91,6 +92,38 @@ static int mark_data(struct scratch *scratch, struct err *err)
 		return rc;
 	TRY(space_reclaim(scratch->local.client, &scratch->local.urls, err));
 	return etcd_put(scratch->local.client, ASIDE_RECOVERED_KEY, id, err);
+}
+
+/* With another cluster's data the nodes would drop their pods, and run that one's with its Secrets.
+ * Each API server writes its CAs into this ConfigMap. Data in which it is encrypted are taken. */
+static int check_cluster(const struct scratch *scratch, struct err *err)
+{
+	static const char begin[] = "-----BEGIN CERTIFICATE-----",
+			  end[] = "-----END CERTIFICATE-----\n";
+	const struct role_cluster *cluster = &scratch->role->cluster;
+	struct buf map CLEANUP(buf_done) = BUF_INIT;
+	const char *at, *stop;
+	size_t done = 0;
+
+	if (cluster->recover.force || (!cluster->recover.file && !cluster->recover.url))
+		return 0;
+	TRY(etcd_get(scratch->local.client, scratch->local.urls.items[0],
+		"/registry/configmaps/kube-system/extension-apiserver-authentication",
+		&map, err));
+	while ((at = memmem(
+			buf_text(&map) + done, map.len - done, begin, strlen(begin))) &&
+		(stop = memmem(
+			 at, map.len - (size_t)(at - map.bytes), end, strlen(end)))) {
+		stop += strlen(end);
+		if (certificate_pin_check(
+			    &(struct certificate_text){at, (size_t)(stop - at), ""},
+			    &cluster->ca_cert_hashes, &(struct err)ERR_INIT) == 0)
+			return 0;
+		done = (size_t)(stop - map.bytes);
+	}
+	return done ? err_set(err, E_ROLE,
+			      "the snapshot is of a cluster with another CA: name one of this cluster in cluster.recover, or add 'force: true' there if the CA has been replaced")
+		    : 0;
 }
 
 /* For data whose revision scratch has seen. They get to the id times BUMP, whichever earlier
@@ -216,6 +249,7 @@ static int make_data(const struct control_plane *node, struct err *err)
 	TRY(scratch_find_programs(&scratch, err));
 	TRY(restore(config, &scratch, err));
 	TRY(scratch_start(&scratch, WORK_DATA, false, err));
+	TRY(check_cluster(&scratch, err));
 	TRY(mark_data(&scratch, err));
 	TRY(scratch_stop(&scratch, err));
 	TRY(note_id(config, WORK_DATA "/member" ID_FILE, err));
