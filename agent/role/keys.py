@@ -530,7 +530,7 @@ ROLE = [
         cluster on its disk. With the action `join` or `bootstrap` it goes on to the role's cluster in the same boot. A
         machine that may not leave boots as the member that it was."""),
     Key("cluster.leave.caCertHash", CA_HASH.required(), "ca_cert_hash", """
-        The pin of the cluster that is given up. A machine of any other cluster stays there."""),
+        The pin of the cluster that is given up. A machine of any other cluster refuses the role."""),
     Key("cluster.leave.force", BOOL, "force", """
         The machine leaves also where its cluster does not answer, loses its quorum or its endpoint, or ends with it."""),
     Member("cluster", "bool leaves", "this boot takes the machine out of its cluster"),

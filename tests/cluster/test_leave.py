@@ -12,7 +12,8 @@ from test_etcd import BACKUPS, MEMBER, POD, EtcdCase
 
 NODES = "/api/v1/nodes/"
 OF_A_MEMBER = ("etc/kubernetes/*.conf", "etc/kubernetes/*/*", "var/lib/etcd/*", "var/lib/promenade/etcd/*",
-               "var/lib/kubelet/p*", "etc/promenade/cluster", "etc/promenade/control-plane", "etc/promenade/bootstrap")
+               "var/lib/kubelet/p*", "etc/promenade/cluster", "etc/promenade/control-plane", "etc/promenade/bootstrap",
+               "etc/systemd/system/*.wants/promenade-etcd.timer")
 
 
 class LeaveCase(EtcdCase):
@@ -62,16 +63,22 @@ class Leave(LeaveCase):
 
     def test_1_refusals(self):
         cp1, cp2, cp3, w2 = self.cp1, self.cp2, self.cp3, self.w2
-        with w2.other_role():
-            self.leave(w2, caCertHash="sha256:" + "0" * 64)
-            self.assertIn("does not leave", w2.boot())
+        wrong = "sha256:" + "0" * 64
+        self.stays(w2, "names another one", caCertHash=wrong)
         with w2.other_role():
             self.hand_over(w2, "join")
             self.assertIn("until the next one can take it", w2.apply(status=1))
+            w2.role["cluster"]["leave"]["caCertHash"] = wrong
+            self.assertIn("names another one", w2.apply(status=2))
         w2.boot()
         self.assertTrue(self.has_node("w2"))
         self.stays(cp1, "the workers would be cut off")
         cp2.stop()
+        (cp2.root / POD).rename(cp2.root / "etcd.yaml")
+        with cp2.other_role():
+            self.leave(cp2)
+            self.assertIn("put that file back", cp2.apply(status=3))
+        (cp2.root / "etcd.yaml").rename(cp2.root / POD)
         self.stays(cp3, "quorum")
         cp2.start()
         self.write("first")
@@ -143,7 +150,7 @@ class Leave(LeaveCase):
         self.stays(cp1, "it is the last control plane")
         self.assertLessEqual({"first", "alone"}, self.written(cp1))
         self.leave(cp1, force=True)
-        cp1.boot()
+        self.assertNotIn("may still be in etcd", cp1.boot())
         self.is_out(cp1)
 
 

@@ -13,6 +13,7 @@
 #include "formats/url.h"
 #include "kube/api/client.h"
 #include "kube/assets/manifests.h"
+#include "kube/backup/backup.h"
 #include "kube/backup/members.h"
 #include "kube/backup/scratch.h"
 #include "kube/control/bootstrap_record.h"
@@ -37,7 +38,8 @@ static const char *const files[] = {JOIN_KUBELET_CONF, JOIN_BOOTSTRAP_CONF, CLIE
 	"/etc/kubernetes/super-admin.conf", "/etc/kubernetes/controller-manager.conf",
 	"/etc/kubernetes/scheduler.conf", JOIN_WORKER_RECORD_PATH, JOIN_RECORD_PATH,
 	BOOTSTRAP_RECORD_PATH, PROMOTE_PATH, UPGRADE_RECORD_PATH, TURN_NOTE_PATH,
-	ASIDE_RECOVERED_PATH, UPGRADE_ROLE_PATH, CNI_DIR "/10-flannel.conflist"};
+	ASIDE_RECOVERED_PATH, UPGRADE_ROLE_PATH, CNI_DIR "/10-flannel.conflist",
+	"/etc/systemd/system/timers.target.wants/" BACKUP_TIMER};
 
 /* They are emptied, because each may be a file system of its own. The images of the engine stay,
  * and kubelet removes containers that its next cluster does not know. */
@@ -89,17 +91,19 @@ bool leave_has_left(const struct env *env, const struct role *role)
 	       (has_begun || !stays(env, &role->cluster));
 }
 
-void leave_warn(const struct env *env, const struct role *role, struct strlist *warnings)
+/* The rest of such a role is not for a member: it may have no kubelet, or replace its identity. */
+int leave_check_pin(const struct env *env, const struct role *role, struct err *err)
 {
-	char *pin = role->cluster.leave.ca_cert_hash;
-	struct err why = ERR_INIT;
+	char *pin = role->cluster.leave.ca_cert_hash, left[CERTIFICATE_PIN_SIZE + 1];
 
-	if (pin && !stays(env, &role->cluster) &&
-		check_ca(env, &(struct strlist){.items = &pin, .count = 1}, &why) ==
-			-E_TRUST)
-		strlist_printf(warnings,
-			"this machine does not leave, because cluster.leave names another cluster than its own: %s",
-			why.text);
+	if (!pin || stays(env, &role->cluster) ||
+		check_ca(env, &(struct strlist){.items = &pin, .count = 1},
+			&(struct err)ERR_INIT) != -E_TRUST ||
+		(fs_read_line(env->target_fd, LEFT_PATH, left, sizeof(left)) == 0 &&
+			strcmp(left, pin) == 0))
+		return 0;
+	return err_set(err, E_ROLE,
+		"this machine stays in its cluster, because cluster.leave names another one: set its caCertHash to the pin in 'caCertHashes' of the role that it has had");
 }
 
 void leave_places(struct strlist *ret)
@@ -158,6 +162,10 @@ static int leave_etcd(const struct leave *leave, struct strlist *ret, struct err
 	char id[24];
 	int rc;
 
+	if (!fs_exists(env->target_fd, MANIFEST_DIR "/etcd.yaml"))
+		return err_set(err, E_CONFLICT,
+			"it has etcd's data and no '" MANIFEST_DIR
+			"/etcd.yaml': put that file back");
 	TRY(local_etcd_open(env, &local, err));
 	TRY(local_etcd_api_urls(env, &local, ret, err));
 	if (members_is_stale(env))
@@ -252,7 +260,9 @@ static int leave_cluster(
 	const struct leave *leave, struct strlist *warnings, struct err *err)
 {
 	const int fd = leave->env->target_fd;
-	const bool has_etcd = fs_exists(fd, MANIFEST_DIR "/etcd.yaml");
+	const bool has_etcd =
+		fs_exists(fd, MANIFEST_DIR "/etcd.yaml") ||
+		(fs_exists(fd, CLAIM_MEMBER_DIR) && !aside_is_parked(leave->env));
 	const bool force = leave->role->cluster.leave.force;
 	struct strlist servers CLEANUP(strlist_done) = STRLIST_INIT;
 	char name[CERTIFICATE_NAME_MAX + 1] = "NAME";
@@ -261,15 +271,16 @@ static int leave_cluster(
 	if (has_etcd && leave_etcd(leave, &servers, err) < 0) {
 		if (!force)
 			return err->code;
-		strlist_printf(warnings,
-			"its member may still be in etcd ('promenade etcd remove' on another control plane): %s",
-			err->text);
+		if (servers.count != 1)
+			strlist_printf(warnings,
+				"its member may still be in etcd ('promenade etcd remove' on another control plane): %s",
+				err->text);
 	}
-	if (!has_etcd && leave->earlier->cluster.endpoint)
-		TRY(api_endpoints(&leave->earlier->cluster, &servers, err));
 	/* A join has not come so far, or this was the only API server. */
-	if (!fs_exists(fd, CLIENT_NODE) || (has_etcd && servers.count == 1))
+	if (!fs_exists(fd, CLIENT_NODE) || servers.count == 1)
 		return 0;
+	if (!servers.count && leave->earlier->cluster.endpoint)
+		TRY(api_endpoints(&leave->earlier->cluster, &servers, err));
 	rc = leave_api(leave, &servers, name, warnings, err);
 	/* Without its member a control plane has nothing to go back to. */
 	if (rc < 0 && !force && !has_etcd)

@@ -32,9 +32,10 @@ bool leave_has_begun(const struct env *env) MUST_USE;
 /* True when the machine has left the role's cluster, and is in none now. Reads the target. */
 bool leave_has_left(const struct env *env, const struct role *role) MUST_USE;
 
-/* For a leave that is not due: appends a warning where the machine is in a cluster that the role
- * neither gives up nor joins. Reads the target. */
-void leave_warn(const struct env *env, const struct role *role, struct strlist *warnings);
+/* For a leave that is not due. Reads the target. Error: E_ROLE where the machine is in a cluster
+ * that the role neither gives up nor joins, unless it has left the role's one before. */
+int leave_check_pin(
+	const struct env *env, const struct role *role, struct err *err) MUST_USE;
 
 /* Appends the folders that leave_run() empties. */
 void leave_places(struct strlist *ret);

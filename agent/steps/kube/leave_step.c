@@ -14,13 +14,12 @@ static void places(const struct step_context *context UNUSED, struct strlist *re
 }
 
 static int check(struct step_context *context, const struct step *step UNUSED,
-	struct step_report *ret, struct err *err UNUSED)
+	struct step_report *ret, struct err *err)
 {
-	if (leave_is_due(context->env, context->role))
-		strlist_add(&ret->changes,
-			"take this machine out of its cluster, and delete its keys, pods and etcd's data");
-	else
-		leave_warn(context->env, context->role, &ret->warnings);
+	if (!leave_is_due(context->env, context->role))
+		return leave_check_pin(context->env, context->role, err);
+	strlist_add(&ret->changes,
+		"take this machine out of its cluster, and delete its keys, pods and etcd's data");
 	return 0;
 }
 
