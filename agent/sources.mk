@@ -62,7 +62,7 @@ SRC_kube/control := \
 	bootstrap bootstrap_conditions bootstrap_objects bootstrap_program bootstrap_record \
 	bootstrap_servers control_plane control_plane_adopt control_plane_files control_plane_join \
 	control_plane_join_etcd control_plane_join_keys control_plane_renew join_record \
-	promote temporary temporary_child
+	promote self_host temporary temporary_child
 SRC_kube/upgrade := \
 	drain merge rules settle turn upgrade upgrade_check upgrade_objects
 SRC_kube/backup := \
@@ -100,7 +100,7 @@ SRC_serve := \
 	ask ask_explain nodes page pxe rack rack_view screen seal_follow servers site site_artifacts site_boot site_link site_roles site_trust watch
 SRC_command := \
 	command_check command_etcd command_first_boot command_network command_node command_parts command_promote \
-	command_render command_role command_seal command_serve command_settle command_status command_update first_boot_notice main \
+	command_render command_role command_seal command_self_host command_serve command_settle command_status command_update first_boot_notice main \
 	node service uplink
 FOLDERS := \
 	base formats role pid1 crypto model host host/module host/volume host/probe net net/ipv6 net/wire fetch \

@@ -75,6 +75,9 @@ int command_update(const struct options *options) MUST_USE;
  * which member. Blocks. */
 int command_etcd(const struct options *options) MUST_USE;
 
+/* Looks after a self-hosted control plane; options->role may be "prepare". Blocks. */
+int command_self_host(const struct options *options) MUST_USE;
+
 /* Gives the etcd of a control plane that has joined its vote. Blocks. */
 int command_promote(const struct options *options) MUST_USE;
 

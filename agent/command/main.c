@@ -42,6 +42,7 @@ static const struct command commands[] = {
 	{"settle", command_settle, NO_ROLE, {"--root", "--ca"}},
 	{"update", command_update, NO_ROLE, {"--root", "--ca"}},
 	{"etcd", command_etcd, NAME_AND_KEY, {"--root", "--ca"}},
+	{"self-host", command_self_host, NAME_AND_KEY, {"--root", "--ca"}},
 	{"network", command_network, NAME_AND_KEY, {NULL}},
 };
 

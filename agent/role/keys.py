@@ -525,6 +525,9 @@ ROLE = [
     Key("cluster.recover.file", PATH, "file", "A snapshot on the machine `on`, or a copy of etcd's folder *member* there."),
     Key("cluster.recover.force", BOOL, "force", """
         Takes data also where they are of a cluster with another CA than that of `caCertHashes`."""),
+    Key("cluster.selfHosted", BOOL, "self_hosted", """
+        API server, controller manager and scheduler of a control plane run as DaemonSets, which `kubectl` changes. The
+        static pods run from each start of kubelet until those serve, and whenever they do not. Needs Kubernetes 1.22."""),
     Key("cluster.leave", map_with("role_leave", present=True), "leave", """
         Takes the machine out of the cluster that it is in: its member of etcd, its Node, and all keys and data of that
         cluster on its disk. With the action `join` or `bootstrap` it goes on to the role's cluster in the same boot. A
@@ -621,6 +624,7 @@ CLUSTER = [
     *(LikeRole(key, f"shared.{key}", f"cluster.{key}")
       for key in ("networking", "images", "archives", "manifests", "addons", "keys", "timeouts", "update")),
     *(LikeRole(key, f"shared.{key}", f"cluster.{key}") for key in ("backup", "recover")),
+    LikeRole("selfHosted", "shared.self_hosted", "cluster.selfHosted"),
     LikeRole("probes", "shared", "cluster.probes"),
     LikeRole("leases", "shared.leases", "cluster.leases"),
     LikeRole("exposeCAKeys", "shared.expose_ca_keys", "cluster.exposeCAKeys"),

@@ -245,6 +245,7 @@ struct role_cluster {
 	struct role_update update; /* cluster.update */
 	struct role_backup backup; /* cluster.backup */
 	struct role_recover recover; /* cluster.recover */
+	bool self_hosted; /* cluster.selfHosted */
 	struct role_leave leave; /* cluster.leave */
 	bool leaves; /* this boot takes the machine out of its cluster */
 	unsigned int probe_factor; /* cluster.probes.factor */

@@ -11,6 +11,7 @@
 #include "base/fs.h"
 #include "fetch/fetch.h"
 #include "kube/backup/backup.h"
+#include "kube/control/self_host.h"
 #include "steps/edit/trial.h"
 #include "steps/edit/unit_file.h"
 #include "steps/kube/cluster_parts.h"
@@ -66,6 +67,11 @@ static bool has_etcd(const struct role *role)
 	       cluster_is_control_plane(&role->cluster);
 }
 
+static bool is_self_hosted(const struct role *role)
+{
+	return has_etcd(role) && role->cluster.self_hosted;
+}
+
 /* At the first boot of an image systemd disables what the presets of Fedora, RHEL and others do
  * not name (systemd.preset(5)). */
 static void add_preset(const struct role *role, struct edits *ret)
@@ -78,6 +84,8 @@ static void add_preset(const struct role *role, struct edits *ret)
 		buf_add_str(&text, "enable " UPDATE_TIMER "\n");
 	if (has_etcd(role))
 		buf_add_str(&text, "enable " BACKUP_TIMER "\n");
+	if (is_self_hosted(role))
+		buf_add_str(&text, "enable " SELF_HOST_TIMER "\n");
 	if (node->engine != ROLE_ENGINE_NONE)
 		buf_printf(&text, "enable %s.service\n",
 			node->engine == ROLE_ENGINE_DOCKER ? "docker" : "containerd");
@@ -131,36 +139,89 @@ static void add_unit(const struct step_context *context, struct edits *ret)
 		ret, TRIAL_CA, &ca, 0644, "who vouches for the receiver of its events");
 }
 
+/* A file of a unit, or with "../" a link to one. */
+struct unit_text {
+	const char *path, *text, *why;
+};
+
 /* Each hour, so that a database that fills is seen in time; the command knows when a backup is
  * due. It yields the processor and the disk to etcd. */
-static void add_etcd_timer(struct edits *ret)
-{
-	struct buf unit CLEANUP(buf_done) = BUF_INIT, timer CLEANUP(buf_done) = BUF_INIT;
+static const struct unit_text etcd_units[] = {
+	{UNIT_DIR "/promenade-etcd.service",
+		"[Unit]\n"
+		"Description=Space and backups of etcd\n"
+		"Documentation=man:promenade(8)\n"
+		"\n"
+		"[Service]\n"
+		"Type=oneshot\n"
+		"ExecStart=" AGENT_PATH " etcd watch\n"
+		"Nice=10\n"
+		"IOSchedulingPriority=7\n",
+		"looks after etcd"},
+	{UNIT_DIR "/" BACKUP_TIMER,
+		"[Unit]\n"
+		"Description=Space and backups of etcd, each hour\n"
+		"\n"
+		"[Timer]\n"
+		"OnActiveSec=10min\n"
+		"OnUnitActiveSec=55min\n"
+		"RandomizedDelaySec=5min\n"
+		"\n"
+		"[Install]\n"
+		"WantedBy=timers.target\n",
+		"each hour"},
+	{UNIT_DIR "/timers.target.wants/" BACKUP_TIMER, "../" BACKUP_TIMER,
+		"started at each boot"},
+	{NULL, NULL, NULL}};
 
-	buf_add_str(&unit, "[Unit]\n"
-			   "Description=Space and backups of etcd\n"
-			   "Documentation=man:promenade(8)\n"
-			   "\n"
-			   "[Service]\n"
-			   "Type=oneshot\n"
-			   "ExecStart=" AGENT_PATH " etcd watch\n"
-			   "Nice=10\n"
-			   "IOSchedulingPriority=7\n");
-	buf_add_str(&timer, "[Unit]\n"
-			    "Description=Space and backups of etcd, each hour\n"
-			    "\n"
-			    "[Timer]\n"
-			    "OnActiveSec=10min\n"
-			    "OnUnitActiveSec=55min\n"
-			    "RandomizedDelaySec=5min\n"
-			    "\n"
-			    "[Install]\n"
-			    "WantedBy=timers.target\n");
-	edits_add_file(
-		ret, UNIT_DIR "/promenade-etcd.service", &unit, 0644, "looks after etcd");
-	edits_add_file(ret, UNIT_DIR "/" BACKUP_TIMER, &timer, 0644, "each hour");
-	edits_add_link(ret, UNIT_DIR "/timers.target.wants/" BACKUP_TIMER,
-		"../" BACKUP_TIMER, "started at each boot");
+/* kubelet starts also where its command fails, and the timer then finds the ports silent. */
+static const struct unit_text self_host_units[] = {
+	{UNIT_DIR "/kubelet.service.d/30-promenade-self-host.conf",
+		"[Service]\n"
+		"ExecStartPre=-" AGENT_PATH " self-host prepare\n",
+		"the static pods come back before kubelet starts"},
+	{UNIT_DIR "/promenade-self-host.service",
+		"[Unit]\n"
+		"Description=Static pods of the self-hosted control plane\n"
+		"Documentation=man:promenade(8)\n"
+		"\n"
+		"[Service]\n"
+		"Type=oneshot\n"
+		"ExecStart=" AGENT_PATH " self-host\n"
+		"SyslogLevel=notice\n"
+		"LogLevelMax=notice\n",
+		"has them step aside and come back"},
+	{UNIT_DIR "/" SELF_HOST_TIMER,
+		"[Unit]\n"
+		"Description=Static pods of the self-hosted control plane, twice a minute\n"
+		"\n"
+		"[Timer]\n"
+		"OnActiveSec=30\n"
+		"OnUnitInactiveSec=30\n"
+		"AccuracySec=1\n"
+		"\n"
+		"[Install]\n"
+		"WantedBy=timers.target\n",
+		"twice a minute"},
+	{UNIT_DIR "/timers.target.wants/" SELF_HOST_TIMER, "../" SELF_HOST_TIMER,
+		"started at each boot"},
+	{NULL, NULL, NULL}};
+
+/* Step leftovers does not ask this step for its files, so it removes them itself. */
+static void add_units(const struct env *env, const struct unit_text *units,
+	bool is_wanted, struct edits *ret)
+{
+	struct stat st;
+
+	for (; units->path; units++) {
+		if (is_wanted && str_has_prefix(units->text, "../"))
+			edits_add_link(ret, units->path, units->text, units->why);
+		else if (is_wanted)
+			edits_add_text(ret, units->path, units->text, units->why);
+		else if (fs_stat(env->target_fd, units->path, false, &st) == 0)
+			edits_add_absent(
+				ret, units->path, "the role no longer asks for it");
+	}
 }
 
 static int agent_compute(struct step_context *context, struct edits *ret, struct err *err)
@@ -172,8 +233,8 @@ static int agent_compute(struct step_context *context, struct edits *ret, struct
 	TRY(env_read_program(context->env, &bytes, err));
 	edits_add_file(ret, AGENT_PATH, &bytes, 0755, "the running agent");
 	add_unit(context, ret);
-	if (has_etcd(context->role))
-		add_etcd_timer(ret);
+	add_units(context->env, etcd_units, has_etcd(context->role), ret);
+	add_units(context->env, self_host_units, is_self_hosted(context->role), ret);
 	return 0;
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/fs.h"
 #include "kube/backup/backup.h"
+#include "kube/control/self_host.h"
 #include "kube/images/image_archive.h"
 #include "kube/control/promote.h"
 #include "kube/upgrade/settle.h"
@@ -24,7 +25,7 @@
 #include "steps/time.h"
 
 /* Beside the role's units. */
-#define OWN_SERVICES 10
+#define OWN_SERVICES 11
 
 /* A unit and the file that it reads when it starts. */
 struct service {
@@ -111,6 +112,8 @@ static int list_services(
 		add_running(ret, UPDATE_TIMER, NULL);
 	if (fs_exists(env->target_fd, "/etc/systemd/system/" BACKUP_TIMER))
 		add_service(ret, BACKUP_TIMER, NULL);
+	if (context->role->cluster.self_hosted)
+		add_service(ret, SELF_HOST_TIMER, NULL);
 	if (has_kubelet(env))
 		add_running(ret, "kubelet.service", "/var/lib/kubelet/config.yaml");
 	return 0;

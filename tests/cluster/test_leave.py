@@ -13,7 +13,7 @@ from test_etcd import BACKUPS, MEMBER, POD, EtcdCase
 NODES = "/api/v1/nodes/"
 OF_A_MEMBER = ("etc/kubernetes/*.conf", "etc/kubernetes/*/*", "var/lib/etcd/*", "var/lib/promenade/etcd/*",
                "var/lib/kubelet/p*", "etc/promenade/cluster", "etc/promenade/control-plane", "etc/promenade/bootstrap",
-               "etc/systemd/system/*.wants/promenade-etcd.timer")
+               "etc/systemd/system/**/*.timer")
 
 
 class LeaveCase(EtcdCase):

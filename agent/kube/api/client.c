@@ -43,6 +43,17 @@ void client_done(struct client *client)
 	strlist_done(&client->urls);
 }
 
+int client_ask_health(struct env *env, char *url, struct err *err)
+{
+	const struct strlist urls = {.items = &url, .count = 1};
+	const struct call_config config = {
+		.endpoints = &urls, .unverified = true, .limits = CALL_LIMITS_ONCE};
+	struct api *api CLEANUP(api_free) = NULL;
+
+	TRY(api_new(env, &config, &api, err));
+	return api_get(api, "/healthz", NULL, err);
+}
+
 int client_version_at(struct env *env, const char *path, char *url,
 	char version[API_VERSION_SIZE], struct err *err)
 {

@@ -27,6 +27,10 @@ int client_open(struct env *env, const char *path, char *const *urls, size_t cou
 /* Wipes and frees; takes one that is all zero. */
 void client_done(struct client *client);
 
+/* Succeeds when the controller manager or scheduler at url says that it is healthy. It is not
+ * verified, for both make their own certificates. Blocks up to 10 s. Errors: those of api_get(). */
+int client_ask_health(struct env *env, char *url, struct err *err) MUST_USE;
+
 /* The version of the API server at url, as api_get_version() gives it. Blocks up to 10 s.
  * Errors: those of client_open() and api_get_version(). */
 int client_version_at(struct env *env, const char *path, char *url,

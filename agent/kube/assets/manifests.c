@@ -23,6 +23,14 @@ const char *component_name(enum component component)
 	return names[component];
 }
 
+const char *manifest_path(
+	enum component component, bool is_aside, char ret[MANIFEST_PATH_SIZE])
+{
+	(void)snprintf(ret, MANIFEST_PATH_SIZE, MANIFEST_DIR "/%s%s.yaml",
+		is_aside ? "." : "", names[component]);
+	return ret;
+}
+
 json_t *manifest_container(const json_t *pod)
 {
 	return json_array_get(
@@ -81,10 +89,14 @@ int manifest_read(int dirfd, const char *top, enum component component, json_t *
 	struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	char path[160];
+	char path[160], usual[160], own[MANIFEST_PATH_SIZE];
 
 	(void)snprintf(
-		path, sizeof(path), "%s" MANIFEST_DIR "/%s.yaml", top, names[component]);
+		path, sizeof(path), "%s%s", top, manifest_path(component, true, own));
+	(void)snprintf(
+		usual, sizeof(usual), "%s%s", top, manifest_path(component, false, own));
+	if (fs_exists(dirfd, usual) || !fs_exists(dirfd, path))
+		(void)str_copy(path, sizeof(path), usual);
 	TRY(fs_read(dirfd, path, FS_TEXT_MAX, &text, err));
 	return yaml_read(buf_text(&text), text.len, path, ret, err);
 }

@@ -24,8 +24,15 @@ enum component {
 };
 
 /* "etcd", "kube-apiserver", ...: name of the pod, its program and its file. Static
- * storage. / */
+ * storage. */
 const char *component_name(enum component component) MUST_USE;
+
+#define MANIFEST_PATH_SIZE 64
+
+/* Writes the path of a static pod's file to ret, and returns ret. is_aside: the one under which
+ * kubelet ignores it (kube/control/self_host.h). */
+const char *manifest_path(
+	enum component component, bool is_aside, char ret[MANIFEST_PATH_SIZE]);
 
 /* Appends the file that kubelet reads, /etc/kubernetes/manifests/NAME.yaml. params are
  * finished and have node_name and advertise_address. Errors: E_BUG, -ENOMEM. */
@@ -37,7 +44,7 @@ int manifest_make(const struct cluster_params *params, enum component component,
 	json_t **ret, struct err *err) MUST_USE;
 
 /* Reads the static pod that is in MANIFEST_DIR beneath the folder top ("": the root) of dirfd,
- * whoever wrote it. Caller json_decref()s. Errors: E_FORMAT, errno. */
+ * whoever wrote it, also one that has stepped aside. Caller json_decref()s. Errors: E_FORMAT, errno. */
 int manifest_read(int dirfd, const char *top, enum component component, json_t **ret,
 	struct err *err) MUST_USE;
 

@@ -15,7 +15,7 @@
 
 #define MANIFESTS_DIR BOOTSTRAP_WORK_DIR "/manifests"
 #define MANIFEST_BYTES_MAX (16U * 1024U * 1024U)
-#define MANIFEST_PATH_SIZE (sizeof(MANIFESTS_DIR) + 72)
+#define FURTHER_PATH_SIZE (sizeof(MANIFESTS_DIR) + 72)
 
 /* Other manifests may need these, whatever their order in the role. */
 static bool comes_first(const json_t *object)
@@ -26,14 +26,14 @@ static bool comes_first(const json_t *object)
 	       strcmp(kind, "CustomResourceDefinition") == 0;
 }
 
-static void manifest_path(const struct role_archive *from, char path[MANIFEST_PATH_SIZE])
+static void further_path(const struct role_archive *from, char path[FURTHER_PATH_SIZE])
 {
 	(void)snprintf(
-		path, MANIFEST_PATH_SIZE, MANIFESTS_DIR "/%s.yaml", from->source.sha256);
+		path, FURTHER_PATH_SIZE, MANIFESTS_DIR "/%s.yaml", from->source.sha256);
 }
 
 struct manifest_file {
-	char path[MANIFEST_PATH_SIZE];
+	char path[FURTHER_PATH_SIZE];
 };
 
 /* Fetches the role's manifests, each bound to the role by its SHA-256. */
@@ -47,7 +47,7 @@ static int fetch_manifests(struct bootstrap *bootstrap, struct err *err)
 	int rc;
 
 	for (size_t i = 0; artifacts && files && i < count; i++) {
-		manifest_path(&cluster->manifests[i], files[i].path);
+		further_path(&cluster->manifests[i], files[i].path);
 		artifacts[i] = (struct artifact){.kind = ARTIFACT_FILE,
 			.url = cluster->manifests[i].source.url,
 			.sha256 = cluster->manifests[i].source.sha256,
@@ -67,9 +67,9 @@ static int read_manifest(const struct env *env, const struct role_archive *from,
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	json_t *found CLEANUP(json_done) = NULL;
-	char path[MANIFEST_PATH_SIZE];
+	char path[FURTHER_PATH_SIZE];
 
-	manifest_path(from, path);
+	further_path(from, path);
 	TRY(fs_read(env->target_fd, path, MANIFEST_BYTES_MAX, &text, err));
 	TRY(yaml_read_all(buf_text(&text), text.len, from->source.url, &found, err));
 	if (json_array_extend(objects, found) < 0)

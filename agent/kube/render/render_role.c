@@ -25,8 +25,8 @@ static const char *const shared_keys[] = {"endpoints", "networking", "images", "
 	"manifests", "addons", "keys", "timeouts", "probes", "leases", "exposeCAKeys",
 	"update"};
 
-/* Their URLs may have a key to all Secrets, which is not for workers. */
-static const char *const etcd_keys[] = {"backup", "recover"};
+/* Those for control planes alone. A URL of the first two may have a key to all Secrets. */
+static const char *const control_plane_keys[] = {"backup", "recover", "selfHosted"};
 
 /* Changes into by the entries of from: maps key by key, all else as a whole, and so is a
  * disk, whose keys exclude each other. Depth is the document's. */
@@ -123,8 +123,9 @@ static int fill_cluster(const struct render *render,
 	for (size_t i = 0; i < ARRAY_LEN(shared_keys); i++)
 		TRY(copy_entry(cluster, document->tree.root, shared_keys[i]));
 	if (machine->role != ROLE_NODE_WORKER) {
-		for (size_t i = 0; i < ARRAY_LEN(etcd_keys); i++)
-			TRY(copy_entry(cluster, document->tree.root, etcd_keys[i]));
+		for (size_t i = 0; i < ARRAY_LEN(control_plane_keys); i++)
+			TRY(copy_entry(
+				cluster, document->tree.root, control_plane_keys[i]));
 		TRY(add_other_servers(document, machine, cluster));
 	}
 	TRY(copy_entry(cluster, node, "archives")); /* in place of the document's */

@@ -129,16 +129,9 @@ static int look_at_node(struct env *env, const struct role *role,
 	return judge_node(env, node, record, err);
 }
 
-/* Both have a certificate of their own making, and tell everybody of their health. */
 static int look_at_server(struct env *env, const char *name, char *url, struct err *err)
 {
-	const struct strlist urls = {.items = &url, .count = 1};
-	const struct call_config config = {
-		.endpoints = &urls, .unverified = true, .limits = CALL_LIMITS_ONCE};
-	struct api *api CLEANUP(api_free) = NULL;
-
-	TRY(api_new(env, &config, &api, err));
-	return api_get(api, "/healthz", NULL, err) < 0 ? err_wrap(err, "%s", name) : 0;
+	return client_ask_health(env, url, err) < 0 ? err_wrap(err, "%s", name) : 0;
 }
 
 static int look_at_etcd(const struct local_etcd *local,

@@ -165,10 +165,9 @@ static int upgrade_pod(const struct env *env, const struct cluster_params params
 	json_t *before CLEANUP(json_done) = NULL, *after CLEANUP(json_done) = NULL;
 	json_t *found CLEANUP(json_done) = NULL, *pod CLEANUP(json_done) = NULL;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	char path[128];
+	char path[MANIFEST_PATH_SIZE];
 
-	(void)snprintf(
-		path, sizeof(path), MANIFEST_DIR "/%s.yaml", component_name(component));
+	(void)manifest_path(component, false, path);
 	TRY(manifest_make(&params[0], component, &before, err));
 	TRY(manifest_make(&params[1], component, &after, err));
 	TRY(manifest_read(env->target_fd, UPGRADE_FILES, component, &found, err));

@@ -19,6 +19,7 @@
 #include "kube/control/bootstrap.h"
 #include "kube/control/bootstrap_record.h"
 #include "kube/control/control_plane_join.h"
+#include "kube/control/self_host.h"
 #include "kube/etcd/aside.h"
 #include "kube/etcd/claim.h"
 #include "kube/etcd/local_etcd.h"
@@ -202,11 +203,19 @@ static void check_database(const struct env *env, struct strlist *ret_warnings)
 			record_path(env));
 }
 
+/* While the role has selfHosted, kubelet's unit does that. */
+static bool ends_self_hosting(const struct control_plane_config *config)
+{
+	return !config->role->cluster.self_hosted && self_host_is_aside(config->env);
+}
+
 /* For a machine that is a control plane. */
 static int check_member(const struct control_plane_config *config,
 	struct step_report *ret, struct err *err)
 {
 	check_database(config->env, &ret->warnings);
+	if (ends_self_hosting(config))
+		strlist_add(&ret->changes, "bring the static pods back for good");
 	if (members_is_stale(config->env))
 		strlist_add(&ret->changes,
 			"set etcd's data aside and join anew: the cluster has removed this member, or it has lost its data as a learner");
@@ -273,6 +282,8 @@ int cluster_control_plane_apply(struct step_context *context, struct err *err)
 	int rc;
 
 	TRY(make_config(context, &config, &address, err));
+	if (ends_self_hosting(&config))
+		TRY(self_host_restore(context->env, err));
 	if (control_plane_is_adoptable(&config))
 		TRY(control_plane_adopt(&config, err));
 	if (would_begin_empty(config.env))

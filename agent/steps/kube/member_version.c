@@ -14,6 +14,7 @@
 #include "kube/backup/recover.h"
 #include "kube/control/bootstrap_record.h"
 #include "kube/control/join_record.h"
+#include "kube/control/self_host.h"
 #include "kube/etcd/aside.h"
 #include "kube/etcd/local_etcd.h"
 #include "kube/images/image_archive.h"
@@ -23,7 +24,6 @@
 #include "steps/kube/cluster_parts.h"
 #include "steps/kube/kubelet_parts.h"
 
-#define API_SERVER_PATH MANIFEST_DIR "/kube-apiserver.yaml"
 #define API_SERVER_IMAGE "/kube-apiserver:v"
 
 /* The machine as a member of its cluster. */
@@ -61,10 +61,15 @@ static bool find_member(struct env *env, const struct role *role, struct member 
 	json_t *etcd CLEANUP(json_done) = NULL;
 	const size_t size = sizeof(version->kubernetes);
 	const char *image = NULL;
+	char path[MANIFEST_PATH_SIZE];
 	unsigned int minor, patch;
 
 	version_read_earlier(env, &ret->earlier);
-	if (fs_read(env->target_fd, API_SERVER_PATH, FS_TEXT_MAX, &text, NULL) == 0)
+	for (int is_aside = 0; is_aside < 2 && !text.len; is_aside++)
+		IGNORE_RESULT(fs_read(env->target_fd,
+			manifest_path(COMPONENT_API_SERVER, is_aside, path), FS_TEXT_MAX,
+			&text, NULL));
+	if (text.len)
 		image = strstr(buf_text(&text), API_SERVER_IMAGE);
 	ret->control_plane = text.len ||
 			     fs_exists(env->target_fd, BOOTSTRAP_RECORD_PATH) ||
@@ -498,5 +503,6 @@ int version_begin(
 	if (paths.failed)
 		return err_errno(err, ENOMEM, "list what the upgrade replaces");
 	TRY(settle_install(env, err));
+	TRY(self_host_restore(env, err));
 	return upgrade_begin(env, &paths, &record, err);
 }
