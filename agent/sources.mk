@@ -92,7 +92,8 @@ SRC_steps/network := \
 	network network_ifupdown network_os network_os_ifupdown network_os_address network_os_link \
 	network_map network_map_adopt network_map_aside network_map_write network_os_netplan
 SRC_steps/kube := \
-	cluster cluster_control_plane kubelet kubelet_unit leave_step member_version node_ip update_source upgrade_steps
+	cluster cluster_control_plane kubelet kubelet_unit leave_step member_version node_ip update_source upgrade_steps \
+	virtual_address
 SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network \
 	boot_options boot_role

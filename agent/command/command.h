@@ -75,6 +75,9 @@ int command_update(const struct options *options) MUST_USE;
  * which member. Blocks. */
 int command_etcd(const struct options *options) MUST_USE;
 
+/* Exits with 0 when the API server of this machine is ready. Blocks up to 10 s. */
+int command_ready(const struct options *options) MUST_USE;
+
 /* Looks after a self-hosted control plane; options->role may be "prepare". Blocks. */
 int command_self_host(const struct options *options) MUST_USE;
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* `promenade self-host`: run by a timer, and before kubelet starts (kube/control/self_host.h). */
+/* `promenade self-host`, run by a timer and before kubelet starts (kube/control/self_host.h), and
+ * `promenade ready`, run by keepalived. */
 #include <string.h>
 
 #include "base/log.h"
@@ -33,6 +34,17 @@ static int tend(
 	if (rc < 0)
 		log_event(LOG_LEVEL_WARN, service->step, "warn",
 			"%s; the timer tries again", err->text);
+	return 0;
+}
+
+int command_ready(const struct options *options)
+{
+	struct env env CLEANUP(env_done) = {.run_fd = -1, .target_fd = -1};
+	struct err err = ERR_INIT;
+
+	if (env_init(&env, &err) < 0 || env_set_target(&env, options->root, &err) < 0 ||
+		self_host_ask_ready(&env, &err) < 0)
+		return command_fail(&err);
 	return 0;
 }
 

@@ -43,6 +43,7 @@ static const struct command commands[] = {
 	{"update", command_update, NO_ROLE, {"--root", "--ca"}},
 	{"etcd", command_etcd, NAME_AND_KEY, {"--root", "--ca"}},
 	{"self-host", command_self_host, NAME_AND_KEY, {"--root", "--ca"}},
+	{"ready", command_ready, NO_ROLE, {"--root"}},
 	{"network", command_network, NAME_AND_KEY, {NULL}},
 };
 

@@ -34,6 +34,7 @@ static const char *const kind_names[STEP_KIND_COUNT] = {
 	[STEP_KIND_FILES] = "files",
 	[STEP_KIND_UNITS] = "units",
 	[STEP_KIND_HOSTNAME] = "hostname",
+	[STEP_KIND_ADDRESS] = "address",
 	[STEP_KIND_SYSCTL] = "sysctl",
 	[STEP_KIND_TIME] = "time",
 	[STEP_KIND_STATE] = "state",
@@ -258,6 +259,10 @@ static void add_os_files(
 	if (node->unit_count)
 		add_step(plan, STEP_KIND_UNITS, "%zu unit(s)", node->unit_count);
 	add_step(plan, STEP_KIND_HOSTNAME, "%s", role->name);
+	if (role->cluster.virtual_address.address &&
+		role->cluster.action != ROLE_CLUSTER_NONE)
+		add_step(plan, STEP_KIND_ADDRESS, "%s, by keepalived",
+			role->cluster.virtual_address.address);
 	add_step(plan, STEP_KIND_SYSCTL, "%s%zu key(s), %zu module(s) of the role",
 		node->engine != ROLE_ENGINE_NONE ? "what pods need, and " : "",
 		node->sysctl.count, node->modules_load.count);

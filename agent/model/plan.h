@@ -43,6 +43,7 @@ enum step_kind {
 	STEP_KIND_FILES,
 	STEP_KIND_UNITS,
 	STEP_KIND_HOSTNAME,
+	STEP_KIND_ADDRESS,
 	STEP_KIND_SYSCTL,    /* and modules-load */
 	STEP_KIND_TIME,      /* the time client of the OS */
 	STEP_KIND_CLUSTER,   /* bootstrap or join */

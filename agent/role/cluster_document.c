@@ -63,6 +63,12 @@ static void check_machines(const struct tree_node *machines,
 
 		check_machine(node, machine, mistakes);
 		check_match(machines, document, i, mistakes);
+		if ((document->resolve_endpoint ||
+			    document->shared.virtual_address.address) &&
+			machine->role == ROLE_NODE_CONTROL_PLANE &&
+			!tree_child(node, "advertiseAddress"))
+			role_mistake_add(mistakes, node->place,
+				"'advertiseAddress' is missing: with 'resolveEndpoint' or 'virtualAddress' each control plane needs it");
 		if (machine->bootstrap && first)
 			role_mistake_add(mistakes,
 				tree_child(node, "bootstrap")->key_place,

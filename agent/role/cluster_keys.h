@@ -45,6 +45,7 @@ struct cluster_document {
 	char *endpoint; /* endpoint */
 	struct strlist endpoints; /* endpoints */
 	struct role_cluster shared; /* what all machines have in section cluster of their roles */
+	bool resolve_endpoint; /* resolveEndpoint */
 	char *credentials_url; /* credentials.url */
 	unsigned int credential_hours; /* validity.credentialHours */
 	unsigned int role_days; /* validity.roleDays */

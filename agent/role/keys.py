@@ -372,6 +372,9 @@ ROLE = [
     Key("node.kubelet", map_with("role_kubelet", present=True), "kubelet", """
         The unit and the configuration of kubelet. Default: neither is written."""),
     Key("node.kubelet.binary", WORD_PATH.required(), "binary", "Where kubelet is."),
+    Key("node.kubelet.image", IMAGE, "image", """
+        An image of `cluster.archives` whose program *kubelet* is put at `binary`, so that one archive brings all programs
+        of a version. kubelet runs on the OS, not in a container."""),
     Key("node.kubelet.clusterDomain", DNS_NAME.default("cluster.local"), "cluster_domain", """
         DNS domain of the cluster."""),
     Key("node.kubelet.clusterDNS", list_of(ADDRESS, 3), "cluster_dns", "Addresses of the cluster's DNS."),
@@ -430,6 +433,18 @@ ROLE = [
         The API server, as the node will use it. Required to join or bootstrap."""),
     Key("cluster.endpoints", list_of(ENDPOINT, 16), "endpoints", """
         Further API servers, which are asked where `endpoint` does not answer."""),
+    Key("cluster.controlPlanes", list_of(ADDRESS, 16), "control_planes", """
+        The addresses of all control planes, for a cluster without a load balancer. The machine resolves the name of
+        `endpoint` to them by its */etc/hosts*, and its clients take the next one where one does not answer. `endpoint` must
+        have a name, and port 6443."""),
+    Key("cluster.virtualAddress", map_with("role_virtual_address"), "virtual_address", """
+        One address of the API for people and tools outside. A control plane whose API server is ready has it, by the
+        keepalived of the installed OS. Only for control planes with `advertiseAddress`, which are on one link. They speak
+        VRRP with those of `controlPlanes`, and without that key by multicast."""),
+    Key("cluster.virtualAddress.address", ADDRESS.required(), "address", """
+        A free address of that link, of the family of `advertiseAddress`. The API server's certificate gets it."""),
+    Key("cluster.virtualAddress.routerId", number(1, 255).default(64), "router_id", """
+        The number of VRRP, which nothing else on the link may use."""),
     Key("cluster.caCertHashes", list_of(CA_HASH, 8), "ca_cert_hashes", """
         Pins of the cluster's CA, as kubeadm prints them. At least one is required to join or bootstrap."""),
     Key("cluster.credential", map_with(), None, """
@@ -624,6 +639,10 @@ CLUSTER = [
     *(LikeRole(key, f"shared.{key}", f"cluster.{key}")
       for key in ("networking", "images", "archives", "manifests", "addons", "keys", "timeouts", "update")),
     *(LikeRole(key, f"shared.{key}", f"cluster.{key}") for key in ("backup", "recover")),
+    Key("resolveEndpoint", BOOL, "resolve_endpoint", """
+        All machines resolve the name of `endpoint` to the `advertiseAddress` of all control planes, so that the cluster needs
+        no load balancer: `cluster.controlPlanes` of their roles."""),
+    LikeRole("virtualAddress", "shared.virtual_address", "cluster.virtualAddress"),
     LikeRole("selfHosted", "shared.self_hosted", "cluster.selfHosted"),
     LikeRole("probes", "shared", "cluster.probes"),
     LikeRole("leases", "shared.leases", "cluster.leases"),

@@ -385,6 +385,46 @@ void role_check_leases(const struct tree_node *node, const struct role_leases *l
 			"'leases': renewDeadlineSeconds must be greater than 1.2 times retryPeriodSeconds");
 }
 
+static void check_one_address(const struct checker *checker)
+{
+	const struct role_cluster *cluster = &checker->role->cluster;
+	const char *address = cluster->virtual_address.address,
+		   *own = cluster->advertise_address;
+	const char *host =
+		cluster->endpoint ? cluster->endpoint + strlen("https://") : NULL;
+
+	if (host && (*host == '[' || !host[strspn(host, "0123456789.:")] ||
+			    !str_has_suffix(host, ":6443")))
+		forbid(checker, "cluster.controlPlanes",
+			"only with an 'endpoint' that has a name and port 6443, such as https://api.lab.internal:6443");
+	if (!address)
+		return;
+	if (cluster->role != ROLE_NODE_CONTROL_PLANE || !own ||
+		!checker->role->node.install_agent)
+		forbid(checker, "cluster.virtualAddress",
+			"only for a control plane with 'advertiseAddress', and with the agent installed");
+	else if (!strchr(address, ':') != !strchr(own, ':') ||
+		 strcmp(address, own) == 0 ||
+		 strlist_has(&cluster->control_planes, address))
+		forbid(checker, "cluster.virtualAddress",
+			"it must be of the family of 'advertiseAddress', and no machine's own");
+}
+
+static void check_kubelet_image(const struct checker *checker)
+{
+	const struct role *role = checker->role;
+	const char *binary = role->node.kubelet.binary;
+
+	if (!role->cluster.archive_count)
+		forbid(checker, "node.kubelet.image",
+			"only with 'cluster.archives', which must hold it: the agent pulls no image");
+	for (size_t i = 0; binary && i < role->artifact_count; i++)
+		if (role->artifacts[i].path &&
+			str_is_beneath(binary, role->artifacts[i].path))
+			forbid(checker, "node.kubelet.image",
+				"an artifact brings 'binary' too; take one of them out");
+}
+
 static void check_cluster(const struct checker *checker)
 {
 	const struct role_cluster *cluster = &checker->role->cluster;
@@ -401,8 +441,10 @@ static void check_cluster(const struct checker *checker)
 	} else {
 		forbid(checker, "cluster.recover.sha256", "only with 'url'");
 	}
+	check_kubelet_image(checker);
 	if (cluster->action == ROLE_CLUSTER_NONE)
 		return;
+	check_one_address(checker);
 	if (cluster->leave.ca_cert_hash &&
 		role_has_pin(cluster, cluster->leave.ca_cert_hash))
 		forbid(checker, "cluster.leave",

@@ -122,6 +122,7 @@ static const struct field_section map_node_units = {.fields = (const struct fiel
 
 static const struct field_section map_node_kubelet = {.fields = (const struct field[]){
 	{.key = "binary", .type = FIELD_TEXT, .check = value_word_path, .required = true, .offset = offsetof(struct role_kubelet, binary)},
+	{.key = "image", .type = FIELD_TEXT, .check = value_image, .offset = offsetof(struct role_kubelet, image)},
 	{.key = "clusterDomain", .type = FIELD_TEXT, .check = value_dns_name, .absent_text = "cluster.local", .offset = offsetof(struct role_kubelet, cluster_domain)},
 	{.key = "clusterDNS", .type = FIELD_TEXTS, .check = value_address, .max = 3, .offset = offsetof(struct role_kubelet, cluster_dns)},
 	{.key = "extraArgs", .type = FIELD_PAIRS, .check_key = value_flag, .check = value_line, .scope = ROLE_SLIP_LINE, .max = 128, .takes_int = true, .takes_bool = true, .offset = offsetof(struct role_kubelet, extra_args)},
@@ -270,6 +271,11 @@ static const struct field_section map_cni = {.fields = (const struct field[]){
 	{.key = "config", .type = FIELD_SECTION, .section = &map_cni_config},
 	{.key = NULL}}};
 
+static const struct field_section map_cluster_virtualAddress = {.fields = (const struct field[]){
+	{.key = "address", .type = FIELD_TEXT, .check = value_address, .required = true, .offset = offsetof(struct role_virtual_address, address)},
+	{.key = "routerId", .type = FIELD_NUMBER, .min = 1, .max = 255, .absent = 64, .offset = offsetof(struct role_virtual_address, router_id)},
+	{.key = NULL}}};
+
 static const struct field_section map_cluster_credential = {.fields = (const struct field[]){
 	{.key = "url", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .required = true, .offset = offsetof(struct role_cluster, credential_url)},
 	{.key = NULL}}};
@@ -368,6 +374,8 @@ static const struct field_section map_cluster = {.fields = (const struct field[]
 	{.key = "version", .type = FIELD_TEXT, .check = value_kube_version, .offset = offsetof(struct role_cluster, version)},
 	{.key = "endpoint", .type = FIELD_TEXT, .check = value_endpoint, .offset = offsetof(struct role_cluster, endpoint)},
 	{.key = "endpoints", .type = FIELD_TEXTS, .check = value_endpoint, .max = 16, .offset = offsetof(struct role_cluster, endpoints)},
+	{.key = "controlPlanes", .type = FIELD_TEXTS, .check = value_address, .max = 16, .offset = offsetof(struct role_cluster, control_planes)},
+	{.key = "virtualAddress", .type = FIELD_SECTION, .section = &map_cluster_virtualAddress, .offset = offsetof(struct role_cluster, virtual_address)},
 	{.key = "caCertHashes", .type = FIELD_TEXTS, .check = value_ca_hash, .lower = true, .max = 8, .offset = offsetof(struct role_cluster, ca_cert_hashes)},
 	{.key = "credential", .type = FIELD_SECTION, .section = &map_cluster_credential},
 	{.key = "token", .type = FIELD_SECTION, .section = &map_cluster_token},
@@ -496,6 +504,8 @@ const struct field_section cluster_fields = {.fields = (const struct field[]){
 	{.key = "update", .type = FIELD_SECTION, .section = &map_cluster_update, .offset = offsetof(struct cluster_document, shared.update)},
 	{.key = "backup", .type = FIELD_SECTION, .section = &map_cluster_backup, .offset = offsetof(struct cluster_document, shared.backup)},
 	{.key = "recover", .type = FIELD_SECTION, .section = &map_cluster_recover, .offset = offsetof(struct cluster_document, shared.recover)},
+	{.key = "resolveEndpoint", .type = FIELD_BOOL, .offset = offsetof(struct cluster_document, resolve_endpoint)},
+	{.key = "virtualAddress", .type = FIELD_SECTION, .section = &map_cluster_virtualAddress, .offset = offsetof(struct cluster_document, shared.virtual_address)},
 	{.key = "selfHosted", .type = FIELD_BOOL, .offset = offsetof(struct cluster_document, shared.self_hosted)},
 	{.key = "probes", .type = FIELD_SECTION, .section = &map_cluster_probes, .offset = offsetof(struct cluster_document, shared)},
 	{.key = "leases", .type = FIELD_SECTION, .section = &map_cluster_leases, .offset = offsetof(struct cluster_document, shared.leases)},

@@ -97,6 +97,7 @@ struct role_unit {
 struct role_kubelet {
 	bool present;
 	char *binary; /* node.kubelet.binary */
+	char *image; /* node.kubelet.image */
 	char *cluster_domain; /* node.kubelet.clusterDomain */
 	struct strlist cluster_dns; /* node.kubelet.clusterDNS */
 	struct role_map extra_args; /* node.kubelet.extraArgs */
@@ -144,6 +145,11 @@ struct role_cni {
 	size_t plugin_count;
 	char *config_name; /* cni.config.name */
 	char *config_content; /* cni.config.content */
+};
+
+struct role_virtual_address {
+	char *address; /* cluster.virtualAddress.address */
+	unsigned int router_id; /* cluster.virtualAddress.routerId */
 };
 
 struct role_networking {
@@ -227,6 +233,8 @@ struct role_cluster {
 	bool goes_back; /* there is the record of one that is given up */
 	char *endpoint; /* cluster.endpoint */
 	struct strlist endpoints; /* cluster.endpoints */
+	struct strlist control_planes; /* cluster.controlPlanes */
+	struct role_virtual_address virtual_address; /* cluster.virtualAddress */
 	struct strlist ca_cert_hashes; /* cluster.caCertHashes */
 	char *credential_url; /* cluster.credential.url */
 	char *token_url; /* cluster.token.url */

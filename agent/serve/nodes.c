@@ -14,6 +14,7 @@
 #include "base/proc.h"
 #include "crypto/secret.h"
 #include "formats/json.h"
+#include "formats/url.h"
 #include "kube/api/api.h"
 #include "kube/pki/kubeconfig.h"
 
@@ -77,11 +78,20 @@ static int ask(void *context)
 		.endpoints = &endpoints, .limits = CALL_LIMITS_DEFAULT};
 	struct api *api CLEANUP(api_free) = NULL;
 	struct err err = ERR_INIT;
+	char url[URL_SERVER_SIZE];
 
 	if (fs_read(site->fd, "admin.conf", FS_TEXT_MAX, &text, &err) < 0 ||
 		kubeconfig_read(buf_text(&text), text.len, "admin.conf", &admin, &err) <
 			0)
 		return 1;
+	/* This host need not know the endpoint's name. */
+	for (size_t i = 0;
+		site->document.resolve_endpoint && i < site->document.machine_count; i++)
+		if (site->document.machines[i].advertise_address)
+			strlist_add(&endpoints,
+				url_of_server(
+					site->document.machines[i].advertise_address,
+					URL_API_PORT, url));
 	strlist_add(&endpoints, admin.server);
 	for (size_t i = 0; i < site->document.endpoints.count; i++)
 		strlist_add(&endpoints, site->document.endpoints.items[i]);

@@ -205,6 +205,8 @@ static int complete_kubelet(struct site *site, json_t *role, struct err *err)
 		if (str_has_suffix(path, "/kubelet"))
 			TRY(set_default(kubelet, "binary", json_string(path), err));
 	}
+	if (json_object_get(kubelet, "image"))
+		TRY(set_default(kubelet, "binary", json_string(KUBELET), err));
 	if (json_object_get(kubelet, "binary"))
 		return 0;
 	TRY(site_artifact(site, role, SITE_KUBELET, NULL, &source, err));

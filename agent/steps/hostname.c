@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * /etc/hostname and the line of /etc/hosts that makes the own name resolve without DNS.
+ * /etc/hostname, and the lines of /etc/hosts that make the own name and that of the cluster's
+ * endpoint resolve without DNS.
  *
  * /etc/machine-id stays as it is: systemd of the installed OS makes a new one where it is
  * empty, missing or "uninitialized" (node.md#machine-id).
@@ -20,6 +21,9 @@
 /* Debian's address for the own name of a host without a permanent one (Debian reference,
  * 5.1.1); cloud-init and installers write it too. */
 #define OWN_ADDRESS "127.0.1.1"
+/* Ends the lines of cluster.controlPlanes. */
+#define ENDPOINT_MARK "\t# promenade: a control plane\n"
+#define HOST_CONF "/etc/host.conf"
 
 /* One word of a line, not terminated. */
 struct word {
@@ -233,9 +237,77 @@ static void find_names(const struct step_context *context, struct names *ret)
 		ret->address[0] = '\0';
 }
 
+/* Clients take the first line that answers. That is a control plane's own, and else one that the
+ * machine's name chooses, so that the workers are spread over all. */
+static size_t first_server(const struct role *role)
+{
+	const struct strlist *all = &role->cluster.control_planes;
+	const char *own = role->cluster.advertise_address;
+	size_t sum = 0;
+
+	for (size_t i = 0; own && i < all->count; i++)
+		if (strcmp(all->items[i], own) == 0)
+			return i;
+	for (const char *c = role->name; *c; c++)
+		sum += (unsigned char)*c;
+	return sum;
+}
+
+/* Copies text with the role's lines for the endpoint in the place of earlier ones. */
+static void put_endpoint(
+	const struct role *role, const char *text, struct edits *edits, struct buf *out)
+{
+	const struct role_cluster *cluster = &role->cluster;
+	const size_t count =
+		cluster->action == ROLE_CLUSTER_NONE ? 0 : cluster->control_planes.count;
+	const size_t first = first_server(role), mark = strlen(ENDPOINT_MARK);
+	char name[256] = "";
+
+	if (count)
+		(void)sscanf(cluster->endpoint, "https://%255[^:]", name);
+	for (const char *line = text, *end; *line; line = end) {
+		end = next_line(line);
+		if ((size_t)(end - line) > mark &&
+			strncmp(end - mark, ENDPOINT_MARK, mark) == 0)
+			continue;
+		buf_add(out, line, (size_t)(end - line));
+		if (count && line_has_name(line, name))
+			strlist_printf(&edits->warnings,
+				"'" HOSTS
+				"' has a line of its own for '%s', which comes before the control planes: remove it",
+				name);
+	}
+	if (count && out->len && out->bytes[out->len - 1] != '\n')
+		buf_add_str(out, "\n");
+	for (size_t i = 0; i < count; i++)
+		buf_printf(out, "%s\t%s" ENDPOINT_MARK,
+			cluster->control_planes.items[(first + i) % count], name);
+}
+
+/* Without it glibc gives the first line of a name alone (host.conf(5)). The last such line counts. */
+static void add_multi(struct step_context *context, struct edits *edits)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct strlist changes CLEANUP(strlist_done) = STRLIST_INIT;
+	bool is_on = false;
+
+	IGNORE_RESULT(
+		fs_read(context->env->target_fd, HOST_CONF, FS_TEXT_MAX, &text, NULL));
+	for (const char *line = buf_text(&text); *line; line = next_line(line))
+		if (str_has_prefix(line, "multi"))
+			is_on = line_has_name(line, "on");
+	if (is_on)
+		return;
+	buf_printf(&text, "%smulti on\n",
+		text.len && text.bytes[text.len - 1] != '\n' ? "\n" : "");
+	strlist_add(&changes, "a name may have several lines");
+	edits_add_changed(edits, context->env, HOST_CONF, &text, &changes);
+}
+
 static int add_hosts(struct step_context *context, struct edits *edits, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT, out CLEANUP(buf_done) = BUF_INIT;
+	struct buf named CLEANUP(buf_done) = BUF_INIT;
 	struct strlist changes CLEANUP(strlist_done) = STRLIST_INIT;
 	struct names names;
 	struct hosts hosts;
@@ -251,11 +323,20 @@ static int add_hosts(struct step_context *context, struct edits *edits, struct e
 	find_names(context, &names);
 	hosts = read_hosts(buf_text(&text), &names);
 	if (hosts.has_name ||
-		(!hosts.has_old && !hosts.mapped && has_myhostname(context->env)))
-		return 0;
-	rewrite_hosts(buf_text(&text), &names, &hosts, &out);
-	strlist_add(&changes, "the own name resolves");
+		(!hosts.has_old && !hosts.mapped && has_myhostname(context->env))) {
+		buf_add_str(&named, buf_text(&text));
+	} else {
+		rewrite_hosts(buf_text(&text), &names, &hosts, &named);
+		strlist_add(&changes, "the own name resolves");
+	}
+	put_endpoint(context->role, buf_text(&named), edits, &out);
+	out.failed |= named.failed;
+	if (strcmp(buf_text(&out), buf_text(&named)) != 0)
+		strlist_add(
+			&changes, "the endpoint's name resolves to the control planes");
 	edits_add_changed(edits, context->env, HOSTS, &out, &changes);
+	if (context->role->cluster.control_planes.count)
+		add_multi(context, edits);
 	return 0;
 }
 

@@ -17,6 +17,7 @@ extern const struct step_ops step_root_ops;
 extern const struct step_ops step_grow_ops;
 extern const struct step_ops step_identity_ops;
 extern const struct step_ops step_boot_entry_ops;
+extern const struct step_ops step_address_ops;
 extern const struct step_ops step_leave_ops;
 extern const struct step_ops step_version_ops;
 extern const struct step_ops step_upgrade_ops;

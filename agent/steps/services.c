@@ -20,12 +20,13 @@
 #include "host/systemd.h"
 #include "steps/artifact_step.h"
 #include "steps/containers/engine_parts.h"
+#include "steps/kube/cluster_parts.h"
 #include "steps/kube/update_source.h"
 #include "steps/ops.h"
 #include "steps/time.h"
 
 /* Beside the role's units. */
-#define OWN_SERVICES 11
+#define OWN_SERVICES 12
 
 /* A unit and the file that it reads when it starts. */
 struct service {
@@ -114,6 +115,8 @@ static int list_services(
 		add_service(ret, BACKUP_TIMER, NULL);
 	if (context->role->cluster.self_hosted)
 		add_service(ret, SELF_HOST_TIMER, NULL);
+	if (context->role->cluster.virtual_address.address)
+		add_running(ret, VIRTUAL_ADDRESS_UNIT, VIRTUAL_ADDRESS_CONFIG);
 	if (has_kubelet(env))
 		add_running(ret, "kubelet.service", "/var/lib/kubelet/config.yaml");
 	return 0;

@@ -26,6 +26,7 @@ static const struct step_ops *const table[STEP_KIND_COUNT] = {
 	[STEP_KIND_FILES] = &step_files_ops,
 	[STEP_KIND_UNITS] = &step_units_ops,
 	[STEP_KIND_HOSTNAME] = &step_hostname_ops,
+	[STEP_KIND_ADDRESS] = &step_address_ops,
 	[STEP_KIND_SYSCTL] = &step_sysctl_ops,
 	[STEP_KIND_TIME] = &step_time_ops,
 	[STEP_KIND_STATE] = &step_state_ops,

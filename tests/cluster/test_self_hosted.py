@@ -38,7 +38,7 @@ class SelfHosted(unittest.TestCase):
         wanted = sorted((machine.name, name, f"v{release.version}") for machine in self.machines for name in SERVERS)
 
         def running():
-            containers = [(pod["spec"]["nodeName"], pod["spec"]["containers"][0]) for pod in self.fleet.get(PODS).get("items", [])
+            containers = [(pod["spec"].get("nodeName", ""), pod["spec"]["containers"][0]) for pod in self.fleet.get(PODS).get("items", [])
                           if pod["spec"]["containers"][0]["name"] in SERVERS]
             return sorted((node, one["name"], one["image"].rpartition(":")[2]) for node, one in containers)
 

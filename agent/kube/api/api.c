@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "formats/json.h"
+#include "formats/url.h"
 #include "kube/api/api_kind.h"
 #include "crypto/secret.h"
 
@@ -26,9 +27,17 @@ struct api {
 int api_endpoints(
 	const struct role_cluster *cluster, struct strlist *ret, struct err *err)
 {
-	strlist_add(ret, cluster->endpoint);
+	char url[URL_SERVER_SIZE];
+
+	/* The initramfs does not have the installed OS's /etc/hosts. */
+	for (size_t i = 0; i < cluster->control_planes.count; i++)
+		strlist_add(ret, url_of_server(cluster->control_planes.items[i],
+					 URL_API_PORT, url));
+	if (!cluster->control_planes.count)
+		strlist_add(ret, cluster->endpoint);
 	for (size_t i = 0; i < cluster->endpoints.count; i++)
-		strlist_add(ret, cluster->endpoints.items[i]);
+		if (!strlist_has(ret, cluster->endpoints.items[i]))
+			strlist_add(ret, cluster->endpoints.items[i]);
 	return ret->failed ? err_errno(err, ENOMEM, "list the API servers") : 0;
 }
 

@@ -20,7 +20,8 @@
 /* One thread uses it. */
 struct api;
 
-/* Appends the URLs of the role's API servers, its endpoint first. Errors: -ENOMEM. */
+/* Appends the URLs of the role's API servers: first its endpoint, or the control planes that the
+ * name of that stands for. Errors: -ENOMEM. */
 int api_endpoints(const struct role_cluster *cluster, struct strlist *ret,
 	struct err *err) MUST_USE;
 

@@ -119,9 +119,13 @@ static unsigned int minor_in_url(const struct role_artifact *artifact)
 
 unsigned int params_kubelet_minor(const struct role *role)
 {
+	const char *image = role->node.kubelet.image,
+		   *tag = image ? strstr(image, ":v1.") : NULL;
 	unsigned int minor = 0;
 
-	/* A member that keeps its kubelet may have the URL of another one in its role. */
+	/* A member that keeps its kubelet may have the name of another one in its role. */
+	if (tag && !role->cluster.kept[0])
+		IGNORE_RESULT(sscanf(tag, ":v1.%2u", &minor));
 	for (size_t i = 0; i < role->artifact_count && !minor && !role->cluster.kept[0];
 		i++)
 		if (params_is_kubelet(role, &role->artifacts[i]))

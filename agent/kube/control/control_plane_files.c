@@ -56,6 +56,7 @@ static struct pki_spec spec_of(const struct control_plane *node)
 		.service_address = node->params.service_ip,
 		.dns_domain = node->params.dns_domain,
 		.endpoint = cluster->endpoint,
+		.virtual_address = cluster->virtual_address.address,
 		.api_names = &node->api_names,
 		.kubelet_client_group = kubelet_client_group(node)};
 }

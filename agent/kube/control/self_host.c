@@ -157,7 +157,7 @@ static unsigned int count_listeners(const struct server *server)
 	return count;
 }
 
-/* Over a new connection. The API server must know its administrator, too. */
+/* Over a new connection. */
 static int probe(struct server *server, struct err *err)
 {
 	struct client client CLEANUP(client_done) = {.api = NULL};
@@ -166,7 +166,16 @@ static int probe(struct server *server, struct err *err)
 	if (server->component != COMPONENT_API_SERVER)
 		return client_ask_health(server->env, url, err);
 	TRY(client_open(server->env, CLIENT_ADMIN, &url, 1, &client, err));
-	return api_get(client.api, "/readyz/etcd", NULL, err);
+	return api_get(client.api, "/readyz", NULL, err);
+}
+
+int self_host_ask_ready(struct env *env, struct err *err)
+{
+	struct server server CLEANUP(server_done) = {
+		env, COMPONENT_API_SERVER, .pod = NULL};
+
+	TRY(server_open(&server, err));
+	return probe(&server, err);
 }
 
 static int rescue(struct server *server, struct strlist *warnings, struct err *err)

@@ -26,6 +26,10 @@ int self_host_restore(const struct env *env, struct err *err) MUST_USE;
 /* The same, and has them share their ports. Errors: those of manifest_read(). */
 int self_host_prepare(const struct env *env, struct err *err) MUST_USE;
 
+/* Succeeds when an API server of this machine, of either kind, is ready. Blocks up to 10 s. Errors:
+ * those of api_get() and manifest_read(). */
+int self_host_ask_ready(struct env *env, struct err *err) MUST_USE;
+
 /* One look at the control plane name, which runs. Brings a static pod back where its port does
  * not serve; makes DaemonSets that are missing, and gives them the version that all control planes
  * have; has a static pod step aside where the other one serves. Appends a line for each such change

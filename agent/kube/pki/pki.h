@@ -40,6 +40,7 @@ struct pki_spec {
 	const char *service_address;     /* of the API inside the cluster */
 	const char *dns_domain;          /* "cluster.local" */
 	const char *endpoint;            /* https://HOST:PORT of the API for everybody */
+	const char *virtual_address;     /* of the API, or NULL */
 	const struct strlist *api_names; /* further DNS names and addresses of the API, or
 					    NULL */
 	/* Group of the API server's client certificate for kubelets; NULL: none, the

@@ -151,6 +151,8 @@ static int add_api_names(
 	add_unique(&wanted->dns, "kubernetes.default.svc");
 	strlist_printf(&wanted->dns, "kubernetes.default.svc.%s", spec->dns_domain);
 	add_name_or_address(wanted, host);
+	if (spec->virtual_address)
+		add_name_or_address(wanted, spec->virtual_address);
 	for (size_t i = 0; spec->api_names && i < spec->api_names->count; i++)
 		add_name_or_address(wanted, spec->api_names->items[i]);
 	return 0;

@@ -26,7 +26,8 @@ static const char *const shared_keys[] = {"endpoints", "networking", "images", "
 	"update"};
 
 /* Those for control planes alone. A URL of the first two may have a key to all Secrets. */
-static const char *const control_plane_keys[] = {"backup", "recover", "selfHosted"};
+static const char *const control_plane_keys[] = {
+	"backup", "recover", "selfHosted", "virtualAddress"};
 
 /* Changes into by the entries of from: maps key by key, all else as a whole, and so is a
  * disk, whose keys exclude each other. Depth is the document's. */
@@ -101,6 +102,23 @@ static bool leaves_this(
 								  render->pin) == 0);
 }
 
+/* One that leaves is none any more. */
+static int add_control_planes(const struct render *render, json_t *cluster)
+{
+	const struct cluster_document *document = render->input->document;
+	json_t *addresses = json_array();
+
+	TRY(json_object_set_new(cluster, "controlPlanes", addresses));
+	for (size_t i = 0; i < document->machine_count; i++) {
+		const struct cluster_machine *machine = &document->machines[i];
+
+		if (machine->advertise_address && !leaves_this(render, machine))
+			TRY(json_array_append_new(
+				addresses, json_string(machine->advertise_address)));
+	}
+	return 0;
+}
+
 /* With update the machine takes a turn and drains its node first. */
 static int fill_leave(const struct render *render, json_t *cluster)
 {
@@ -128,6 +146,8 @@ static int fill_cluster(const struct render *render,
 				cluster, document->tree.root, control_plane_keys[i]));
 		TRY(add_other_servers(document, machine, cluster));
 	}
+	if (document->resolve_endpoint)
+		TRY(add_control_planes(render, cluster));
 	TRY(copy_entry(cluster, node, "archives")); /* in place of the document's */
 	if (document->credentials_url)
 		TRY(json_object_set_new(

@@ -8,10 +8,15 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "fetch/artifact/artifact.h"
 #include "host/probe/probe.h"
+#include "kube/control/bootstrap.h"
 #include "kube/node/join.h"
+#include "kube/node/node_object.h"
 #include "steps/kube/kubelet_parts.h"
 #include "steps/ops.h"
+
+#define STAMP_PATH "/var/lib/promenade/kubelet-image"
 
 /* What each engine means for kubelet. */
 struct engine {
@@ -183,16 +188,93 @@ static int kubelet_compute(
 	return add_flags(context, ret, err);
 }
 
+/* What kubelet is from, and what is at its path now. */
+static int make_stamp(struct step_context *context, struct buf *ret, struct err *err)
+{
+	const struct role *role = context->role;
+	char hex[65] = "";
+	int rc = artifact_identify(context->env, role->node.kubelet.binary, hex, err);
+
+	if (rc < 0 && rc != -ENOENT)
+		return rc;
+	buf_printf(ret, "image=%s\nkubelet=%s\n", role->node.kubelet.image, hex);
+	for (size_t i = 0; i < role->cluster.archive_count; i++)
+		buf_printf(ret, "archive=%s\n", role->cluster.archives[i].source.sha256);
+	return ret->failed ? err_errno(err, ENOMEM, "check kubelet") : 0;
+}
+
+/* 1 when kubelet is to be taken from its image. A machine that keeps its version has the archives of
+ * both, in which one name may stand for two images. */
+static int lacks_program(struct step_context *context, struct err *err)
+{
+	const struct role *role = context->role;
+	struct buf stamp CLEANUP(buf_done) = BUF_INIT, found CLEANUP(buf_done) = BUF_INIT;
+
+	if (!role->node.kubelet.image ||
+		(role->cluster.kept[0] &&
+			fs_exists(context->env->target_fd, role->node.kubelet.binary)))
+		return 0;
+	TRY(make_stamp(context, &stamp, err));
+	IGNORE_RESULT(
+		fs_read(context->env->target_fd, STAMP_PATH, FS_TEXT_MAX, &found, NULL));
+	return strcmp(buf_text(&found), buf_text(&stamp)) != 0;
+}
+
+static void kubelet_places(const struct step_context *context, struct strlist *ret)
+{
+	if (context->role->node.kubelet.image) {
+		strlist_add(ret, context->role->node.kubelet.binary);
+		strlist_add(ret, STAMP_PATH);
+	}
+}
+
+static int kubelet_apply(
+	struct step_context *context, const struct step *step UNUSED, struct err *err)
+{
+	const struct role_kubelet *kubelet = &context->role->node.kubelet;
+	const struct image_program wanted = {kubelet->image, "kubelet", kubelet->binary,
+		node_object_goarch(context->facts->arch)};
+	const struct env *env = context->env;
+	struct buf stamp CLEANUP(buf_done) = BUF_INIT;
+	char folder[4096];
+	int fd CLEANUP(fd_close) = -1, rc = lacks_program(context, err);
+
+	if (rc <= 0)
+		return rc;
+	(void)str_copy(folder, sizeof(folder), kubelet->binary);
+	if (fs_go_up(folder) && *folder)
+		TRY(fs_make_dirs(env->sys, env->target_fd, folder, err));
+	rc = bootstrap_extract(env, &context->role->cluster, &wanted, err);
+	if (rc)
+		return rc < 0 ? rc
+			      : err_set(err, E_ROLE,
+					"no archive of cluster.archives has the image '%s': correct node.kubelet.image",
+					kubelet->image);
+	/* The next boot may be from the disk. */
+	fd = fs_open_file(env->target_fd, kubelet->binary, 0, err);
+	if (fd < 0 || env->sys->syncfs(fd) < 0)
+		return fd < 0 ? fd : err_errno(err, errno, "sync '%s'", kubelet->binary);
+	TRY(make_stamp(context, &stamp, err));
+	return fs_replace(env->sys, env->target_fd, STAMP_PATH,
+		&(struct fs_content){stamp.bytes, stamp.len, 0644}, err);
+}
+
 /* Warns of a missing binary, unless an artifact that is not there yet may bring it, and of one
  * that the role makes no program. */
 static int kubelet_check(struct step_context *context, const struct step *step UNUSED,
-	struct step_report *ret, struct err *err UNUSED)
+	struct step_report *ret, struct err *err)
 {
 	const struct role *role = context->role;
 	const char *binary = role->node.kubelet.binary;
 	int target = context->env->target_fd;
-	bool found = fs_exists(target, binary);
+	bool found = fs_exists(target, binary) || role->node.kubelet.image;
+	int rc = lacks_program(context, err);
 
+	if (rc < 0)
+		return rc;
+	if (rc)
+		strlist_printf(&ret->changes, "take '%s' out of the image '%s'", binary,
+			role->node.kubelet.image);
 	for (size_t i = 0; i < role->artifact_count; i++) {
 		const struct role_artifact *artifact = &role->artifacts[i];
 
@@ -214,4 +296,6 @@ static int kubelet_check(struct step_context *context, const struct step *step U
 const struct step_ops step_kubelet_ops = {.name = "kubelet",
 	.writes_target = true,
 	.compute = kubelet_compute,
-	.check = kubelet_check};
+	.places = kubelet_places,
+	.check = kubelet_check,
+	.apply = kubelet_apply};

@@ -100,6 +100,10 @@ static bool has_artifact(const struct role *role, const struct role_artifact *ar
 
 static bool brings_other_kubelet(const struct role *role, const struct role *earlier)
 {
+	const char *image = role->node.kubelet.image, *had = earlier->node.kubelet.image;
+
+	if (image)
+		return !had || strcmp(image, had) != 0;
 	for (size_t i = 0; i < role->artifact_count; i++)
 		if (params_is_kubelet(role, &role->artifacts[i]) &&
 			!has_artifact(earlier, &role->artifacts[i]))
@@ -199,11 +203,13 @@ static int take_parts(const struct env *env, struct role *role, struct role *ear
 	earlier->cluster.images = images;
 	if (kubelet->present && own->present) {
 		const struct role_map args = kubelet->extra_args;
-		char *binary = kubelet->binary;
+		char *binary = kubelet->binary, *image = kubelet->image;
 
 		kubelet->extra_args = own->extra_args;
 		kubelet->binary = own->binary;
+		kubelet->image = own->image;
 		own->extra_args = args;
+		own->image = image;
 		own->binary = binary;
 	}
 	return take_archives(env, &role->cluster, &earlier->cluster);
@@ -356,7 +362,7 @@ static int check_role(
 	if (!member->control_plane && brings_kubelet(role) &&
 		!brings_other_kubelet(role, &member->earlier))
 		return err_set(err, E_ROLE,
-			"the role still has the same kubelet: put that of the version into 'artifacts'");
+			"the role still has the same kubelet: put that of the version into 'artifacts' or node.kubelet.image");
 	return 0;
 }
 

@@ -164,6 +164,8 @@ static int list_unlabelled(
 		return err_errno(err, ENOMEM, "list what to label");
 	for (size_t i = 0; i < list.count; i++)
 		strlist_add(&paths, list.paths.items[i]);
+	if (context->role->node.kubelet.image)
+		strlist_add(&paths, context->role->node.kubelet.binary);
 	strlist_add(&paths, MADE_PATH);
 	strlist_add(&paths, JOURNAL_TARGET_PATH);
 	if (context->role->cluster.action != ROLE_CLUSTER_NONE) {
