@@ -113,12 +113,13 @@ class Rack(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
+        keepalived = images.debian_tree(("keepalived",))  # the fleet's namespace reaches no mirror
         cls.fleet = rack = system.System("cp1", "cp2", "cp3", "w1")
         cls.addClassCleanup(rack.close)
         one_address(rack.machines)
         *cls.planes, cls.w1 = rack.machines.values()
         for machine in cls.planes:
-            subprocess.run(["cp", "-a", "--no-clobber", images.debian_tree(("keepalived",)) / "usr", machine.root], check=False)
+            subprocess.run(["cp", "-a", "--no-clobber", keepalived / "usr", machine.root], check=False)
             machine.role["cluster"].update(virtualAddress={"address": VIRTUAL},
                                            networking={"serviceCIDR": "10.3.0.0/24", "dnsDomain": "cluster.local"})
         kubelet = cls.w1.role["node"]["kubelet"]
