@@ -36,13 +36,13 @@ void dir_close(DIR **dir)
 	errno = saved;
 }
 
-int fs_open(int dirfd, const char *path, int flags)
+static int open_resolving(int dirfd, const char *path, int flags, uint64_t resolve)
 {
 	/* openat2(2) refuses them beside O_PATH, which does not block anyway. */
 	int unblocking = flags & O_PATH ? 0 : O_NONBLOCK | O_NOCTTY;
 	struct open_how how = {
 		.flags = (uint64_t)(unsigned int)(flags | unblocking | O_CLOEXEC),
-		.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS,
+		.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS | resolve,
 	};
 	int fd;
 
@@ -53,6 +53,11 @@ int fs_open(int dirfd, const char *path, int flags)
 			break;
 	}
 	return fd >= 0 ? fd : -errno;
+}
+
+int fs_open(int dirfd, const char *path, int flags)
+{
+	return open_resolving(dirfd, path, flags, 0);
 }
 
 int fs_stat(int dirfd, const char *path, bool follow, struct stat *ret)
@@ -614,8 +619,9 @@ static int remove_entry(const struct sys_ops *sys, int parent_fd, const char *na
 		return -EXDEV;
 	if (depth == 0)
 		return -ENAMETOOLONG;
-	int fd CLEANUP(fd_close) =
-		fs_open(parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
+	/* A bind mount of the same file system has the same device. */
+	int fd CLEANUP(fd_close) = open_resolving(
+		parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, RESOLVE_NO_XDEV);
 
 	if (fd < 0)
 		return fd;

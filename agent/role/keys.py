@@ -439,8 +439,8 @@ ROLE = [
         have a name, and port 6443."""),
     Key("cluster.virtualAddress", map_with("role_virtual_address"), "virtual_address", """
         One address of the API for people and tools outside. A control plane whose API server is ready has it, by the
-        keepalived of the installed OS. Only for control planes with `advertiseAddress`, which are on one link. They speak
-        VRRP with those of `controlPlanes`, and without that key by multicast."""),
+        keepalived of the installed OS. Only for control planes with `advertiseAddress`, which are on one link, and speak
+        VRRP there by multicast."""),
     Key("cluster.virtualAddress.address", ADDRESS.required(), "address", """
         A free address of that link, of the family of `advertiseAddress`. The API server's certificate gets it."""),
     Key("cluster.virtualAddress.routerId", number(1, 255).default(64), "router_id", """
@@ -542,7 +542,7 @@ ROLE = [
         Takes data also where they are of a cluster with another CA than that of `caCertHashes`."""),
     Key("cluster.selfHosted", BOOL, "self_hosted", """
         API server, controller manager and scheduler of a control plane run as DaemonSets, which `kubectl` changes. The
-        static pods run from each start of kubelet until those serve, and whenever they do not. Needs Kubernetes 1.22."""),
+        static pods run from each start of kubelet until those serve, and whenever they do not. For Kubernetes 1.22 and later."""),
     Key("cluster.leave", map_with("role_leave", present=True), "leave", """
         Takes the machine out of the cluster that it is in: its member of etcd, its Node, and all keys and data of that
         cluster on its disk. With the action `join` or `bootstrap` it goes on to the role's cluster in the same boot. A

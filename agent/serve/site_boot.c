@@ -181,6 +181,7 @@ static void reserve_others(const struct cluster_document *document, struct buf *
 	char api[16] = "";
 
 	reserve(NULL, document->serve.router, ret);
+	reserve(NULL, document->shared.virtual_address.address, ret);
 	for (size_t i = 0; i < document->serve.dns.count; i++)
 		reserve(NULL, document->serve.dns.items[i], ret);
 	if (document->endpoint &&

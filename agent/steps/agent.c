@@ -238,10 +238,17 @@ static int agent_compute(struct step_context *context, struct edits *ret, struct
 	return 0;
 }
 
+/* Nothing would bring the static pods back once the units are gone. */
+static int agent_prove(struct step_context *context, struct err *err)
+{
+	return is_self_hosted(context->role) ? 0 : self_host_restore(context->env, err);
+}
+
 const struct step_ops step_agent_ops = {
 	.name = "agent",
 	.writes_target = true,
 	.path = AGENT_PATH,
 	.compute = agent_compute,
 	.check = agent_check,
+	.prove = agent_prove,
 };

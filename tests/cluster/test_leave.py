@@ -38,7 +38,7 @@ class LeaveCase(EtcdCase):
 
 class Leave(LeaveCase):
     """The second cluster is made by the first control plane that leaves."""
-    MACHINES = ("cp1", "cp2", "cp3", "w1", "w2")
+    MACHINES = ("cp1", "cp2", "cp3", "w1", "w2", "cp4")
 
     @classmethod
     def setUpClass(cls):
@@ -53,7 +53,8 @@ class Leave(LeaveCase):
         credential = next(self.second.glob(f"credentials/{name}.*")).read_text()
         machine.role["cluster"].pop("backup")
         machine.role["cluster"].update(
-            action=action, endpoint=f"https://{self.cp3.address}:6443", endpoints=[], caCertHashes=[pin],
+            action=action, endpoint=f"https://{self.cp3.address}:6443", endpoints=[f"https://{self.cp2.address}:6443"] if action == "bootstrap" else [],
+            caCertHashes=[pin],
             credential={"url": self.fleet.provision.serve(f"/second/{name}", credential)}, leave={"caCertHash": self.fleet.pin})
 
     def nodes_of_second(self):
@@ -72,6 +73,9 @@ class Leave(LeaveCase):
             self.assertIn("names another one", w2.apply(status=2))
         w2.boot()
         self.assertTrue(self.has_node("w2"))
+        pem = w2.root / (w2.root / "var/lib/kubelet/pki/kubelet-client-current.pem").readlink().relative_to("/")
+        for spec in ({"podCIDR": "10.244.0.0/24"}, {"podCIDRs": ["10.244.0.0/24"]}):
+            self.assertIn("does not choose the subnet", self.fleet.request("PATCH", NODES + "w2", {"spec": spec}, pem=pem)[1]["message"])
         self.stays(cp1, "the workers would be cut off")
         cp2.stop()
         (cp2.root / POD).rename(cp2.root / "etcd.yaml")
@@ -84,20 +88,32 @@ class Leave(LeaveCase):
         self.write("first")
         self.assertEqual(self.voters(cp1), ["cp1", "cp2", "cp3"])
 
+    def test_1_a_learner_without_data(self):
+        cp4 = self.cp4
+        cp4.apply()
+        self.assertIn("unstarted", self.cp1.etcdctl("member", "list"))
+        self.leave(cp4)
+        self.assertNotIn("step=leave state=warn", self.show(cp4.apply()))
+        self.assertNotIn("unstarted", self.cp1.etcdctl("member", "list"))
+        self.assertFalse(self.has_node("cp4"))
+
     def test_2_worker_by_its_update(self):
         w1 = self.w1
         self.cp1.await_api()
         self.cp1.run("update")
-        for path in ("var/lib/kubelet/pods/a/volumes/b", "etc/cni/net.d/10-calico.conflist", "srv/volume/data"):
+        for path in ("var/lib/kubelet/pods/a/volumes/b", "etc/cni/net.d/10-calico.conflist", "srv/volume/data",
+                     "etc/kubernetes/tmp/kubeadm-backup-etcd/member"):
             (w1.root / path).parent.mkdir(parents=True)
             (w1.root / path).touch()
         (w1.root / "var/lib/kubelet/pods/a/link").symlink_to("/srv/volume")
+        (mounted := w1.root / "var/lib/kubelet/mounted").mkdir()
+        subprocess.run(w1.inside("mount", "--bind", w1.root / "srv/volume", mounted), check=True)
         self.leave(w1)
         w1.role["cluster"]["update"] = {}
         w1.publish()
         self.assertIn("it reboots to leave its cluster", w1.run("update"))
         self.assertEqual(self.fleet.api("GET", test_update.LOCK)["data"], {"w1": "worker"})
-        self.assertIn("10-calico.conflist' stays", self.show(w1.boot()))
+        self.assertRegex(self.show(w1.boot()), "(?s)mounted in '/var/lib/kubelet/mounted' stays.*10-calico.conflist' stays")
         self.assertNotIn("data", self.fleet.api("GET", test_update.LOCK))
         self.assertFalse(self.has_node("w1"))
         self.is_out(w1)
@@ -155,7 +171,8 @@ class Leave(LeaveCase):
 
 
 class Killed(LeaveCase):
-    """One of three control planes is killed before each effect of step leave, and the next boot finishes it."""
+    """One of three control planes is killed before each effect of step leave, and the next boot finishes it. From the
+    second round on it finds its member removed and its Node there, as after a kill between those two."""
     MACHINES = ("cp1", "cp2", "cp3")
 
     def test_each_effect(self):
@@ -167,6 +184,7 @@ class Killed(LeaveCase):
         for number in range(1, 1000):
             shutil.rmtree(cp3.root)
             subprocess.run(["cp", "-al", saved, cp3.root], check=True)
+            self.fleet.request("POST", NODES[:-1], {"metadata": {"name": "cp3"}})
             if "step=leave state=done" in cp3.apply(status=-signal.SIGKILL, FAULT_KILL_AT=number):
                 break
             with self.subTest(effect=number):

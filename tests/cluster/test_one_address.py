@@ -6,6 +6,7 @@ import unittest
 
 import fleet
 import images
+import lab
 import system
 from fleet import until
 
@@ -85,6 +86,10 @@ class Hosts(fleet.FleetCase):
     def test_3_the_first_one_leaves(self):
         self.cp1.stop()
         with self.cp1.other_role() as role:
+            role["cluster"].update(caCertHashes=[lab.ca_hash((second := self.fleet.render("second")) / "pki/ca.crt")],
+                                   credential={"url": self.fleet.provision.serve("/second", (second / "credentials/cp1.json").read_text())},
+                                   leave={"caCertHash": self.fleet.pin})
+            self.assertIn("its nodes have this address in /etc/hosts", self.cp1.apply(status=3))
             role["cluster"] = {"action": "none", "leave": {"caCertHash": self.fleet.pin}}
             self.cp1.apply()
         self.assertEqual(servers_of(self.cp1), [])
@@ -119,7 +124,7 @@ class Rack(unittest.TestCase):
         one_address(rack.machines)
         *cls.planes, cls.w1 = rack.machines.values()
         for machine in cls.planes:
-            subprocess.run(["cp", "-a", "--no-clobber", keepalived / "usr", machine.root], check=False)
+            subprocess.run(["cp", "-a", "--no-clobber", keepalived / "usr", keepalived / "etc", machine.root], check=False)
             machine.role["cluster"].update(virtualAddress={"address": VIRTUAL},
                                            networking={"serviceCIDR": "10.3.0.0/24", "dnsDomain": "cluster.local"})
         kubelet = cls.w1.role["node"]["kubelet"]

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """cluster.selfHosted on the machines of system.py: real systemd, containerd and kubelet, and the timer as it is."""
+import json
 import os
 import subprocess
 import unittest
@@ -83,6 +84,13 @@ class SelfHosted(unittest.TestCase):
             self.assertFalse(self.is_static(machine, "kube-apiserver"))
         self.kubectl("rollout", "undo", "daemonset/kube-apiserver")
         self.await_self_hosted(self.fleet.old)
+        # It runs, and is healthy to kubelet, but has a certificate that no client takes.
+        self.kubectl("patch", "daemonset", "kube-apiserver", "--type=json", "-p", json.dumps([
+            {"op": "add", "path": "/spec/template/spec/containers/0/command/-", "value": f"--tls-{flag}-file=/etc/kubernetes/pki/etcd/server.{end}"}
+            for flag, end in (("cert", "crt"), ("private-key", "key"))]))
+        until("a static pod is back", lambda: any(self.is_static(machine, "kube-apiserver") for machine in self.machines), 400)
+        self.kubectl("rollout", "undo", "daemonset/kube-apiserver")
+        self.await_self_hosted(self.fleet.old)
 
     def test_4_upgraded_by_its_role(self):
         for machine in self.machines:
@@ -97,6 +105,6 @@ class SelfHosted(unittest.TestCase):
         until("self-hosted", lambda: not self.is_static(cp1, "kube-apiserver"), 900)
         cp1.stop()
         del cp1.role["cluster"]["selfHosted"]
-        self.assertIn("bring the static pods back for good", cp1.apply())
+        cp1.apply()
         self.assertTrue(all(self.is_static(cp1, name) for name in SERVERS))
         self.assertEqual(list(cp1.root.glob("etc/systemd/system/**/*self-host*")), [])

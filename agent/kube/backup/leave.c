@@ -13,7 +13,6 @@
 #include "formats/url.h"
 #include "kube/api/client.h"
 #include "kube/assets/manifests.h"
-#include "kube/backup/backup.h"
 #include "kube/backup/members.h"
 #include "kube/backup/scratch.h"
 #include "kube/control/bootstrap_record.h"
@@ -38,14 +37,14 @@ static const char *const files[] = {JOIN_KUBELET_CONF, JOIN_BOOTSTRAP_CONF, CLIE
 	"/etc/kubernetes/super-admin.conf", "/etc/kubernetes/controller-manager.conf",
 	"/etc/kubernetes/scheduler.conf", JOIN_WORKER_RECORD_PATH, JOIN_RECORD_PATH,
 	BOOTSTRAP_RECORD_PATH, PROMOTE_PATH, UPGRADE_RECORD_PATH, TURN_NOTE_PATH,
-	ASIDE_RECOVERED_PATH, UPGRADE_ROLE_PATH, CNI_DIR "/10-flannel.conflist",
-	"/etc/systemd/system/timers.target.wants/" BACKUP_TIMER};
+	ASIDE_RECOVERED_PATH, UPGRADE_ROLE_PATH, CNI_DIR "/10-flannel.conflist"};
 
 /* They are emptied, because each may be a file system of its own. The images of the engine stay,
- * and kubelet removes containers that its next cluster does not know. */
+ * and kubelet removes containers that its next cluster does not know. `kubeadm upgrade` leaves copies
+ * of etcd's data in tmp. */
 static const char *const folders[] = {MANIFEST_DIR, ASIDE_PARKED_TOP,
-	"/etc/kubernetes/pki", CLAIM_DATA_DIR, SCRATCH_HOME, UPGRADE_DIR,
-	"/var/lib/kubelet", "/var/lib/cni"};
+	"/etc/kubernetes/pki", "/etc/kubernetes/tmp", CLAIM_DATA_DIR, SCRATCH_HOME,
+	UPGRADE_DIR, "/var/lib/kubelet", "/var/lib/cni"};
 
 /* 0: the machine's CA is one of these; E_TRUST: it is another. */
 static int check_ca(const struct env *env, const struct strlist *pins, struct err *err)
@@ -135,19 +134,44 @@ static int start_member(const struct leave *leave, struct local_etcd *local,
 		&(struct temporary_probe){members_probe_quorum, local, 60}, err);
 }
 
-/* Workers and add-ons have the endpoint that admin.conf has. */
-static int check_endpoint(
+/* servers are those of all members, this machine's last. Workers and add-ons have the endpoint that
+ * admin.conf has. A Go client takes the next address of a name only where it gets no connection. */
+static int check_needed(
 	const struct leave *leave, const struct strlist *servers, struct err *err)
 {
+	const struct role_cluster *next = &leave->role->cluster;
 	struct client admin CLEANUP(client_done) = {.api = NULL};
 
-	if (leave->role->cluster.leave.force ||
-		client_open(leave->env, CLIENT_ADMIN, NULL, 0, &admin, NULL) < 0 ||
-		strcmp(admin.config.server, servers->items[servers->count - 1]) != 0)
+	if (servers->count == 1)
+		return err_set(err, E_CONFLICT,
+			"it is the last control plane, and the cluster would end with it");
+	if (next->leave.force)
 		return 0;
-	return err_set(err, E_CONFLICT,
-		"the cluster's endpoint '%.100s' is this machine, and the workers would be cut off",
-		admin.config.server);
+	if (client_open(leave->env, CLIENT_ADMIN, NULL, 0, &admin, NULL) == 0 &&
+		strcmp(admin.config.server, servers->items[servers->count - 1]) == 0)
+		return err_set(err, E_CONFLICT,
+			"the cluster's endpoint '%.100s' is this machine, and the workers would be cut off",
+			admin.config.server);
+	if (leave->earlier->cluster.control_planes.count &&
+		next->action != ROLE_CLUSTER_NONE &&
+		next->role == ROLE_NODE_CONTROL_PLANE)
+		return err_set(err, E_CONFLICT,
+			"its nodes have this address in /etc/hosts, and would stay with another cluster's API server: have it leave first, reboot them, and then hand it over");
+	return 0;
+}
+
+int leave_check(const struct leave *leave, struct err *err)
+{
+	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
+	struct strlist servers CLEANUP(strlist_done) = STRLIST_INIT;
+
+	if (leave->role->cluster.leave.force ||
+		!fs_exists(leave->env->target_fd, MANIFEST_DIR "/etcd.yaml"))
+		return 0;
+	TRY(members_open(leave->env, &local, err));
+	TRY(local_etcd_api_urls(leave->env, &local, &servers, err));
+	return check_needed(leave, &servers, err) < 0 ? err_wrap(err, "it may not leave")
+						      : 0;
 }
 
 /* The member is named by its ID: a machine that has replaced this one may have its name. ret gets
@@ -170,10 +194,7 @@ static int leave_etcd(const struct leave *leave, struct strlist *ret, struct err
 	TRY(local_etcd_api_urls(env, &local, ret, err));
 	if (members_is_stale(env))
 		return 0;
-	if (local.urls.count == 1)
-		return err_set(err, E_CONFLICT,
-			"it is the last control plane, and the cluster would end with it");
-	TRY(check_endpoint(leave, ret, err));
+	TRY(check_needed(leave, ret, err));
 	scratch.image = local.image;
 	if (members_need_own_vote(&local) &&
 		start_member(leave, &local, &scratch, err) < 0)
@@ -213,21 +234,9 @@ static bool is_of_another(const struct env *env, const json_t *node)
 	       strcmp(id, own) != 0;
 }
 
-/* A turn never expires, and would stop the updates of all others. */
-static void end_turn(
-	const struct leave *leave, struct turn *turn, struct strlist *warnings)
-{
-	struct err why = ERR_INIT;
-
-	if (turn_read(leave->env, &turn->note, &why) < 0 ||
-		(turn->note.state != TURN_NONE && turn_end(turn, TURN_NONE, &why) < 0))
-		strlist_printf(
-			warnings, "this machine may still have its turn: %s", why.text);
-}
-
 /* name gets that of the Node. 1: the machine may not delete it. An API server may be starting, or have lost its etcd for a moment. */
 static int leave_api(const struct leave *leave, const struct strlist *servers,
-	char name[CERTIFICATE_NAME_MAX + 1], struct strlist *warnings, struct err *err)
+	char name[CERTIFICATE_NAME_MAX + 1], struct err *err)
 {
 	struct env *env = leave->env;
 	struct turn turn CLEANUP(turn_done) = {env, leave->earlier, .http = leave->http};
@@ -250,8 +259,9 @@ static int leave_api(const struct leave *leave, const struct strlist *servers,
 		env->sleep_ms(1000);
 	if ((rc < 0 && rc != -E_NOT_FOUND) || is_of_another(env, node))
 		return rc;
-	if (leave->earlier->name)
-		end_turn(leave, &turn, warnings);
+	if (leave->earlier->name) /* begin() tells of a turn that stays */
+		IGNORE_RESULT(turn_read(env, &turn.note, err) < 0 ||
+			      turn_end(&turn, TURN_NONE, err) < 0);
 	rc = api_delete(client.api, path, err);
 	return rc == -E_NOT_FOUND ? 0 : rc == -E_FORBIDDEN ? 1 : rc;
 }
@@ -260,15 +270,17 @@ static int leave_cluster(
 	const struct leave *leave, struct strlist *warnings, struct err *err)
 {
 	const int fd = leave->env->target_fd;
+	const bool is_learner = members_learner_id(leave->env);
 	const bool has_etcd =
-		fs_exists(fd, MANIFEST_DIR "/etcd.yaml") ||
+		is_learner || fs_exists(fd, MANIFEST_DIR "/etcd.yaml") ||
 		(fs_exists(fd, CLAIM_MEMBER_DIR) && !aside_is_parked(leave->env));
 	const bool force = leave->role->cluster.leave.force;
 	struct strlist servers CLEANUP(strlist_done) = STRLIST_INIT;
 	char name[CERTIFICATE_NAME_MAX + 1] = "NAME";
 	int rc;
 
-	if (has_etcd && leave_etcd(leave, &servers, err) < 0) {
+	if (has_etcd && (is_learner ? members_remove_learner(leave->env, err)
+				    : leave_etcd(leave, &servers, err)) < 0) {
 		if (!force)
 			return err->code;
 		if (servers.count != 1)
@@ -281,7 +293,7 @@ static int leave_cluster(
 		return 0;
 	if (!servers.count && leave->earlier->cluster.endpoint)
 		TRY(api_endpoints(&leave->earlier->cluster, &servers, err));
-	rc = leave_api(leave, &servers, name, warnings, err);
+	rc = leave_api(leave, &servers, name, err);
 	/* Without its member a control plane has nothing to go back to. */
 	if (rc < 0 && !force && !has_etcd)
 		return rc;
@@ -310,7 +322,7 @@ static int empty_folder(const struct env *env, const char *folder,
 		rc = strcmp(names.items[i], "lost+found") == 0
 			     ? 0
 			     : fs_remove_tree(env->sys, env->target_fd, path, err);
-		if (rc == -EXDEV)
+		if (rc == -EXDEV || rc == -EBUSY) /* a folder, a file */
 			strlist_printf(warnings, "what is mounted in '%s' stays", path);
 		else if (rc < 0)
 			return rc;
@@ -335,10 +347,18 @@ static void warn_of_networks(const struct leave *leave, struct strlist *warnings
 static int begin(const struct leave *leave, struct strlist *warnings, struct err *err)
 {
 	const char *pin = leave->role->cluster.leave.ca_cert_hash;
+	struct turn_note note;
 
 	if (leave_cluster(leave, warnings, err) < 0)
 		return err_wrap(err,
 			"this machine stays in its cluster, unless cluster.leave has 'force: true'");
+	if (turn_read(leave->env, &note, NULL) == 0 && note.state != TURN_NONE &&
+		note.state != TURN_MISSED)
+		strlist_printf(warnings,
+			"its turn is not given back, which stops all updates: %s",
+			*note.fleet_lock
+				? "free it at the FleetLock server"
+				: "remove its line by 'kubectl -n kube-system edit configmap promenade-turns'");
 	return fs_replace(leave->env->sys, leave->env->target_fd, LEAVING_PATH,
 		&(struct fs_content){pin, strlen(pin), 0644}, err);
 }

@@ -40,6 +40,10 @@ int leave_check_pin(
 /* Appends the folders that leave_run() empties. */
 void leave_places(struct strlist *ret);
 
+/* For a machine that runs: succeeds unless leave_run() would refuse it whatever the others answer. Reads
+ * the target. Errors: E_CONFLICT, those of members_open(). */
+int leave_check(const struct leave *leave, struct err *err) MUST_USE;
+
 /* Takes the machine out of its cluster, and appends to warnings what is left for a person to do.
  * Blocks up to about two minutes. Errors: E_NOT_YET (the node runs), E_CONFLICT (etcd would lose
  * its quorum, or the workers their endpoint), those of api_get() and members_remove(), after which

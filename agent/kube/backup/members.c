@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/backup/members.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,8 +62,7 @@ static bool is_same_cluster(const struct env *env, struct etcd *etcd, const char
 	return uid && memmem(db.bytes, db.len, uid, UID_LEN);
 }
 
-/* The member that a join has added, until it has its vote; else 0. */
-static uint64_t learner_id(const struct env *env)
+uint64_t members_learner_id(const struct env *env)
 {
 	struct buf marker CLEANUP(buf_done) = BUF_INIT;
 	char text[32] = "";
@@ -77,7 +77,7 @@ uint64_t members_own_id(const struct env *env, const struct local_etcd *local)
 {
 	const struct etcd_member *own =
 		etcd_members_by_peer(&local->database.members, local->peer_url);
-	const uint64_t id = learner_id(env);
+	const uint64_t id = members_learner_id(env);
 
 	return id || !own ? id : own->id;
 }
@@ -98,17 +98,26 @@ static const char *ask(
 	return NULL;
 }
 
+/* Those that a learner has joined. */
+static int read_voters(const struct env *env, struct local_etcd *ret, struct err *err)
+{
+	struct buf notes CLEANUP(buf_done) = BUF_INIT;
+
+	TRY(fs_read(env->target_fd, PROMOTE_PATH, FS_TEXT_MAX, &notes, err));
+	return claim_values(&notes, "endpoint", &ret->urls) < 0
+		       ? err_errno(err, ENOMEM, "list etcd's voters")
+		       : 0;
+}
+
 /* For a learner whose data do not name it. It has a name once it has run, and etcd panics where
  * its log then lacks what it has confirmed to the leader. */
 static bool is_void(struct env *env, uint64_t id)
 {
 	struct local_etcd voters CLEANUP(local_etcd_done) = {.pod = NULL};
 	struct etcd_members members CLEANUP(etcd_members_done) = {NULL, 0};
-	struct buf notes CLEANUP(buf_done) = BUF_INIT;
 	const struct etcd_member *own;
 
-	if (fs_read(env->target_fd, PROMOTE_PATH, FS_TEXT_MAX, &notes, NULL) < 0 ||
-		claim_values(&notes, "endpoint", &voters.urls) < 0 ||
+	if (read_voters(env, &voters, &(struct err)ERR_INIT) < 0 ||
 		!ask(env, &voters, voters.urls.count, &members))
 		return false;
 	own = etcd_members_by_id(&members, id);
@@ -119,7 +128,7 @@ static bool is_stale(struct env *env)
 {
 	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
 	struct etcd_members members CLEANUP(etcd_members_done) = {NULL, 0};
-	uint64_t id = learner_id(env);
+	uint64_t id = members_learner_id(env);
 	const char *url;
 	int rc;
 
@@ -218,4 +227,17 @@ int members_remove(
 	limits.deadline_ms = 30000;
 	TRY(local_etcd_connect(env, local, &limits, err));
 	return etcd_member_remove(local->client, leaving->id, err);
+}
+
+int members_remove_learner(struct env *env, struct err *err)
+{
+	struct local_etcd voters CLEANUP(local_etcd_done) = {.pod = NULL};
+	char id[24];
+	int rc;
+
+	(void)snprintf(id, sizeof(id), "%" PRIx64, members_learner_id(env));
+	TRY(read_voters(env, &voters, err));
+	TRY(local_etcd_connect(env, &voters, &(struct call_limits)CALL_LIMITS_ONCE, err));
+	rc = members_remove(env, &voters, id, err);
+	return rc == -E_NOT_FOUND ? 0 : rc;
 }

@@ -14,6 +14,12 @@ int members_open(struct env *env, struct local_etcd *local, struct err *err) MUS
  * is false, so that a cluster whose machines all start at once comes back. Blocks up to about 10 s. */
 bool members_is_stale(struct env *env) MUST_USE;
 
+/* The member that a join has added, until it has its vote; else 0. Reads the target. */
+uint64_t members_learner_id(const struct env *env) MUST_USE;
+
+/* Removes that one, with or without its data. Blocks and fails as members_remove(); errno. */
+int members_remove_learner(struct env *env, struct err *err) MUST_USE;
+
 /* The ID of this machine's member, 0 where it is not known. Reads the target. */
 uint64_t members_own_id(const struct env *env, const struct local_etcd *local) MUST_USE;
 

@@ -14,9 +14,12 @@
 #include "kube/assets/manifests.h"
 #include "kube/assets/yaml.h"
 #include "kube/etcd/aside.h"
+#include "kube/upgrade/upgrade.h"
 
 #define SHARE_FLAG "permit-port-sharing"
 #define SETS "/apis/apps/v1/namespaces/kube-system/daemonsets"
+#define PODS "/api/v1/namespaces/kube-system/pods"
+#define ON_NODE "&fieldSelector=spec.nodeName%%3D%s"
 /* Of the Nodes that run the DaemonSets. kubelet cannot set a label of this prefix. */
 #define NODE_LABEL "node-role.kubernetes.io/self-hosted"
 /* Of a DaemonSet: the image of the static pods that it goes with. */
@@ -178,22 +181,43 @@ int self_host_ask_ready(struct env *env, struct err *err)
 	return probe(&server, err);
 }
 
+enum { SOME_SERVE = 1, SOME_FAIL = 2 };
+
+/* Ends early where the answer is known: a server that hangs costs seconds each time. */
+static int survey(struct server *server, struct err *err)
+{
+	int found = 0;
+
+	for (unsigned int i = 0; i < (found == SOME_FAIL ? 4 : PROBES) &&
+				 found != (SOME_SERVE | SOME_FAIL);
+		i++)
+		found |= probe(server, err) < 0 ? SOME_FAIL : SOME_SERVE;
+	return found;
+}
+
+/* It looks twice, because a rollout has a server on the port that is not ready yet. */
 static int rescue(struct server *server, struct strlist *warnings, struct err *err)
 {
 	struct err why = ERR_INIT;
+	int found;
 
 	if (fs_exists(server->env->target_fd, server->path))
 		return restore(server->env, server->component, err);
-	/* A rollout has a server on the port that is not ready yet. */
-	for (unsigned int i = 0; i < 5; i++) {
-		if (probe(server, &why) == 0)
-			return 0;
-		server->env->sleep_ms(2000);
-	}
+	found = survey(server, &why);
+	if (found == SOME_SERVE)
+		return 0;
+	server->env->sleep_ms(found == SOME_FAIL ? 5000 : 30000);
+	found = survey(server, &why);
+	if (found == SOME_SERVE)
+		return 0;
 	strlist_printf(warnings,
-		"the static pod of %s is back, because the self-hosted one does not serve; see 'kubectl -n kube-system logs daemonset/%s': %s",
-		server->name, server->name, why.text);
-	return restore(server->env, server->component, err);
+		"%s of %s %s; 'kubectl -n kube-system rollout undo daemonset/%s' takes a change back: %s",
+		found == SOME_FAIL ? "the static pod" : "one of the two pods",
+		server->name,
+		found == SOME_FAIL ? "is back, because the self-hosted one does not serve"
+				   : "does not serve",
+		server->name, why.text);
+	return found == SOME_FAIL ? restore(server->env, server->component, err) : 0;
 }
 
 /* What is this machine's in the container gives way to the pod's own address. kubelet would refuse
@@ -335,18 +359,34 @@ static int step_aside(struct api *api, struct server *server, const char *node,
 	if (!fs_exists(server->env->target_fd, server->path) ||
 		count_listeners(server) < 2)
 		return 0;
-	(void)snprintf(path, sizeof(path),
-		"/api/v1/namespaces/kube-system/pods?labelSelector=k8s-app%%3D%s&fieldSelector=spec.nodeName%%3D%s",
+	(void)snprintf(path, sizeof(path), PODS "?labelSelector=k8s-app%%3D%s" ON_NODE,
 		server->name, node);
 	rc = api_each(api, path, find_ready, NULL, err);
 	if (rc <= 0)
 		return rc;
-	for (unsigned int i = 0; i < PROBES; i++)
-		if (probe(server, err) < 0)
-			return err_wrap(err, "the static pod of %s stays", server->name);
+	if (survey(server, err) != SOME_SERVE)
+		return err_wrap(err, "the static pod of %s stays", server->name);
 	strlist_printf(
 		changes, "%s is self-hosted: its static pod steps aside", server->name);
 	return aside_rename(server->env, server->path, server->aside, 0, err);
+}
+
+static int refuse_pod(void *context UNUSED, const json_t *pod, struct err *err)
+{
+	return err_set(err, E_NOT_YET,
+		"the self-hosted pod '%.100s' would answer for the static one ('journalctl -u promenade-self-host')",
+		json_text_at(json_object_get(pod, "metadata"), "name"));
+}
+
+int self_host_check_static(struct api *api, const char *name, struct err *err)
+{
+	char path[400];
+
+	(void)snprintf(path, sizeof(path),
+		PODS
+		"?labelSelector=k8s-app+in+(kube-apiserver,kube-controller-manager,kube-scheduler)" ON_NODE,
+		name);
+	return api_each(api, path, refuse_pod, NULL, err);
 }
 
 static int label_node(struct api *api, const char *name, bool runs_sets, struct err *err)
@@ -377,8 +417,11 @@ int self_host_tend(struct env *env, const char *name, struct strlist *changes,
 {
 	struct servers all CLEANUP(servers_done) = {.client.api = NULL};
 	char *url = all.of[COMPONENT_API_SERVER].url;
-	bool fits = true;
+	struct upgrade_record record;
+	bool fits;
 
+	TRY(upgrade_read(env, &record, err));
+	fits = record.state != UPGRADE_BEGUN && record.state != UPGRADE_TRIAL;
 	for (enum component i = COMPONENT_API_SERVER; i < COMPONENT_COUNT; i++) {
 		all.of[i] = (struct server){env, i, .pod = NULL};
 		TRY(server_open(&all.of[i], err));

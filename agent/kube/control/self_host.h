@@ -14,6 +14,7 @@
 #include "base/compiler.h"
 #include "base/err.h"
 #include "host/env.h"
+#include "kube/api/api.h"
 
 #define SELF_HOST_TIMER "promenade-self-host.timer"
 
@@ -29,6 +30,10 @@ int self_host_prepare(const struct env *env, struct err *err) MUST_USE;
 /* Succeeds when an API server of this machine, of either kind, is ready. Blocks up to 10 s. Errors:
  * those of api_get() and manifest_read(). */
 int self_host_ask_ready(struct env *env, struct err *err) MUST_USE;
+
+/* Succeeds when the Node name has no pod of the DaemonSets, as self_host_tend() brings about while an
+ * upgrade is on trial. Blocks for a call. Errors: E_NOT_YET, those of api_each(). */
+int self_host_check_static(struct api *api, const char *name, struct err *err) MUST_USE;
 
 /* One look at the control plane name, which runs. Brings a static pod back where its port does
  * not serve; makes DaemonSets that are missing, and gives them the version that all control planes

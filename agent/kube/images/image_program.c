@@ -271,8 +271,7 @@ static int write_program(const struct lookup *lookup, int out, struct err *err)
 		lookup->archive, lookup->wanted->image, lookup->wanted->program);
 }
 
-/* Written under another name and then renamed, so that no partial program is executed.
- * It is not synced: after a crash it is extracted again. */
+/* Written under another name and then renamed, so that no partial program is executed. */
 static int replace_program(const struct lookup *lookup, struct err *err)
 {
 	const struct open_how how = {.flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
@@ -294,6 +293,7 @@ static int replace_program(const struct lookup *lookup, struct err *err)
 		return err_errno(err, errno, "write '%s.tmp'", path);
 	TRY(write_program(lookup, out, err));
 	if (sys->fchmod(out, 0755) < 0 ||
+		(lookup->wanted->stays && sys->fsync(out) < 0) ||
 		sys->renameat2(dir, temporary, dir, name, 0) < 0)
 		return err_errno(err, errno, "write '%s'", path);
 	return 0;

@@ -14,6 +14,7 @@ struct image_program {
 	const char *program; /* "etcd" */
 	const char *path;    /* where it shall be on the target; mode 0755 */
 	const char *goarch;  /* of this machine: an index may hold several */
+	bool stays;          /* it must outlast a power cut; else it is extracted again */
 };
 
 /* Writes the program of that image to wanted->path, in place of what is there. 1: archive

@@ -9,6 +9,7 @@
 #include "formats/json.h"
 #include "kube/api/client.h"
 #include "kube/api/shared_config.h"
+#include "kube/control/self_host.h"
 #include "kube/etcd/local_etcd.h"
 #include "kube/upgrade/turn.h"
 
@@ -126,6 +127,8 @@ static int look_at_node(struct env *env, const struct role *role,
 	rc = api_get(client.api, path, &node, err);
 	if (rc < 0 && rc != -E_NOT_FOUND)
 		return FAULT_ELSEWHERE;
+	if (record && role->cluster.self_hosted && role->cluster.role != ROLE_NODE_WORKER)
+		TRY(self_host_check_static(client.api, role->name, err));
 	return judge_node(env, node, record, err);
 }
 

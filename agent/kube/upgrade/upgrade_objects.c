@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The objects of a cluster that belong to its version, as `kubeadm upgrade` changes them. flannel
- * is none of them. */
+ * is none of them, and no upgrade gives nodes the right to leave. */
 #include <errno.h>
 #include <string.h>
 
@@ -238,7 +238,8 @@ int upgrade_objects(struct api *api, const struct role *role,
 		json_array_foreach(all.of[AFTER], i, object)
 		{
 			if ((strcmp(name_of(object), "kubeadm-config") == 0) == last &&
-				strcmp(name_of(object), "cluster-info") != 0)
+				strcmp(name_of(object), "cluster-info") != 0 &&
+				strcmp(name_of(object), "promenade-leave") != 0)
 				TRY(upgrade_object(api, &params, all.of[BEFORE], object,
 					ret_kept, err));
 		}

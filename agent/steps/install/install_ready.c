@@ -205,7 +205,9 @@ int install_check_cluster(struct step_context *context, struct err *err)
 	struct cluster cluster CLEANUP(cluster_done) = {.context = context, .role = role};
 
 	TRY(api_endpoints(role, &cluster.endpoints, err));
-	TRY(check_servers(&cluster, err));
+	/* Other machines of the new cluster may still serve the one that this machine leaves. */
+	if (!role->leaves || role->action == ROLE_CLUSTER_JOIN)
+		TRY(check_servers(&cluster, err));
 	TRY(join_check_version(context->env, context->role, err));
 	if (role->certificate_key_url)
 		TRY(reserve_secret(&cluster, "certificateKey", role->certificate_key_url,
@@ -217,7 +219,9 @@ int install_check_cluster(struct step_context *context, struct err *err)
 		role->role == ROLE_NODE_WORKER ? check_certificate : check_authorities,
 		err));
 	/* The server that has answered may be another cluster's. */
-	return role->action == ROLE_CLUSTER_JOIN ? check_servers(&cluster, err) : 0;
+	return role->leaves || role->action == ROLE_CLUSTER_JOIN
+		       ? check_servers(&cluster, err)
+		       : 0;
 }
 
 int install_check_ready(struct step_context *context, bool has_data, struct err *err)

@@ -233,11 +233,11 @@ static int kubelet_apply(
 {
 	const struct role_kubelet *kubelet = &context->role->node.kubelet;
 	const struct image_program wanted = {kubelet->image, "kubelet", kubelet->binary,
-		node_object_goarch(context->facts->arch)};
+		node_object_goarch(context->facts->arch), .stays = true};
 	const struct env *env = context->env;
 	struct buf stamp CLEANUP(buf_done) = BUF_INIT;
 	char folder[4096];
-	int fd CLEANUP(fd_close) = -1, rc = lacks_program(context, err);
+	int rc = lacks_program(context, err);
 
 	if (rc <= 0)
 		return rc;
@@ -250,10 +250,6 @@ static int kubelet_apply(
 			      : err_set(err, E_ROLE,
 					"no archive of cluster.archives has the image '%s': correct node.kubelet.image",
 					kubelet->image);
-	/* The next boot may be from the disk. */
-	fd = fs_open_file(env->target_fd, kubelet->binary, 0, err);
-	if (fd < 0 || env->sys->syncfs(fd) < 0)
-		return fd < 0 ? fd : err_errno(err, errno, "sync '%s'", kubelet->binary);
 	TRY(make_stamp(context, &stamp, err));
 	return fs_replace(env->sys, env->target_fd, STAMP_PATH,
 		&(struct fs_content){stamp.bytes, stamp.len, 0644}, err);

@@ -425,9 +425,15 @@ int version_choose(struct env *env, struct role *role, const struct buf *text,
 	struct upgrade_record last;
 	struct err why = ERR_INIT;
 
-	/* The role of an earlier boot must not take the machine back into a cluster that it has left. */
-	if (is_stale && leave_has_left(env, role))
+	/* The role of an earlier boot must not take the machine back into a cluster that it has left, nor
+	 * out of one that it has joined again since. */
+	if (is_stale && (leave_has_left(env, role) ||
+				(leave_is_due(env, role) && !leave_has_begun(env))))
 		cluster->action = ROLE_CLUSTER_NONE;
+	if (is_stale) {
+		free(cluster->leave.ca_cert_hash);
+		cluster->leave = (struct role_leave){.present = false};
+	}
 	cluster->leaves = leave_is_due(env, role);
 	if (cluster->action == ROLE_CLUSTER_NONE)
 		return 0;
@@ -465,8 +471,13 @@ int version_is_due(
 {
 	struct member member CLEANUP(member_done) = {.control_plane = false};
 
-	if (leave_is_due(env, role))
+	if (leave_is_due(env, role)) {
+		version_read_earlier(env, &member.earlier);
+		TRY(leave_check(
+			&(struct leave){env, .role = role, .earlier = &member.earlier},
+			err));
 		return 1;
+	}
 	if (role->cluster.action == ROLE_CLUSTER_NONE ||
 		!find_member(env, role, &member) ||
 		!wants_other_version(role, &member.version, &member.earlier))

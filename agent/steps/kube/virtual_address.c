@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "kube/api/client.h"
 #include "steps/edit/unit_file.h"
 #include "steps/kube/cluster_parts.h"
 #include "steps/ops.h"
@@ -19,6 +20,7 @@ static const char unit_text[] =
 	"Description=Virtual address of the Kubernetes API\n"
 	"Documentation=man:promenade(8)\n"
 	"ConditionFileIsExecutable=" PROGRAM "\n"
+	"ConditionPathExists=" CLIENT_ADMIN "\n"
 	"Wants=network-online.target\n"
 	"After=network-online.target\n"
 	"StartLimitIntervalSec=0\n"
@@ -34,7 +36,8 @@ static const char unit_text[] =
 	"WantedBy=multi-user.target\n";
 
 /* All have one priority, so that the address does not move back. A failed check only lowers it: without
- * a quorum no API server is ready, and the address stays where it is. */
+ * a quorum no API server is ready, and the address stays where it is. They speak by multicast: with
+ * lists of peers a new control plane would hear nobody, and take the address too. */
 static const char config_text[] = "# Written by promenade, for cluster.virtualAddress.\n"
 				  "global_defs {\n"
 				  "  instance promenade\n"
@@ -61,22 +64,8 @@ static const char config_text[] = "# Written by promenade, for cluster.virtualAd
 				  "  }\n"
 				  "  virtual_ipaddress {\n"
 				  "    %s%s\n"
-				  "  }\n";
-
-/* Of several addresses on one line keepalived 2.2 takes the first alone. */
-static void add_peers(const struct role_cluster *cluster, struct buf *text)
-{
-	const struct strlist *all = &cluster->control_planes;
-
-	if (all->count < 2)
-		return;
-	buf_printf(text, "  unicast_src_ip %s\n  unicast_peer {\n",
-		cluster->advertise_address);
-	for (size_t i = 0; i < all->count; i++)
-		if (strcmp(all->items[i], cluster->advertise_address) != 0)
-			buf_printf(text, "    %s\n", all->items[i]);
-	buf_add_str(text, "  }\n");
-}
+				  "  }\n"
+				  "}\n";
 
 static int compute(
 	struct step_context *context, struct edits *ret, struct err *err UNUSED)
@@ -88,8 +77,6 @@ static int compute(
 	/* A deprecated IPv6 address is not chosen as the source of the machine's own connections. */
 	buf_printf(&config, config_text, cluster->virtual_address.router_id, address,
 		strchr(address, ':') ? " preferred_lft 0" : "");
-	add_peers(cluster, &config);
-	buf_add_str(&config, "}\n");
 	buf_printf(&unit, unit_text, cluster->advertise_address);
 	edits_add_file(ret, VIRTUAL_ADDRESS_CONFIG, &config, 0644, address);
 	edits_add_file(
