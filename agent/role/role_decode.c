@@ -92,6 +92,10 @@ static void list_keys(const struct field_section *section, char *list, size_t si
 	list[0] = '\0';
 	for (const struct field *field = section->fields; field->key; field++)
 		role_list_add(list, size, field->key);
+	if (strlen(list) + 3 < size)
+		return;
+	list[size - 6] = '\0';
+	(void)str_copy(strrchr(list, ','), 6, ", ...");
 }
 
 static void decode_map(struct role_decoder *decoder, const struct field *field,
