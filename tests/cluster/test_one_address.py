@@ -210,5 +210,6 @@ class Rack(unittest.TestCase):
             machine.apply()
         for machine in self.planes:
             machine.start()
-        self.await_owner()
+        owner = self.await_owner()
         self.await_heartbeat()
+        self.assertNotIn("Unknown keyword", owner.call("journalctl", "-u", "promenade-address"))

@@ -123,7 +123,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 		.unlinkat = unlink_nothing,
 		.renameat2 = rename_nothing};
 	static int folder_fd = -1;
-	const struct image_program wanted = {IMAGE, "etcd", "/run/etcd", "amd64"};
+	const struct image_program wanted = {IMAGE, "etcd", "/run/etcd", "amd64", false};
 	struct env env = {.sys = &sys};
 	struct err err = ERR_INIT;
 	int rc;

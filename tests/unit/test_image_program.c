@@ -60,7 +60,7 @@ static void put_layer(const char *name, const char *path, const char *text)
 
 static int extract(struct err *err)
 {
-	const struct image_program wanted = {IMAGE, "etcd", PROGRAM, "amd64"};
+	const struct image_program wanted = {IMAGE, "etcd", PROGRAM, "amd64", true};
 
 	temp_root_shell(&root, "tar -cf x.tar -C a .");
 	return image_program_extract(&root.env, "/x.tar", &wanted, err);

@@ -39,8 +39,8 @@ static const char unit_text[] =
  * a quorum no API server is ready, and the address stays where it is. They speak by multicast: with
  * lists of peers a new control plane would hear nobody, and take the address too. */
 static const char config_text[] = "# Written by promenade, for cluster.virtualAddress.\n"
+				  "instance promenade\n"
 				  "global_defs {\n"
-				  "  instance promenade\n"
 				  "  enable_script_security\n"
 				  "  script_user root\n"
 				  "  vrrp_version 3\n"
