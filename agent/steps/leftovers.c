@@ -58,7 +58,7 @@ static int list_wanted(struct step_context *context, struct strlist *ret, struct
 		strlist_add(ret, AS_IS);
 	for (size_t i = 0; i < list.count; i++)
 		strlist_add(ret, list.paths.items[i]);
-	if (context->role->node.kubelet.image) /* an artifact may have been at its path */
+	if (context->role->node.kubelet.image)
 		strlist_add(ret, context->role->node.kubelet.binary);
 	for (size_t i = 0; i < context->plan->count; i++) {
 		const struct step_ops *ops = step_ops_of(context->plan->steps[i].kind);

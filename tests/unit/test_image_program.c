@@ -101,6 +101,8 @@ static void upper_layer_hides_the_lower(void **state)
 	expect_program("high");
 	put_layer("high", "usr/local/bin/other", "high");
 	expect_program("low"); /* in the place of the one before */
+	put_layer("high", "etcd", "top");
+	expect_program("top");
 }
 
 static void other_annotation(void **state)
@@ -208,8 +210,7 @@ static void refused(void **state)
 	expect_refused("'/x.tar' has no layer 'blobs/sha256/high'");
 	put_layer("low", "bin/x", "x");
 	put_layer("high", "bin/x", "x");
-	expect_refused(
-		"has no program 'etcd'; give an artifact of that name in the role");
+	expect_refused("has no program 'etcd' as a regular file");
 }
 
 static void digests_that_are_none(void **state)

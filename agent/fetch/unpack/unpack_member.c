@@ -167,13 +167,15 @@ static la_ssize_t read_layer(struct archive *inner, void *context, const void **
 	return got < 0 ? -1 : got;
 }
 
-/* True for a path in a folder of programs: "usr/local/bin/etcd",
+/* True for a path at the top or in a folder of programs: "etcd", "usr/local/bin/etcd",
  * "opt/bitnami/etcd/bin/etcd". */
 static bool is_program(const char *path, const char *program)
 {
 	const char *name = strrchr(path, '/');
 
-	return name && strcmp(name + 1, program) == 0 && name - path >= 3 &&
+	if (!name)
+		return strcmp(path, program) == 0;
+	return strcmp(name + 1, program) == 0 && name - path >= 3 &&
 	       (strncmp(name - 3, "bin", 3) == 0);
 }
 

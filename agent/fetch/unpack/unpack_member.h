@@ -38,7 +38,7 @@ struct unpack_layer {
 	int fd;              /* of the outer archive */
 	const char *archive; /* its name, for messages */
 	const char *layer;   /* the member that is the layer: tar, plain or compressed */
-	const char *program; /* "etcd": a regular file in a folder "bin" or "sbin" */
+	const char *program; /* "etcd": a regular file in "/", "bin" or "sbin" */
 	struct strlist
 		*hidden; /* what whiteouts take away from the layers below: empty for
 				 * the uppermost one, and then handed on */

@@ -82,11 +82,21 @@ static int blob_name(
 	return 0;
 }
 
+/* "me/kubelet:1" is "docker.io/me/kubelet:1". */
+static bool is_same_image(const char *one, const char *other)
+{
+	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
+
+	image_archive_add_tag(one, &names);
+	image_archive_add_tag(other, &names);
+	return names.count == 2 && strcmp(names.items[0], names.items[1]) == 0;
+}
+
 static bool has_name(const json_t *entry, const char *image)
 {
 	const json_t *notes = json_object_get(entry, "annotations");
 
-	return strcmp(json_text_at(notes, "io.containerd.image.name"), image) == 0 ||
+	return is_same_image(json_text_at(notes, "io.containerd.image.name"), image) ||
 	       strcmp(json_text_at(notes, "org.opencontainers.image.ref.name"), image) ==
 		       0;
 }
@@ -167,19 +177,14 @@ static int find_in_index(struct lookup *lookup, const json_t *index, struct err 
 
 static bool has_tag(const json_t *entry, const char *image)
 {
-	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 	const json_t *tag;
 	size_t i;
 
-	image_archive_add_tag(image, &names);
 	json_array_foreach(json_object_get(entry, "RepoTags"), i, tag)
 	{
-		if (json_is_string(tag))
-			image_archive_add_tag(json_string_value(tag), &names);
-	}
-	for (i = 1; i < names.count; i++)
-		if (strcmp(names.items[i], names.items[0]) == 0)
+		if (json_is_string(tag) && is_same_image(json_string_value(tag), image))
 			return true;
+	}
 	return false;
 }
 
@@ -267,7 +272,7 @@ static int write_program(const struct lookup *lookup, int out, struct err *err)
 			return rc;
 	}
 	return err_set(err, E_ARCHIVE,
-		"'%s': image '%s' has no program '%s'; give an artifact of that name in the role",
+		"'%s': image '%s' has no program '%s' as a regular file in / or in a folder 'bin'; take another image, or an artifact in its place",
 		lookup->archive, lookup->wanted->image, lookup->wanted->program);
 }
 

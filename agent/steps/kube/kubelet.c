@@ -11,8 +11,10 @@
 #include "fetch/artifact/artifact.h"
 #include "host/probe/probe.h"
 #include "kube/control/bootstrap.h"
+#include "kube/etcd/aside.h"
 #include "kube/node/join.h"
 #include "kube/node/node_object.h"
+#include "steps/edit/original.h"
 #include "steps/kube/kubelet_parts.h"
 #include "steps/ops.h"
 
@@ -228,15 +230,36 @@ static void kubelet_places(const struct step_context *context, struct strlist *r
 	}
 }
 
+/* Puts the program at fresh in the place of binary as an artifact is put there: on record, and
+ * with the OS's own kept. */
+static int publish(struct env *env, const char *fresh, char *binary, struct err *err)
+{
+	struct made made CLEANUP(made_done) = {NULL, 0, ""};
+	struct made_thing thing = {.step = "kubelet", .path = binary};
+	struct original at;
+	int rc;
+
+	TRY(made_read(env, &made, err));
+	TRY(artifact_identify(env, fresh, thing.sha256, err));
+	TRY(original_locate(env, binary, false, &at, err));
+	rc = original_keep(env, &made, binary, &at, err);
+	if (rc < 0)
+		return rc;
+	if (made_expect(env, &made, &thing) < 0)
+		return err_errno(err, ENOMEM, "record '%s'", binary);
+	TRY(made_write(env, &made, err));
+	return aside_rename(env, fresh, binary, 0, err);
+}
+
 static int kubelet_apply(
 	struct step_context *context, const struct step *step UNUSED, struct err *err)
 {
 	const struct role_kubelet *kubelet = &context->role->node.kubelet;
-	const struct image_program wanted = {kubelet->image, "kubelet", kubelet->binary,
+	char folder[4096], fresh[4096];
+	const struct image_program wanted = {kubelet->image, "kubelet", fresh,
 		node_object_goarch(context->facts->arch), .stays = true};
-	const struct env *env = context->env;
+	struct env *env = context->env;
 	struct buf stamp CLEANUP(buf_done) = BUF_INIT;
-	char folder[4096];
 	int rc = lacks_program(context, err);
 
 	if (rc <= 0)
@@ -244,12 +267,14 @@ static int kubelet_apply(
 	(void)str_copy(folder, sizeof(folder), kubelet->binary);
 	if (fs_go_up(folder) && *folder)
 		TRY(fs_make_dirs(env->sys, env->target_fd, folder, err));
+	(void)snprintf(fresh, sizeof(fresh), "%s.new", kubelet->binary);
 	rc = bootstrap_extract(env, &context->role->cluster, &wanted, err);
 	if (rc)
 		return rc < 0 ? rc
 			      : err_set(err, E_ROLE,
 					"no archive of cluster.archives has the image '%s': correct node.kubelet.image",
 					kubelet->image);
+	TRY(publish(env, fresh, kubelet->binary, err));
 	TRY(make_stamp(context, &stamp, err));
 	return fs_replace(env->sys, env->target_fd, STAMP_PATH,
 		&(struct fs_content){stamp.bytes, stamp.len, 0644}, err);
