@@ -161,7 +161,9 @@ static int complete_images(struct site *site, const struct cluster_params *param
 	json_t *role, struct err *err)
 {
 	json_t *cluster = json_object_get(role, "cluster");
-	bool is_stuck = false;
+	json_t *kubelet = json_object_get(json_object_get(role, "node"), "kubelet");
+	const char *of_kubelet = json_text_at(kubelet, "image");
+	bool is_stuck = false, lacks_kubelet = false;
 	const struct cluster_images *names = &params->images;
 	const bool is_worker = strcmp(json_text_at(cluster, "role"), "worker") == 0;
 	const struct {
@@ -171,7 +173,7 @@ static int complete_images(struct site *site, const struct cluster_params *param
 		{names->controller_manager, !is_worker}, {names->scheduler, !is_worker},
 		{names->pause, true}, {names->kube_proxy, params->kube_proxy},
 		{names->core_dns, params->core_dns}, {names->flannel, params->flannel},
-		{names->flannel_cni, params->flannel}};
+		{names->flannel_cni, params->flannel}, {of_kubelet, *of_kubelet}};
 
 	for (size_t i = 0; i < ARRAY_LEN(images); i++) {
 		json_t *source CLEANUP(json_done) = NULL;
@@ -181,9 +183,13 @@ static int complete_images(struct site *site, const struct cluster_params *param
 				site, role, SITE_IMAGE, images[i].name, &source, err));
 		is_stuck |= !source && (images[i].name == names->etcd ||
 					       images[i].name == names->api_server);
+		lacks_kubelet |= !source && images[i].name == of_kubelet;
 		TRY(append(cluster, "archives", source, json_object(), err));
 	}
-	if (!is_stuck || strcmp(json_text_at(cluster, "action"), "bootstrap") != 0)
+	is_stuck &= strcmp(json_text_at(cluster, "action"), "bootstrap") == 0;
+	if (is_stuck || lacks_kubelet) /* the role would be refused */
+		(void)json_object_del(kubelet, "image");
+	if (!is_stuck)
 		return 0;
 	(void)json_object_del(cluster, "archives");
 	screen_say_once(site->screen,

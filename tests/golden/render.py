@@ -321,6 +321,21 @@ def case_versions(folder):
             assert not found, item["metadata"]["name"]
 
 
+def case_one_address(folder):
+    """One that leaves is no control plane any more, and has no archives to take kubelet from."""
+    text = document().replace("/kubelet, ", '/kubelet, image: "example.com/kubelet:v1.35.4", ').replace(
+        "  - name: cp-02\n", "  - name: cp-02\n    advertiseAddress: 10.0.0.12\n    leave: {}\n")
+    good(folder, text=text + "resolveEndpoint: true\nvirtualAddress: {address: 10.0.0.10}\nselfHosted: true\n")
+    found = []
+    for name in ("cp-01", "cp-02", "worker-01"):
+        with open(f"{folder}/out/roles/{name}.yaml", encoding="utf-8") as file:
+            role = yaml.safe_load(file)
+        found.append([*map(role["cluster"].get, ("controlPlanes", "virtualAddress", "selfHosted")),
+                      "image" in role["node"]["kubelet"]])
+    assert found == [[["10.0.0.11"], {"address": "10.0.0.10"}, True, True], [None, None, None, False],
+                     [["10.0.0.11"], None, None, True]], found
+
+
 def case_renewal(folder):
     """A control plane whose address the installed OS leaves open goes on with the one it was made with."""
     good(folder)

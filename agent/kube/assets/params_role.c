@@ -162,7 +162,7 @@ static void add_gap(struct strlist *ret, bool is_missing, const char *text)
 
 void params_list_gaps(const struct role *role, struct strlist *ret)
 {
-	bool has_kubelet = false, has_etcd = false;
+	bool has_kubelet = role->node.kubelet.image != NULL, has_etcd = false;
 
 	if (role->cluster.action == ROLE_CLUSTER_NONE)
 		return;

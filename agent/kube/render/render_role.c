@@ -203,6 +203,10 @@ static int fill_role(const struct render *render, const struct cluster_machine *
 			      "Role", "name", machine->name)));
 	if (!render->input->document->version)
 		return 0;
+	if (leaves_this(render, machine)) /* it gets no archives */
+		(void)json_object_del(
+			json_object_get(json_object_get(role, "node"), "kubelet"),
+			"image");
 	cluster = json_object();
 	TRY(json_object_set_new(role, "cluster", cluster));
 	return fill_cluster(render, machine, node, cluster);
