@@ -55,6 +55,9 @@ static void check_machines(const struct tree_node *machines,
 {
 	const struct tree_node *node = machines->first;
 	const struct tree_node *first = NULL;
+	const bool is_one =
+		document->resolve_endpoint || document->shared.virtual_address.address;
+	bool has_control_plane = false;
 
 	role_check_unique(machines, "name", mistakes);
 	role_check_unique(machines, "advertiseAddress", mistakes);
@@ -63,9 +66,8 @@ static void check_machines(const struct tree_node *machines,
 
 		check_machine(node, machine, mistakes);
 		check_match(machines, document, i, mistakes);
-		if ((document->resolve_endpoint ||
-			    document->shared.virtual_address.address) &&
-			machine->role == ROLE_NODE_CONTROL_PLANE &&
+		has_control_plane |= machine->role == ROLE_NODE_CONTROL_PLANE;
+		if (is_one && machine->role == ROLE_NODE_CONTROL_PLANE &&
 			!tree_child(node, "advertiseAddress"))
 			role_mistake_add(mistakes, node->place,
 				"'advertiseAddress' is missing: with 'resolveEndpoint' or 'virtualAddress' each control plane needs it");
@@ -77,6 +79,10 @@ static void check_machines(const struct tree_node *machines,
 		if (machine->bootstrap && !first)
 			first = tree_child(node, "bootstrap");
 	}
+	/* promenade serve would make the first machine one, without an address. */
+	if (is_one && machines->first && !has_control_plane)
+		role_mistake_add(mistakes, machines->key_place,
+			"'machines': with 'resolveEndpoint' or 'virtualAddress' one needs 'role: control-plane' and 'advertiseAddress'");
 }
 
 static int parse(const char *bytes, size_t len, struct cluster_document *ret,
@@ -91,6 +97,10 @@ static int parse(const char *bytes, size_t len, struct cluster_document *ret,
 	machines = tree_child(ret->tree.root, "machines");
 	if (machines && machines->kind == TREE_LIST)
 		check_machines(machines, ret, mistakes);
+	if (ret->resolve_endpoint &&
+		(ret->endpoint || !tree_child(ret->tree.root, "endpoint")))
+		role_check_resolvable(tree_child(ret->tree.root, "resolveEndpoint"),
+			ret->endpoint, mistakes);
 	role_check_leases(
 		tree_child(ret->tree.root, "leases"), &ret->shared.leases, mistakes);
 	return mistakes->count ? -E_ROLE : 0;

@@ -374,7 +374,8 @@ ROLE = [
     Key("node.kubelet.binary", WORD_PATH.required(), "binary", "Where kubelet is."),
     Key("node.kubelet.image", IMAGE, "image", """
         An image of `cluster.archives` whose program *kubelet* is put at `binary`, so that one archive brings all programs
-        of a version. kubelet runs on the OS, not in a container."""),
+        of a version. It is a regular file in */* or in a folder *bin* of the image, and runs on the OS, not in a container.
+        `promenade serve` fetches the image unless the document has `archives`."""),
     Key("node.kubelet.clusterDomain", DNS_NAME.default("cluster.local"), "cluster_domain", """
         DNS domain of the cluster."""),
     Key("node.kubelet.clusterDNS", list_of(ADDRESS, 3), "cluster_dns", "Addresses of the cluster's DNS."),
@@ -436,7 +437,7 @@ ROLE = [
     Key("cluster.controlPlanes", list_of(ADDRESS, 16), "control_planes", """
         The addresses of all control planes, for a cluster without a load balancer. The machine resolves the name of
         `endpoint` to them by its */etc/hosts*, and its clients take the next one where one does not answer. `endpoint` must
-        have a name, and port 6443."""),
+        have a name that is no machine's, and port 6443."""),
     Key("cluster.virtualAddress", map_with("role_virtual_address"), "virtual_address", """
         One address of the API for people and tools outside. A control plane whose API server is ready has it, by the
         keepalived of the installed OS. Only for control planes with `advertiseAddress`, which are on one link, and speak

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "role/role_decode.h"
 
@@ -358,6 +359,13 @@ static void check_join(const struct checker *checker)
 
 static void check_bootstrap(const struct checker *checker)
 {
+	const char *own = checker->role->cluster.advertise_address,
+		   *services = checker->role->cluster.networking.service_cidr;
+
+	/* kube-apiserver would exit: "service IP family must match public address family". */
+	if (own && services && !strchr(own, ':') != !strchr(services, ':'))
+		forbid(checker, "cluster.advertiseAddress",
+			"'networking.serviceCIDR' must be of its family, such as 10.96.0.0/12 or fd00:10:96::/112");
 	if (!find(checker, "cluster.role") || says(checker, "cluster.role", "worker"))
 		role_mistake_add(checker->mistakes,
 			find(checker, "cluster.action")->place,
@@ -385,18 +393,56 @@ void role_check_leases(const struct tree_node *node, const struct role_leases *l
 			"'leases': renewDeadlineSeconds must be greater than 1.2 times retryPeriodSeconds");
 }
 
-static void check_one_address(const struct checker *checker)
+void role_check_resolvable(const struct tree_node *node, const char *endpoint,
+	struct role_mistakes *mistakes)
+{
+	const char *host = endpoint ? endpoint + strlen("https://") : "";
+
+	if (node && (*host == '[' || !host[strspn(host, "0123456789.:")] ||
+			    !str_has_suffix(host, ":6443") ||
+			    strcasecmp(host, "localhost:6443") == 0))
+		role_mistake_add(mistakes, node->key_place,
+			"'%s': only with an 'endpoint' that has a name and port 6443, such as https://api.lab.internal:6443",
+			node->key);
+}
+
+/* /etc/hosts has the machine's own name already. */
+static void check_control_planes(const struct checker *checker)
+{
+	const char *endpoint = checker->role->cluster.endpoint,
+		   *name = checker->role->name;
+	const char *host;
+
+	if (!endpoint || !name || !find(checker, "cluster.controlPlanes"))
+		return;
+	role_check_resolvable(
+		find(checker, "cluster.controlPlanes"), endpoint, checker->mistakes);
+	host = endpoint + strlen("https://");
+	if (strncasecmp(host, name, strlen(name)) == 0 && host[strlen(name)] == ':')
+		forbid(checker, "cluster.endpoint",
+			"it has the name of this machine, and is to stand for all control planes; take another, such as https://api.lab.internal:6443");
+}
+
+static bool is_in_any(const char *address, const char *const *networks, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (networks[i] && role_address_is_in(address, networks[i]))
+			return true;
+	return false;
+}
+
+static void check_virtual_address(const struct checker *checker)
 {
 	const struct role_cluster *cluster = &checker->role->cluster;
-	const char *address = cluster->virtual_address.address,
-		   *own = cluster->advertise_address;
-	const char *host =
-		cluster->endpoint ? cluster->endpoint + strlen("https://") : NULL;
+	const char *address = cluster->virtual_address.address;
+	const char *own = cluster->advertise_address;
+	/* The networks in a role that joins may be defaults, and not those of its cluster. */
+	const char *const taken[] = {own, "0.0.0.0/8", "127.0.0.0/8", "224.0.0.0/3",
+		"::/127", "fe80::/10", "ff00::/8",
+		cluster->action == ROLE_CLUSTER_BOOTSTRAP
+			? cluster->networking.service_cidr
+			: NULL};
 
-	if (host && (*host == '[' || !host[strspn(host, "0123456789.:")] ||
-			    !str_has_suffix(host, ":6443")))
-		forbid(checker, "cluster.controlPlanes",
-			"only with an 'endpoint' that has a name and port 6443, such as https://api.lab.internal:6443");
 	if (!address)
 		return;
 	if (cluster->role != ROLE_NODE_CONTROL_PLANE || !own ||
@@ -404,10 +450,25 @@ static void check_one_address(const struct checker *checker)
 		forbid(checker, "cluster.virtualAddress",
 			"only for a control plane with 'advertiseAddress', and with the agent installed");
 	else if (!strchr(address, ':') != !strchr(own, ':') ||
-		 strcmp(address, own) == 0 ||
-		 strlist_has(&cluster->control_planes, address))
+		 is_in_any(address, taken, ARRAY_LEN(taken)) ||
+		 is_in_any(address, (const char *const *)cluster->control_planes.items,
+			 cluster->control_planes.count))
 		forbid(checker, "cluster.virtualAddress",
-			"it must be of the family of 'advertiseAddress', and no machine's own");
+			"it must be a free address in the network of 'advertiseAddress': no machine's own, and none of 'serviceCIDR'");
+}
+
+/* Before 1.22 a DaemonSet cannot start a new pod beside the old one (maxSurge). */
+static void check_self_hosted(const struct checker *checker)
+{
+	const struct role_cluster *cluster = &checker->role->cluster;
+
+	if (cluster->self_hosted && cluster->role == ROLE_NODE_CONTROL_PLANE &&
+		(!checker->role->node.install_agent ||
+			(cluster->version &&
+				(str_has_prefix(cluster->version, "1.20.") ||
+					str_has_prefix(cluster->version, "1.21.")))))
+		forbid(checker, "cluster.selfHosted",
+			"only for Kubernetes 1.22 and later, and with the agent installed");
 }
 
 static void check_kubelet_image(const struct checker *checker)
@@ -444,7 +505,9 @@ static void check_cluster(const struct checker *checker)
 	check_kubelet_image(checker);
 	if (cluster->action == ROLE_CLUSTER_NONE)
 		return;
-	check_one_address(checker);
+	check_control_planes(checker);
+	check_virtual_address(checker);
+	check_self_hosted(checker);
 	if (cluster->leave.ca_cert_hash &&
 		role_has_pin(cluster, cluster->leave.ca_cert_hash))
 		forbid(checker, "cluster.leave",

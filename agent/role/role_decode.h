@@ -25,6 +25,15 @@ void fields_free(const struct field_section *section, void *decoded);
 void role_check_leases(const struct tree_node *node, const struct role_leases *leases,
 	struct role_mistakes *mistakes);
 
+/* Adds a mistake at node, which may be NULL, where endpoint cannot be resolved to the control
+ * planes by /etc/hosts. */
+void role_check_resolvable(const struct tree_node *node, const char *endpoint,
+	struct role_mistakes *mistakes);
+
+/* True when address is in the network that text gives; one without a prefix is a host's. Also
+ * true where address is none, so that no second mistake is told of it. */
+bool role_address_is_in(const char *address, const char *text) MUST_USE;
+
 /* No two maps of the list may have the same text at key. */
 void role_check_unique(
 	const struct tree_node *list, const char *key, struct role_mistakes *mistakes);

@@ -143,8 +143,7 @@ static void check_kind(
 			role_show(link->key).text);
 }
 
-/* True when address is in the network that text gives; one without a prefix is a host's. */
-static bool is_in(const char *address, const char *text)
+bool role_address_is_in(const char *address, const char *text)
 {
 	int family = strchr(address, ':') ? AF_INET6 : AF_INET;
 	uint64_t prefix = family == AF_INET6 ? 128 : 32, bits = 0;
@@ -172,11 +171,11 @@ static bool reaches(const struct tree_node *link, const char *address)
 
 	for (node = first_of(link, "addresses"); node; node = node->next)
 		if (value_link_address(text_of(node)) || /* a mistake already */
-			is_in(address, text_of(node)))
+			role_address_is_in(address, text_of(node)))
 			return true;
 	for (node = first_of(link, "routes"); node; node = node->next)
 		if (!tree_child(node, "via") &&
-			is_in(address, text_of(tree_child(node, "to"))))
+			role_address_is_in(address, text_of(tree_child(node, "to"))))
 			return true;
 	return false;
 }

@@ -1,0 +1,11 @@
+# no schema: it compares no values
+apiVersion: promenade/v1
+kind: Role
+name: cp1
+cluster:
+  action: bootstrap
+  role: control-plane
+  version: "1.34.2"
+  endpoint: https://api.lab.internal:6443
+  advertiseAddress: "fd00::11"
+  caCertHashes: ["sha256:0123456789012345678901234567890123456789012345678901234567890123"]

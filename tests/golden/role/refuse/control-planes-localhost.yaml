@@ -1,0 +1,12 @@
+# no schema: it does not look into the endpoint
+apiVersion: promenade/v1
+kind: Role
+name: cp1
+cluster:
+  action: bootstrap
+  role: control-plane
+  version: "1.34.2"
+  endpoint: https://localhost:6443
+  advertiseAddress: "10.0.0.11"
+  caCertHashes: ["sha256:0123456789012345678901234567890123456789012345678901234567890123"]
+  controlPlanes: [10.0.0.11, 10.0.0.12]

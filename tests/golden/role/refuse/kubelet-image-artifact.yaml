@@ -1,0 +1,14 @@
+# no schema: it compares no paths
+apiVersion: promenade/v1
+kind: Role
+name: cp1
+node: {kubelet: {binary: /usr/local/bin/kubelet, image: "example.com/kubelet:v1.34.2"}}
+artifacts: [{url: "http://m.example/kubelet", sha256: "0123456789012345678901234567890123456789012345678901234567890123", path: /usr/local/bin/kubelet}]
+cluster:
+  action: bootstrap
+  role: control-plane
+  version: "1.34.2"
+  endpoint: https://api.lab.internal:6443
+  advertiseAddress: "10.0.0.11"
+  caCertHashes: ["sha256:0123456789012345678901234567890123456789012345678901234567890123"]
+  archives: [{url: "http://m.example/all.tar", sha256: "0123456789012345678901234567890123456789012345678901234567890123"}]

@@ -1,0 +1,13 @@
+# no schema: it does not have this rule
+apiVersion: promenade/v1
+kind: Role
+name: cp1
+node: {installAgent: false}
+cluster:
+  action: bootstrap
+  role: control-plane
+  version: "1.34.2"
+  endpoint: https://api.lab.internal:6443
+  advertiseAddress: "10.0.0.11"
+  caCertHashes: ["sha256:0123456789012345678901234567890123456789012345678901234567890123"]
+  selfHosted: true

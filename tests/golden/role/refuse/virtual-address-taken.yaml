@@ -1,0 +1,14 @@
+# no schema: it compares no values
+apiVersion: promenade/v1
+kind: Role
+name: cp1
+cluster:
+  action: bootstrap
+  role: control-plane
+  version: "1.34.2"
+  endpoint: https://api.lab.internal:6443
+  advertiseAddress: "fd00::11"
+  caCertHashes: ["sha256:0123456789012345678901234567890123456789012345678901234567890123"]
+  controlPlanes: ["fd00::11", "FD00:0::12"]
+  virtualAddress: {address: "fd00::12"}
+  networking: {podCIDR: "fd00:10:244::/56", serviceCIDR: "fd00:10:96::/112"}
