@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """A cluster without a load balancer: cluster.controlPlanes and cluster.virtualAddress. And kubelet as the howto had it."""
+import copy
 import re
 import subprocess
 import unittest
@@ -96,8 +97,8 @@ class Hosts(fleet.FleetCase):
         until("the others answer", lambda: self.asks(self.w1))
 
     def test_4_kubelet_out_of_an_image(self):
-        """The cluster has the older version, so that the newer kubelet must stay in its archive."""
-        w1, (old, new) = self.w1, self.fleet.releases
+        """A version that is refused leaves the newer kubelet in its archive; an upgrade takes it, and goes back."""
+        w1, (old, new), roles = self.w1, self.fleet.releases, []
         w1.stop()
         for release, expected in ((old, "take '/usr/local/bin/kubelet' out of the image"), (new, "this machine keeps")):
             (w1.folder / "program").write_text(f"v{release.version}")
@@ -108,9 +109,14 @@ class Hosts(fleet.FleetCase):
             self.assertIn(expected, w1.apply())
             self.assertEqual(w1.read(fleet.KUBELET), f"v{old.version}")
             self.assertIn("done: 0 step", w1.apply())
+            roles.append(copy.deepcopy(w1.role))
         w1.role["cluster"]["version"] = new.version
         self.assertIn("step=upgrade state=done", w1.apply())
         self.assertEqual(w1.read(fleet.KUBELET), f"v{new.version}")
+        w1.role = roles[0]
+        self.assertIn("go back from the upgrade", w1.apply())
+        self.assertEqual(w1.read(fleet.KUBELET), f"v{old.version}")
+        self.assertIn("done: 0 step", w1.apply())
 
 
 class Rack(unittest.TestCase):

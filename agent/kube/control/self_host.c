@@ -295,6 +295,23 @@ static int follow_version(
 		     : err_errno(err, ENOMEM, "change '%s'", path);
 }
 
+/* The controller of 1.38 was seen to keep an old pod beside a new one that is available, where the change
+ * had come within minReadySeconds of an earlier one. Any write has it look again. */
+static int wake_rollout(
+	struct api *api, const json_t *set, const char *path, struct err *err)
+{
+	const json_t *status = json_object_get(set, "status");
+	json_t *patch CLEANUP(json_done) = NULL;
+
+	if (json_integer_value(json_object_get(status, "updatedNumberScheduled")) >=
+		json_integer_value(json_object_get(status, "desiredNumberScheduled")))
+		return 0;
+	patch = json_pack("{s:{s:{s:s}}}", "metadata", "annotations", "promenade/seen",
+		json_text_at(json_object_get(set, "metadata"), "resourceVersion"));
+	return patch ? api_patch(api, API_PATCH_MERGE, path, patch, NULL, err)
+		     : err_errno(err, ENOMEM, "change '%s'", path);
+}
+
 static const char *tag_of(const char *image)
 {
 	const char *colon = strrchr(image, ':');
@@ -328,7 +345,7 @@ static int tend_set(struct api *api, const struct server *server, struct strlist
 		json_object_get(json_object_get(set, "metadata"), "annotations"),
 		MADE_FOR);
 	if (strcmp(tag_of(made_for), tag_of(server->image)) == 0)
-		return 0;
+		return wake_rollout(api, set, path, err);
 	rc = is_of_cluster(api, server, err);
 	if (rc <= 0)
 		return rc < 0 ? rc : 1;
