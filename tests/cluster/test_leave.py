@@ -3,6 +3,7 @@
 import shutil
 import signal
 import subprocess
+import unittest
 
 import fleet
 import lab
@@ -168,6 +169,28 @@ class Leave(LeaveCase):
         self.leave(cp1, force=True)
         self.assertNotIn("may still be in etcd", cp1.boot())
         self.is_out(cp1)
+
+
+class Remains(unittest.TestCase):
+    """The deletion has begun, so no server is asked."""
+
+    def test_what_a_pod_has_left_does_not_stop_the_boot(self):
+        machines = fleet.Fleet("cp1", "w1")
+        self.addCleanup(machines.close)
+        w1 = machines.machines["w1"]
+        w1.role["cluster"] = {"action": "none", "leave": {"caCertHash": machines.pin}}
+        deep, fixed = "var/lib/kubelet/pods/a/" + "d/" * 70 + "file", "var/lib/kubelet/pods/b/file"
+        for remains in (deep, fixed):
+            shutil.rmtree(w1.root / "var/lib/kubelet", ignore_errors=True)
+            for path in (remains, "var/lib/kubelet/pods/c/secret", "var/lib/cni/lease", "etc/promenade/leaving"):
+                (w1.root / path).parent.mkdir(parents=True, exist_ok=True)
+                (w1.root / path).write_text(machines.pin)
+            if remains == fixed:
+                subprocess.run(["chattr", "+i", w1.root / fixed], check=True)
+                self.addCleanup(subprocess.run, ["chattr", "-i", w1.root / fixed], check=True)
+            self.assertRegex(w1.apply(), "step=leave state=warn .*by hand: remove '/var/lib/kubelet/pods'")
+            self.assertFalse(w1.exists("var/lib/kubelet/pods/c") or w1.exists("var/lib/cni/lease"))
+            self.assertIn("done: 0 step", w1.apply())
 
 
 class Killed(LeaveCase):

@@ -29,6 +29,7 @@
 #define LEFT_PATH "/etc/promenade/left"
 
 #define CNI_DIR "/etc/cni/net.d"
+#define PODS_DIR "/var/lib/kubelet/pods"
 #define NODE_PREFIX "system:node:"
 #define API_MS 20000U
 
@@ -304,7 +305,8 @@ static int leave_cluster(
 	return 0;
 }
 
-/* What is mounted beneath may be a volume, which is not the node's. */
+/* What is mounted beneath may be a volume, which is not the node's. What a pod has written must not
+ * fail the step, because each later boot would fail in the same way. */
 static int empty_folder(const struct env *env, const char *folder,
 	struct strlist *warnings, struct err *err)
 {
@@ -324,6 +326,11 @@ static int empty_folder(const struct env *env, const char *folder,
 			     : fs_remove_tree(env->sys, env->target_fd, path, err);
 		if (rc == -EXDEV || rc == -EBUSY) /* a folder, a file */
 			strlist_printf(warnings, "what is mounted in '%s' stays", path);
+		else if ((rc == -ENAMETOOLONG || rc == -EPERM) &&
+			 strcmp(path, PODS_DIR) == 0)
+			strlist_printf(warnings,
+				"what a pod has made too deep or immutable stays, so remove it by hand: %s",
+				err->text);
 		else if (rc < 0)
 			return rc;
 	}
