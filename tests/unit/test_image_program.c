@@ -117,6 +117,19 @@ static void other_annotation(void **state)
 	expect_program("one");
 }
 
+/* The archive names the image by its tag alone. */
+static void by_digest(void **state)
+{
+	struct image_program wanted = {
+		IMAGE "@sha256:other", "etcd", PROGRAM, "amd64", true};
+	struct err err = ERR_INIT;
+
+	other_annotation(state);
+	assert_int_equal(image_program_extract(&root.env, "/x.tar", &wanted, &err), 1);
+	wanted.image = IMAGE "@sha256:m";
+	assert_int_equal(image_program_extract(&root.env, "/x.tar", &wanted, &err), 0);
+}
+
 /* A name leads to an index of several machines, that to a manifest. */
 static void several_platforms(void **state)
 {
@@ -252,6 +265,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		EACH(upper_layer_hides_the_lower),
 		EACH(other_annotation),
+		EACH(by_digest),
 		EACH(several_platforms),
 		EACH(docker_save),
 		EACH(docker_save_with_links),

@@ -95,8 +95,10 @@ static bool is_same_image(const char *one, const char *other)
 static bool has_name(const json_t *entry, const char *image)
 {
 	const json_t *notes = json_object_get(entry, "annotations");
+	const char *at = strchr(image, '@');
 
-	return is_same_image(json_text_at(notes, "io.containerd.image.name"), image) ||
+	return (at && strcmp(at + 1, json_text_at(entry, "digest")) == 0) ||
+	       is_same_image(json_text_at(notes, "io.containerd.image.name"), image) ||
 	       strcmp(json_text_at(notes, "org.opencontainers.image.ref.name"), image) ==
 		       0;
 }
