@@ -174,20 +174,22 @@ static void no_default_etcd_loses_votes(void **state)
 
 static void reads_a_role(void **state)
 {
-	static const char text[] = "apiVersion: promenade/v1\n"
-				   "kind: Role\n"
-				   "name: cp-01\n"
-				   "os: {root: {label: root}}\n"
-				   "cluster:\n"
-				   "  action: bootstrap\n"
-				   "  role: control-plane\n"
-				   "  version: \"1.35.4\"\n"
-				   "  endpoint: https://api.example:6443\n"
-				   "  caCertHashes: [\"sha256:" ZEROS ZEROS "\"]\n"
-				   "  advertiseAddress: fd00::5\n"
-				   "  keys: rsa-2048\n"
-				   "  probes: {factor: 15}\n"
-				   "  images: {repository: registry.example/k8s}\n";
+	static const char text[] =
+		"apiVersion: promenade/v1\n"
+		"kind: Role\n"
+		"name: cp-01\n"
+		"os: {root: {label: root}}\n"
+		"cluster:\n"
+		"  action: bootstrap\n"
+		"  role: control-plane\n"
+		"  version: \"1.35.4\"\n"
+		"  endpoint: https://api.example:6443\n"
+		"  caCertHashes: [\"sha256:" ZEROS ZEROS "\"]\n"
+		"  advertiseAddress: fd00::5\n"
+		"  networking: {podCIDR: \"fd00:1::/56\", serviceCIDR: \"fd00:2::/112\"}\n"
+		"  keys: rsa-2048\n"
+		"  probes: {factor: 15}\n"
+		"  images: {repository: registry.example/k8s}\n";
 	struct role role CLEANUP(role_done) = {.name = NULL};
 	struct role_mistakes mistakes;
 	struct cluster_params params;
