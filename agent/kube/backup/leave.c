@@ -176,7 +176,7 @@ int leave_check(const struct leave *leave, struct err *err)
 }
 
 /* The member is named by its ID: a machine that has replaced this one may have its name. ret gets
- * the API servers of the others. */
+ * the API servers of all members. */
 static int leave_etcd(const struct leave *leave, struct strlist *ret, struct err *err)
 {
 	struct env *env = leave->env;
@@ -235,7 +235,8 @@ static bool is_of_another(const struct env *env, const json_t *node)
 	       strcmp(id, own) != 0;
 }
 
-/* name gets that of the Node. 1: the machine may not delete it. An API server may be starting, or have lost its etcd for a moment. */
+/* name gets that of the Node. 1: the machine may not delete it. An API server may be starting, or
+ * have lost its etcd for a moment. */
 static int leave_api(const struct leave *leave, const struct strlist *servers,
 	char name[CERTIFICATE_NAME_MAX + 1], struct err *err)
 {
@@ -337,7 +338,7 @@ static int empty_folder(const struct env *env, const char *folder,
 	return env->sys->syncfs(fd) < 0 ? err_errno(err, errno, "sync '%s'", folder) : 0;
 }
 
-/* The engine takes the first of them, and the pods of another network may have written it. */
+/* The engine takes the first file there, which the pods of another network may have written. */
 static void warn_of_networks(const struct leave *leave, struct strlist *warnings)
 {
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
