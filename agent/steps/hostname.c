@@ -296,7 +296,7 @@ static void add_multi(struct step_context *context, struct edits *edits)
 	for (const char *line = buf_text(&text); *line; line = next_line(line))
 		if (str_has_prefix(line, "multi"))
 			is_on = line_has_name(line, "on");
-	if (is_on)
+	if (is_on || strlen(buf_text(&text)) < text.len)
 		return;
 	buf_printf(&text, "%smulti on\n",
 		text.len && text.bytes[text.len - 1] != '\n' ? "\n" : "");
@@ -334,6 +334,9 @@ static int add_hosts(struct step_context *context, struct edits *edits, struct e
 	if (strcmp(buf_text(&out), buf_text(&named)) != 0)
 		strlist_add(
 			&changes, "the endpoint's name resolves to the control planes");
+	/* The lines were read up to a NUL, as a crash may leave one. */
+	buf_add(&out, buf_text(&text) + strlen(buf_text(&text)),
+		text.len - strlen(buf_text(&text)));
 	edits_add_changed(edits, context->env, HOSTS, &out, &changes);
 	if (context->role->cluster.control_planes.count)
 		add_multi(context, edits);

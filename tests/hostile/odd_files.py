@@ -136,7 +136,7 @@ def problem_of(binary, case, path, put):
             text = victim.read_bytes() if victim.is_file() else b""
             victim.unlink()
         put(victim, text)
-        nul = put is with_nul and text is not None
+        nul = put is with_nul and text is not None and path != pathlib.Path("usr/bin/kubelet")  # a program is replaced as a whole
         try:
             done = subprocess.run(
                 [binary, work / "run", work / "target", case / "role.yaml", facts, *(case / "steps").read_text().split()],
