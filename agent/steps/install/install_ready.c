@@ -218,10 +218,8 @@ int install_check_cluster(struct step_context *context, struct err *err)
 	TRY(reserve_secret(&cluster, "credential", role->credential_url,
 		role->role == ROLE_NODE_WORKER ? check_certificate : check_authorities,
 		err));
-	/* The server that has answered may be another cluster's. */
-	return role->leaves || role->action == ROLE_CLUSTER_JOIN
-		       ? check_servers(&cluster, err)
-		       : 0;
+	/* The server that has answered may be of the cluster that the machine leaves. */
+	return role->leaves ? check_servers(&cluster, err) : 0;
 }
 
 int install_check_ready(struct step_context *context, bool has_data, struct err *err)
