@@ -49,12 +49,15 @@ class SelfHosted(unittest.TestCase):
             until("its version", lambda at=machine: (self.fleet.request("GET", "/version", at=at)[1] or {}).get("gitVersion")
                   == f"v{release.version}")
 
+    def update_to(self, release):
+        for name in SERVERS:
+            self.kubectl("set", "image", f"daemonset/{name}", f"{name}={release.archive(name)['image']}")
+        self.await_self_hosted(release)
+
     def test_1_updated_by_kubectl_and_all_lose_power(self):
         old, new = self.fleet.releases
         self.await_self_hosted(old)
-        for name in SERVERS:
-            self.kubectl("set", "image", f"daemonset/{name}", f"{name}={new.archive(name)['image']}")
-        self.await_self_hosted(new)
+        self.update_to(new)
         for machine in self.machines:
             machine.stop()
         self.machines[0].boot()
@@ -73,7 +76,7 @@ class SelfHosted(unittest.TestCase):
         self.assertIn("the static pod of kube-apiserver is back", cp1.call("journalctl", "-u", "promenade-self-host"))
 
     def test_3_a_bad_update_stops(self):
-        self.await_self_hosted(self.fleet.old)
+        self.update_to(self.fleet.old)
         self.kubectl("patch", "daemonset", "kube-apiserver", "--type=json", "-p",
                      '[{"op": "add", "path": "/spec/template/spec/containers/0/command/-", "value": "--no-such-flag"}]')
         until("the new pod fails", lambda: any(one["restartCount"] > 2 for pod in self.fleet.get(PODS).get("items", [])
