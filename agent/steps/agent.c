@@ -174,7 +174,7 @@ static const struct unit_text etcd_units[] = {
 		"started at each boot"},
 	{NULL, NULL, NULL}};
 
-/* kubelet starts also where its command fails, and the timer then finds the ports silent. */
+/* kubelet starts even if `self-host prepare` fails; the timer then brings the static pods back. */
 static const struct unit_text self_host_units[] = {
 	{UNIT_DIR "/kubelet.service.d/30-promenade-self-host.conf",
 		"[Service]\n"
@@ -207,7 +207,7 @@ static const struct unit_text self_host_units[] = {
 		"started at each boot"},
 	{NULL, NULL, NULL}};
 
-/* Step leftovers does not ask this step for its files, so it removes them itself. */
+/* Units that are not wanted are removed here, because step leftovers does not know them. */
 static void add_units(const struct env *env, const struct unit_text *units,
 	bool is_wanted, struct edits *ret)
 {

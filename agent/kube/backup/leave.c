@@ -359,7 +359,7 @@ static int begin(const struct leave *leave, struct strlist *warnings, struct err
 
 	if (leave_cluster(leave, warnings, err) < 0)
 		return err_wrap(err,
-			"this machine stays in its cluster, unless cluster.leave has 'force: true'");
+			"this machine stays in its cluster ('force: true' may destroy the cluster)");
 	if (turn_read(leave->env, &note, NULL) == 0 && note.state != TURN_NONE &&
 		note.state != TURN_MISSED)
 		strlist_printf(warnings,

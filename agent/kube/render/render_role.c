@@ -102,7 +102,7 @@ static bool leaves_this(
 								  render->pin) == 0);
 }
 
-/* One that leaves is none any more. */
+/* A control plane that leaves is not listed. */
 static int add_control_planes(const struct render *render, json_t *cluster)
 {
 	const struct cluster_document *document = render->input->document;
