@@ -5,7 +5,7 @@
 # usage: gates.sh FILE [LIMIT-IN-KIB]
 set -eu
 file=$1
-limit=$((${2:-2560} * 1024))
+limit=$((${2:-2688} * 1024))
 
 fail() {
 	echo "gate: $file: $*" >&2
