@@ -48,14 +48,15 @@ SRC_check/nic := \
 SRC_kube/api := \
 	api api_kind api_status call client delivery discovery sealed shared_config token
 SRC_kube/assets := \
-	blueprint kubelet_config kubelet_config_merge manifests objects params params_role yaml yaml_write
+	blueprint host_path kubelet_config kubelet_config_merge manifests objects params params_role yaml \
+	yaml_write
 SRC_kube/images := \
 	image_archive image_program
 SRC_kube/pki := \
 	authorities identity kubeadm_certs kubeconfig kubeconfig_read pki pki_examine \
 	pki_wanted
 SRC_kube/etcd := \
-	aside claim etcd etcd_files etcd_json etcd_member local_etcd
+	aside claim data_dir etcd etcd_files etcd_json etcd_member local_etcd
 SRC_kube/node := \
 	join node_csr node_object
 SRC_kube/control := \

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: MIT */
+#include "kube/etcd/data_dir.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "formats/json.h"
+#include "kube/assets/manifests.h"
+#include "kube/etcd/aside.h"
+
+static struct etcd_paths paths_at(const char *data, const char *unknown)
+{
+	struct etcd_paths paths = {.unknown = unknown};
+
+	(void)str_copy(paths.data, sizeof(paths.data), data);
+	(void)snprintf(paths.member, sizeof(paths.member), "%s/member", paths.data);
+	(void)snprintf(paths.db, sizeof(paths.db), "%s/snap/db", paths.member);
+	return paths;
+}
+
+/* etcd takes each flag from the environment too. NULL: the pod sets neither. */
+static const char *setting(const json_t *pod, const char *flag, const char *variable)
+{
+	const json_t *variables = json_object_get(manifest_container(pod), "env");
+	const char *value = host_path_flag(pod, flag);
+
+	for (size_t i = json_array_size(variables); !value && i-- > 0;)
+		if (strcmp(json_text_at(json_array_get(variables, i), "name"),
+			    variable) == 0)
+			value = json_text_at(json_array_get(variables, i), "value");
+	return value;
+}
+
+/* True when no other volume is mounted over DATA/below. */
+static bool is_together(
+	const json_t *pod, const char *inside, const char *data, const char *below)
+{
+	char path[ETCD_PATH_SIZE], found[HOST_PATH_SIZE];
+
+	(void)snprintf(path, sizeof(path), "%s%s", inside, below);
+	return host_path_of(pod, path, found) && str_has_prefix(found, data) &&
+	       strcmp(found + strlen(data), below) == 0;
+}
+
+struct etcd_paths etcd_paths_of_pod(const json_t *pod)
+{
+	const char *inside = setting(pod, "data-dir", "ETCD_DATA_DIR");
+	const char *wal = setting(pod, "wal-dir", "ETCD_WAL_DIR");
+	char data[HOST_PATH_SIZE];
+
+	if (setting(pod, "config-file", "ETCD_CONFIG_FILE"))
+		return paths_at(ETCD_DEFAULT_DATA_DIR, "it uses --config-file");
+	if (!inside)
+		return paths_at(ETCD_DEFAULT_DATA_DIR, "it has no --data-dir");
+	if (!host_path_of(pod, inside, data))
+		return paths_at(ETCD_DEFAULT_DATA_DIR,
+			"its --data-dir is not a plain path on a hostPath volume");
+	if ((wal && *wal) || !is_together(pod, inside, data, "/member/wal") ||
+		!is_together(pod, inside, data, "/member/snap"))
+		return paths_at(data,
+			"it keeps a part of the data elsewhere, by --wal-dir or a second volume");
+	return paths_at(data, NULL);
+}
+
+int etcd_pod_read(const struct env *env, json_t **ret, struct err *err)
+{
+	int rc = manifest_read(env->target_fd, "", COMPONENT_ETCD, ret, err);
+
+	if (rc == -ENOENT)
+		rc = manifest_read(
+			env->target_fd, ASIDE_PARKED_TOP, COMPONENT_ETCD, ret, err);
+	return rc == -ENOENT ? 1 : rc;
+}
+
+struct etcd_paths etcd_paths(const struct env *env)
+{
+	json_t *pod CLEANUP(json_done) = NULL;
+	const int rc = etcd_pod_read(env, &pod, &(struct err)ERR_INIT);
+
+	return rc == 0 ? etcd_paths_of_pod(pod)
+		       : paths_at(ETCD_DEFAULT_DATA_DIR,
+				 rc < 0 ? "it cannot be read as plain YAML" : NULL);
+}
+
+int etcd_paths_check(const struct env *env, struct err *err)
+{
+	const char *unknown = etcd_paths(env).unknown;
+
+	return unknown ? err_set(err, E_UNSUPPORTED,
+				 "cannot tell where etcd's data are from its static pod '%s" MANIFEST_DIR
+				 "/etcd.yaml': %s. Edit the pod so that --data-dir names one directory on a hostPath volume that holds all of the data",
+				 aside_is_parked(env) ? ASIDE_PARKED_TOP : "", unknown)
+		       : 0;
+}
