@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "kube/control/bootstrap_record.h"
+#include "kube/control/join_record.h"
 
 #define PIN "sha256:abcd"
 #define OTHER_PIN "sha256:1234"
@@ -176,6 +177,27 @@ static void records(void **state)
 	refused("'/etc/promenade/bootstrap' says that machine 'aa:bb:cc:dd:ee:ff'");
 }
 
+/* The record keeps its earlier name, so that the earlier release still finds it. */
+static void record_of_an_earlier_release(void **state)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct join_record join;
+
+	(void)state;
+	assert_int_equal(join_record_read(&root.env, &text, NULL), 1);
+	begin();
+	finish();
+	temp_root_shell(&root, "mv etc/promenade/bootstrap etc/promenade/genesis");
+	assert_int_equal(look(), BOOTSTRAP_UNFINISHED);
+	end();
+	assert_int_equal(look(), BOOTSTRAP_DONE);
+	assert_int_equal(join_record_look(&root.env, &claim, &join, NULL), 0);
+	assert_int_equal(join.state, JOIN_DONE);
+	assert_int_equal(join_record_read(&root.env, &text, NULL), 0);
+	assert_non_null(strstr(buf_text(&text), "caCertHash=" PIN));
+	assert_string_equal(join_record_path(&root.env), "/etc/promenade/genesis");
+}
+
 int main(void)
 {
 #define EACH(test) cmocka_unit_test_setup_teardown(test, open_root, close_root)
@@ -186,6 +208,7 @@ int main(void)
 		EACH(data_of_others),
 		EACH(claims_that_say_nothing),
 		EACH(records),
+		EACH(record_of_an_earlier_release),
 	};
 #undef EACH
 

@@ -37,8 +37,9 @@
 static const char *const files[] = {JOIN_KUBELET_CONF, JOIN_BOOTSTRAP_CONF, CLIENT_ADMIN,
 	"/etc/kubernetes/super-admin.conf", "/etc/kubernetes/controller-manager.conf",
 	"/etc/kubernetes/scheduler.conf", JOIN_WORKER_RECORD_PATH, JOIN_RECORD_PATH,
-	BOOTSTRAP_RECORD_PATH, PROMOTE_PATH, UPGRADE_RECORD_PATH, TURN_NOTE_PATH,
-	ASIDE_RECOVERED_PATH, UPGRADE_ROLE_PATH, CNI_DIR "/10-flannel.conflist"};
+	BOOTSTRAP_RECORD_PATH, BOOTSTRAP_GENESIS_PATH, PROMOTE_PATH, UPGRADE_RECORD_PATH,
+	TURN_NOTE_PATH, ASIDE_RECOVERED_PATH, UPGRADE_ROLE_PATH,
+	CNI_DIR "/10-flannel.conflist"};
 
 /* They are emptied, because each may be a file system of its own. The images of the engine stay,
  * and kubelet removes containers that its next cluster does not know. `kubeadm upgrade` leaves copies

@@ -9,12 +9,20 @@
 #define MARKER "promenade-bootstrap"
 #define MARKER_PATH CLAIM_DATA_DIR "/" MARKER
 
+const char *bootstrap_record_path(const struct env *env)
+{
+	return !fs_exists(env->target_fd, BOOTSTRAP_RECORD_PATH) &&
+			       fs_exists(env->target_fd, BOOTSTRAP_GENESIS_PATH)
+		       ? BOOTSTRAP_GENESIS_PATH
+		       : BOOTSTRAP_RECORD_PATH;
+}
+
 int bootstrap_record_look(const struct env *env, const struct claim *claim,
 	enum bootstrap_state *ret, struct err *err)
 {
 	struct buf marker CLEANUP(buf_done) = BUF_INIT;
 	bool data;
-	int rc = claim_check_record(env, BOOTSTRAP_RECORD_PATH, claim, err);
+	int rc = claim_check_record(env, bootstrap_record_path(env), claim, err);
 
 	*ret = fs_exists(env->target_fd, MARKER_PATH) ? BOOTSTRAP_UNFINISHED
 						      : BOOTSTRAP_DONE;

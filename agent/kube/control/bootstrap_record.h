@@ -20,6 +20,9 @@
 #include "host/env.h"
 
 #define BOOTSTRAP_RECORD_PATH "/etc/promenade/bootstrap"
+/* The name under which earlier releases wrote the record. The file keeps that name, so that those
+ * releases still recognize the machine. */
+#define BOOTSTRAP_GENESIS_PATH "/etc/promenade/genesis"
 
 enum bootstrap_state {
 	BOOTSTRAP_NEW,        /* no data, no record */
@@ -27,6 +30,9 @@ enum bootstrap_state {
 	BOOTSTRAP_UNFINISHED, /* the cluster is made, the static pods may be missing */
 	BOOTSTRAP_DONE
 };
+
+/* The path of the record on this target, under either name. Static storage. */
+const char *bootstrap_record_path(const struct env *env) MUST_USE;
 
 /* Reads only. Errors: E_EXISTS, with what to do: data that we have not made, a record of
  * another cluster or machine, or a record whose data are missing. errno. */

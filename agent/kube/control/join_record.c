@@ -17,10 +17,8 @@ int join_record_look(const struct env *env, const struct claim *claim,
 	struct buf marker CLEANUP(buf_done) = BUF_INIT;
 	char member[32];
 	bool data;
-	int rc = claim_check_record(env, JOIN_RECORD_PATH, claim, err);
+	int rc = claim_check_record(env, join_record_path(env), claim, err);
 
-	if (rc == 1)
-		rc = claim_check_record(env, BOOTSTRAP_RECORD_PATH, claim, err);
 	*ret = (struct join_record){.state = JOIN_DONE};
 	if (rc >= 0 && aside_is_parked(env)) {
 		ret->state = JOIN_ANEW;
@@ -43,10 +41,22 @@ int join_record_look(const struct env *env, const struct claim *claim,
 	return rc;
 }
 
+const char *join_record_path(const struct env *env)
+{
+	return fs_exists(env->target_fd, JOIN_RECORD_PATH) ? JOIN_RECORD_PATH
+							   : bootstrap_record_path(env);
+}
+
 bool join_record_exists(const struct env *env)
 {
-	return fs_exists(env->target_fd, JOIN_RECORD_PATH) ||
-	       fs_exists(env->target_fd, BOOTSTRAP_RECORD_PATH);
+	return fs_exists(env->target_fd, join_record_path(env));
+}
+
+int join_record_read(const struct env *env, struct buf *ret, struct err *err)
+{
+	int rc = fs_read(env->target_fd, join_record_path(env), FS_TEXT_MAX, ret, err);
+
+	return rc == -ENOENT ? 1 : rc;
 }
 
 int join_record_begin(const struct env *env, const struct claim *claim, struct err *err)
@@ -77,6 +87,7 @@ int join_record_anew(const struct env *env, const struct claim *claim, struct er
 	if (!join_record_exists(env))
 		TRY(fs_remove_tree(env->sys, env->target_fd, ASIDE_PARKED_TOP, err));
 	if (!aside_is_parked(env)) {
+		TRY(fs_remove(env->sys, env->target_fd, BOOTSTRAP_GENESIS_PATH, err));
 		TRY(fs_remove(env->sys, env->target_fd, BOOTSTRAP_RECORD_PATH, err));
 		TRY(fs_remove(env->sys, env->target_fd, JOIN_RECORD_PATH, err));
 	}

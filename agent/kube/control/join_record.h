@@ -43,6 +43,13 @@ struct join_record {
 int join_record_look(const struct env *env, const struct claim *claim,
 	struct join_record *ret, struct err *err) MUST_USE;
 
+/* The path of this control plane's record, whether a join, a bootstrap or an earlier release wrote
+ * it. Without a record it is a path that does not exist. Static storage. */
+const char *join_record_path(const struct env *env) MUST_USE;
+
+/* Reads that record. 1: there is none. Caller buf_done()s. Errors: errno. */
+int join_record_read(const struct env *env, struct buf *ret, struct err *err) MUST_USE;
+
 /* True when the target has the record of a join or of a bootstrap. */
 bool join_record_exists(const struct env *env) MUST_USE;
 

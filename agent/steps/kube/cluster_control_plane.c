@@ -52,16 +52,11 @@ static void log_stage(void *context, const char *what)
  * the certificates have it for good. */
 static void read_recorded_address(const struct env *env, char address[64])
 {
-	static const char *const paths[] = {JOIN_RECORD_PATH, BOOTSTRAP_RECORD_PATH};
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	json_t *pod CLEANUP(json_done) = NULL;
 
-	*address = '\0';
-	for (size_t i = 0; i < ARRAY_LEN(paths) && !*address; i++) {
-		struct buf text CLEANUP(buf_done) = BUF_INIT;
-
-		if (fs_read(env->target_fd, paths[i], FS_TEXT_MAX, &text, NULL) == 0)
-			claim_value(&text, "address", address, 64);
-	}
+	IGNORE_RESULT(join_record_read(env, &text, NULL));
+	claim_value(&text, "address", address, 64);
 	/* kubeadm has made it. */
 	if (!*address && fs_exists(env->target_fd, CLAIM_MEMBER_DIR) &&
 		manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, NULL) == 0)
@@ -95,12 +90,6 @@ static int find_address(
 	return 0;
 }
 
-static const char *record_path(const struct env *env)
-{
-	return fs_exists(env->target_fd, JOIN_RECORD_PATH) ? JOIN_RECORD_PATH
-							   : BOOTSTRAP_RECORD_PATH;
-}
-
 /* Says what may keep etcd and the API server from their address. */
 static void check_address(const struct env *env, const struct advertised *address,
 	struct strlist *ret_warnings)
@@ -117,7 +106,7 @@ static void check_address(const struct env *env, const struct advertised *addres
 			"this control plane was made with the address %s, and the node will have %s: etcd and the API server cannot start until the installed OS has %s again. To move it while the others have a quorum, stop kubelet, move '" CLAIM_MEMBER_DIR
 			"' out of '" CLAIM_DATA_DIR "', remove '%s', and reboot",
 			address->address, address->node, address->address,
-			record_path(env));
+			join_record_path(env));
 }
 
 /* Borrows from context and address. */
@@ -200,7 +189,7 @@ static void check_database(const struct env *env, struct strlist *ret_warnings)
 			"' seems damaged: if etcd does not start and the others have a quorum, stop kubelet, move '" CLAIM_MEMBER_DIR
 			"' out of '" CLAIM_DATA_DIR
 			"', remove '%s', and reboot; the static pods then come from the role anew, without edits by hand. Without a quorum use cluster.recover",
-			record_path(env));
+			join_record_path(env));
 }
 
 /* While the role has selfHosted, kubelet's unit does that. */

@@ -12,7 +12,6 @@
 #include "kube/assets/manifests.h"
 #include "kube/backup/leave.h"
 #include "kube/backup/recover.h"
-#include "kube/control/bootstrap_record.h"
 #include "kube/control/join_record.h"
 #include "kube/control/self_host.h"
 #include "kube/etcd/aside.h"
@@ -71,9 +70,7 @@ static bool find_member(struct env *env, const struct role *role, struct member 
 			&text, NULL));
 	if (text.len)
 		image = strstr(buf_text(&text), API_SERVER_IMAGE);
-	ret->control_plane = text.len ||
-			     fs_exists(env->target_fd, BOOTSTRAP_RECORD_PATH) ||
-			     fs_exists(env->target_fd, JOIN_RECORD_PATH);
+	ret->control_plane = text.len || join_record_exists(env);
 	/* A worker that its role now makes a control plane joins with the role's version. */
 	if (!ret->control_plane)
 		return role->cluster.role == ROLE_NODE_WORKER &&
