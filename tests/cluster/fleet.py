@@ -28,6 +28,7 @@ import uuid
 
 import images
 import lab
+import yaml
 from worker import TOP, Provision
 
 AGENT = pathlib.Path(os.environ.get("PROMENADE_AGENT", TOP / "build/host/promenade"))
@@ -187,14 +188,26 @@ class Machine:
         self.start()
         return said
 
+    def on_host(self, spec, word):
+        """A word of a pod's command, with its path resolved through the pod's volumes and moved beneath this root."""
+        flag, path = re.fullmatch("(--[^=]*=)?(.*)", word, re.DOTALL).groups("")
+        volumes = {volume["name"]: volume["hostPath"]["path"] for volume in spec["volumes"] if "hostPath" in volume}
+        for mount in sorted(spec["containers"][0]["volumeMounts"], key=lambda mount: -len(mount["mountPath"])):
+            if mount["name"] in volumes and pathlib.PurePath(path).is_relative_to(mount["mountPath"]):
+                below = os.path.relpath(path, mount["mountPath"])
+                host = pathlib.PurePath(volumes[mount["name"]], mount.get("subPath", ""), below)
+                # The dot keeps a caller that replaces the default directory from doing so a second time.
+                return f"{flag}{self.root}{'' if str(host) == path else '/.'}{host}"
+        return f"{flag}{self.root}{path}" if path.startswith(("/etc/", "/var/")) else word
+
     def pod(self, name):
         """The command of a static pod, for this root."""
         text = self.read(f"etc/kubernetes/manifests/{name}.yaml")
-        image = re.search(r"^    image: (\S+)", text, re.MULTILINE).group(1)
-        flags = [word.strip("'\"").replace("=/etc/", f"={self.root}/etc/").replace("=/var/", f"={self.root}/var/")
-                 for word in re.findall(r"^    - (['\"]?--.*)$", text, re.MULTILINE)]
+        spec = yaml.safe_load(text)["spec"]
+        container = spec["containers"][0]
+        flags = [self.on_host(spec, str(word)) for word in (container["command"] + container.get("args", []))[1:]]
         for release in self.fleet.releases:
-            if image == release.etcd or image.endswith(f":v{release.version}"):
+            if container["image"] == release.etcd or container["image"].endswith(f":v{release.version}"):
                 return [release.program(name), *flags]
         return ["false"]  # nobody has that image
 

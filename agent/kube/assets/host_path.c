@@ -1,45 +1,73 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/assets/host_path.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/str.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
 
-/* The words of command, and then those of args. */
-static const char *word_at(const json_t *container, size_t i)
+/* The list with word *i of command and args together; *i becomes the index in that list. */
+static json_t *list_of(const json_t *pod, size_t *i)
 {
-	const json_t *command = json_object_get(container, "command");
-	const size_t count = json_array_size(command);
+	json_t *command = json_object_get(manifest_container(pod), "command");
 
-	return json_string_value(
-		i < count
-			? json_array_get(command, i)
-			: json_array_get(json_object_get(container, "args"), i - count));
+	if (*i < json_array_size(command))
+		return command;
+	*i -= json_array_size(command);
+	return json_object_get(manifest_container(pod), "args");
 }
 
-const char *host_path_flag(const json_t *pod, const char *name)
+static const json_t *word_at(const json_t *pod, size_t i)
 {
-	const json_t *container = manifest_container(pod);
-	const size_t len = strlen(name),
-		     count = json_array_size(json_object_get(container, "command")) +
-			     json_array_size(json_object_get(container, "args"));
+	const json_t *list = list_of(pod, &i);
+
+	return json_array_get(list, i);
+}
+
+/* The last value of a flag, and the number of the word that has it. */
+static const char *find_flag(const json_t *pod, const char *name, size_t *ret_word)
+{
+	const size_t len = strlen(name);
 	const char *value = NULL;
 
-	for (size_t i = 0; i < count; i++) {
-		const char *word = word_at(container, i);
+	for (size_t i = 0; word_at(pod, i); i++) {
+		const char *word = json_string_value(word_at(pod, i));
 
 		if (!word || word[0] != '-')
 			continue;
 		/* Go's package flag accepts one dash as well. */
 		word += word[1] == '-' ? 2 : 1;
-		if (strncmp(word, name, len) == 0 && word[len] == '=')
-			value = word + len + 1;
-		else if (strcmp(word, name) == 0)
-			value = word_at(container, ++i);
+		if (strncmp(word, name, len) != 0 || (word[len] && word[len] != '='))
+			continue;
+		value = word[len] ? word + len + 1 : json_string_value(word_at(pod, ++i));
+		*ret_word = i;
 	}
 	return value;
+}
+
+const char *host_path_flag(const json_t *pod, const char *name)
+{
+	return find_flag(pod, name, &(size_t){0});
+}
+
+int host_path_set_flag(json_t *pod, const char *name, const char *value)
+{
+	size_t i = 0;
+	const char *old = find_flag(pod, name, &i);
+	json_t *word = old && old == json_string_value(word_at(pod, i))
+			       ? json_string(value)
+			       : json_sprintf("--%s=%s", name, value);
+	json_t *list =
+		old ? list_of(pod, &i) : json_object_get(manifest_container(pod), "args");
+
+	if (!list)
+		list = json_object_get(manifest_container(pod), "command");
+	return (old ? json_array_set_new(list, i, word)
+		    : json_array_append_new(list, word)) < 0
+		       ? -ENOMEM
+		       : 0;
 }
 
 /* Appends the components of path to ret, each after one slash. */
@@ -104,4 +132,30 @@ bool host_path_of(const json_t *pod, const char *path, char ret[HOST_PATH_SIZE])
 	       append(ret, json_text_at(deepest, "subPath")) &&
 	       append(ret, json_text_at(deepest, "subPathExpr")) &&
 	       append(ret, inside + depth) && ret[0];
+}
+
+static void remove_items(json_t *list, const char *key, const char *value)
+{
+	for (size_t i = json_array_size(list); i-- > 0;)
+		if (strcmp(json_text_at(json_array_get(list, i), key), value) == 0)
+			(void)json_array_remove(list, i);
+}
+
+int host_path_mount(json_t *pod, const struct host_mount *mount)
+{
+	json_t *mounts = json_object_get(manifest_container(pod), "volumeMounts");
+	json_t *volumes = json_object_get(json_object_get(pod, "spec"), "volumes");
+
+	remove_items(mounts, "name", mount->name);
+	remove_items(mounts, "mountPath", mount->inside);
+	remove_items(volumes, "name", mount->name);
+	if (json_array_append_new(
+		    mounts, json_pack("{s:s,s:s,s:o*}", "name", mount->name, "mountPath",
+				    mount->inside, "readOnly",
+				    mount->read_only ? json_true() : NULL)) < 0 ||
+		json_array_append_new(volumes,
+			json_pack("{s:s,s:{s:s,s:s}}", "name", mount->name, "hostPath",
+				"path", mount->host, "type", mount->type)) < 0)
+		return -ENOMEM;
+	return 0;
 }

@@ -54,7 +54,7 @@ static int open_running(const struct env *env)
 	struct stat db;
 
 	if (!local_etcd_runs(env) ||
-		fs_stat(env->target_fd, LOCAL_ETCD_DB, true, &db) < 0 ||
+		fs_stat(env->target_fd, etcd_paths(env).db, true, &db) < 0 ||
 		fs_list(env->run_fd, "proc", &pids) < 0)
 		return -1;
 	for (size_t i = 0; i < pids.count; i++) {

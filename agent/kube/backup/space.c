@@ -8,7 +8,6 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "formats/json.h"
-#include "kube/assets/manifests.h"
 #include "kube/backup/scratch.h"
 
 #define NOTE_PATH SCRATCH_HOME "/defragment"
@@ -18,7 +17,7 @@
 uint64_t space_quota(const struct local_etcd *local, const struct etcd_status *status)
 {
 	const uint64_t flag =
-		strtoull(manifest_flag(local->pod, "quota-backend-bytes"), NULL, 10);
+		strtoull(etcd_pod_flag(local->pod, "quota-backend-bytes"), NULL, 10);
 
 	return status->quota_bytes ? status->quota_bytes : flag ? flag : DEFAULT_QUOTA;
 }
@@ -42,7 +41,8 @@ bool space_is_wasted(struct env *env)
 /* etcdutl writes a new file and renames it, so that a kill leaves the old one. */
 static int defragment(const struct control_plane_config *config, struct err *err)
 {
-	static const char *const words[] = {"defrag", "--data-dir=" CLAIM_DATA_DIR, NULL};
+	const struct etcd_paths paths = etcd_paths(config->env);
+	const char *const words[] = {"defrag", "--data-dir", paths.data, NULL};
 	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
 	struct scratch scratch CLEANUP(scratch_done) = {
 		.env = config->env, .role = config->role, .facts = config->facts};

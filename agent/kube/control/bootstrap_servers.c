@@ -10,8 +10,10 @@
 #include "base/fs.h"
 #include "crypto/secret.h"
 #include "kube/control/bootstrap_parts.h"
+#include "kube/etcd/data_dir.h"
 
-#define DB_PATH CLAIM_DATA_DIR "/member/snap/db"
+/* The servers run with the flags of the agent's own static pods. */
+#define DB_PATH ETCD_DEFAULT_DATA_DIR "/member/snap/db"
 #define LOCAL_CERTIFICATE BOOTSTRAP_WORK_DIR "/local.pem"
 #define LOCAL_CERTIFICATE_SECONDS 86400
 /* Before this the API server does not give up waiting for etcd or its own first objects.
@@ -241,7 +243,7 @@ static int check_free(const struct env *env, struct err *err)
 			"lock '" DB_PATH
 			"' after etcd has ended: another process uses it");
 	if (env->sys->syncfs(fd) < 0 || env->sys->syncfs(env->target_fd) < 0)
-		return err_errno(err, errno, "sync '" CLAIM_DATA_DIR "'");
+		return err_errno(err, errno, "sync '" ETCD_DEFAULT_DATA_DIR "'");
 	return 0;
 }
 

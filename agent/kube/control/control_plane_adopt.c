@@ -6,8 +6,8 @@
 #include "base/fs.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
-#include "kube/control/bootstrap_record.h"
 #include "kube/control/control_plane_join.h"
+#include "kube/etcd/data_dir.h"
 
 #define API_CERTIFICATE "/etc/kubernetes/pki/apiserver.crt"
 
@@ -18,11 +18,10 @@ bool control_plane_is_adoptable(const struct control_plane_config *config)
 	const int fd = config->env->target_fd;
 
 	return config->role->cluster.action == ROLE_CLUSTER_JOIN &&
-	       !fs_exists(fd, JOIN_RECORD_PATH) &&
-	       !fs_exists(fd, BOOTSTRAP_RECORD_PATH) &&
-	       !fs_exists(fd, JOIN_MARKER_PATH) && fs_exists(fd, CLAIM_MEMBER_DIR) &&
+	       !join_record_exists(config->env) && !fs_exists(fd, JOIN_MARKER_PATH) &&
+	       fs_exists(fd, etcd_paths(config->env).member) &&
 	       manifest_read(fd, "", COMPONENT_ETCD, &pod, NULL) == 0 &&
-	       strcmp(manifest_flag(pod, "name"), config->role->name) == 0 &&
+	       strcmp(etcd_pod_flag(pod, "name"), config->role->name) == 0 &&
 	       control_plane_keys_found(&node, &config->role->cluster.ca_cert_hashes) ==
 		       0;
 }

@@ -15,8 +15,8 @@
 
 #define POD_PATH MANIFEST_DIR "/etcd.yaml"
 #define PARKED_PATH ASIDE_PARKED_TOP POD_PATH
-#define NUMBERED ASIDE_DIR "/[0-9][0-9][0-9][0-9][0-9][0-9]"
-#define EXCHANGE 2U /* RENAME_EXCHANGE of linux/fs.h */
+#define ASIDE_DIR "%s/" CLAIM_OWN_NAME "/aside" /* of the data directory */
+#define EXCHANGE 2U                             /* RENAME_EXCHANGE of linux/fs.h */
 
 unsigned int aside_recovered(const struct env *env, const char *path)
 {
@@ -44,11 +44,21 @@ int aside_rename(const struct env *env, const char *from, const char *to,
 	return 0;
 }
 
+/* The oldest comes first. */
+static int list_aside(const struct env *env, struct strlist *ret)
+{
+	char pattern[ASIDE_PATH_SIZE];
+
+	(void)snprintf(pattern, sizeof(pattern),
+		ASIDE_DIR "/[0-9][0-9][0-9][0-9][0-9][0-9]", etcd_paths(env).data);
+	return fs_glob(env->target_fd, pattern, ret);
+}
+
 bool aside_newest(const struct env *env, char path[ASIDE_PATH_SIZE])
 {
 	struct strlist all CLEANUP(strlist_done) = STRLIST_INIT;
 
-	return fs_glob(env->target_fd, NUMBERED, &all) == 0 && all.count &&
+	return list_aside(env, &all) == 0 && all.count &&
 	       str_copy(path, ASIDE_PATH_SIZE, all.items[all.count - 1]);
 }
 
@@ -57,18 +67,19 @@ static int move_aside(
 	const struct env *env, const char *from, bool exchange, struct err *err)
 {
 	struct strlist all CLEANUP(strlist_done) = STRLIST_INIT;
+	const struct etcd_paths paths = etcd_paths(env);
 	char path[ASIDE_PATH_SIZE];
 	const unsigned long last =
 		aside_newest(env, path) ? strtoul(strrchr(path, '/') + 1, NULL, 10) : 0;
 
-	(void)snprintf(path, sizeof(path), ASIDE_DIR "/%06lu", last + 1);
+	(void)snprintf(path, sizeof(path), ASIDE_DIR "/%06lu", paths.data, last + 1);
 	TRY(aside_rename(env, from, path, 0, err));
 	if (exchange)
-		TRY(aside_rename(env, path, CLAIM_MEMBER_DIR, EXCHANGE, err));
+		TRY(aside_rename(env, path, paths.member, EXCHANGE, err));
 	log_event(LOG_LEVEL_NOTICE, "cluster", "aside", "etcd's earlier data are in '%s'",
 		path);
-	if (fs_glob(env->target_fd, NUMBERED, &all) < 0)
-		return err_errno(err, ENOMEM, "list '" ASIDE_DIR "'");
+	if (list_aside(env, &all) < 0)
+		return err_errno(err, ENOMEM, "list '" ASIDE_DIR "'", paths.data);
 	for (size_t i = 0; i + ASIDE_KEEP < all.count; i++)
 		TRY(fs_remove_tree(env->sys, env->target_fd, all.items[i], err));
 	return 0;
@@ -76,16 +87,22 @@ static int move_aside(
 
 int aside_put(const struct env *env, struct err *err)
 {
-	return fs_exists(env->target_fd, CLAIM_MEMBER_DIR)
-		       ? move_aside(env, CLAIM_MEMBER_DIR, false, err)
+	const struct etcd_paths paths = etcd_paths(env);
+
+	TRY(etcd_paths_check(env, err));
+	return fs_exists(env->target_fd, paths.member)
+		       ? move_aside(env, paths.member, false, err)
 		       : 0;
 }
 
 int aside_replace(const struct env *env, const char *member, struct err *err)
 {
-	return fs_exists(env->target_fd, CLAIM_MEMBER_DIR)
+	const struct etcd_paths paths = etcd_paths(env);
+
+	TRY(etcd_paths_check(env, err));
+	return fs_exists(env->target_fd, paths.member)
 		       ? move_aside(env, member, true, err)
-		       : aside_rename(env, member, CLAIM_MEMBER_DIR, 0, err);
+		       : aside_rename(env, member, paths.member, 0, err);
 }
 
 bool aside_is_parked(const struct env *env)
@@ -95,48 +112,44 @@ bool aside_is_parked(const struct env *env)
 
 int aside_park_pod(const struct env *env, struct err *err)
 {
+	TRY(etcd_paths_check(env, err));
 	return fs_exists(env->target_fd, POD_PATH)
 		       ? aside_rename(env, POD_PATH, PARKED_PATH, 0, err)
 		       : 0;
 }
 
-static int set_flag(json_t *command, const char *flag, const char *value)
+int aside_write_pod(
+	const struct env *env, const char *path, const json_t *pod, struct err *err)
 {
-	json_t *word = json_sprintf("%s%s", flag, value);
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	for (size_t i = json_array_size(command); i-- > 0;) {
-		const char *old = json_string_value(json_array_get(command, i));
-
-		if (old && str_has_prefix(old, flag))
-			return json_array_set_new(command, i, word);
-	}
-	return json_array_append_new(command, word);
+	if (yaml_write(pod, &text) < 0)
+		return err_errno(err, ENOMEM, "write '%s'", path);
+	return fs_replace(env->sys, env->target_fd, path,
+		&(struct fs_content){text.bytes, text.len, 0600}, err);
 }
 
 /* Writes the pod beneath top, at path, as one of a cluster that exists. members may be NULL. */
 static int make_existing(const struct env *env, const char *top, const char *path,
 	const char *members, struct err *err)
 {
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	json_t *pod CLEANUP(json_done) = NULL, *command;
+	json_t *pod CLEANUP(json_done) = NULL;
 
 	TRY(manifest_read(env->target_fd, top, COMPONENT_ETCD, &pod, err));
-	command = json_object_get(manifest_container(pod), "command");
-	if ((members && set_flag(command, "--initial-cluster=", members) < 0) ||
-		set_flag(command, "--initial-cluster-state=", "existing") < 0 ||
-		yaml_write(pod, &text) < 0)
+	if ((members && host_path_set_flag(pod, "initial-cluster", members) < 0) ||
+		host_path_set_flag(pod, "initial-cluster-state", "existing") < 0)
 		return err_set(err, E_FORMAT, "set the flags of etcd in '%s'", path);
-	return fs_replace(env->sys, env->target_fd, path,
-		&(struct fs_content){text.bytes, text.len, 0600}, err);
+	return aside_write_pod(env, path, pod, err);
 }
 
 bool aside_pod_would_begin(const struct env *env)
 {
+	const struct etcd_paths paths = etcd_paths(env);
 	json_t *pod CLEANUP(json_done) = NULL;
 
-	return !fs_exists(env->target_fd, CLAIM_MEMBER_DIR) &&
+	return paths.is_db_known && !fs_exists(env->target_fd, paths.member) &&
 	       manifest_read(env->target_fd, "", COMPONENT_ETCD, &pod, NULL) == 0 &&
-	       strcmp(manifest_flag(pod, "initial-cluster-state"), "existing") != 0;
+	       strcmp(etcd_pod_flag(pod, "initial-cluster-state"), "existing") != 0;
 }
 
 int aside_forbid_beginning(const struct env *env, struct err *err)

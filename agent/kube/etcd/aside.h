@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * etcd's data that must not be used again are moved to a numbered folder in ASIDE_DIR, of which the
+ * etcd's data that must not be used again are moved to a numbered folder in DATA/promenade/aside, of which the
  * newest ASIDE_KEEP stay. Before that etcd's static pod is parked outside kubelet's folder: with
  * the flags of a bootstrap and without data, it would begin an empty cluster. No etcd may run
  * during any of this.
@@ -14,10 +14,10 @@
 #include "base/err.h"
 #include "host/env.h"
 #include "kube/etcd/claim.h"
+#include "kube/etcd/data_dir.h"
 
-#define ASIDE_DIR CLAIM_DATA_DIR "/" CLAIM_OWN_NAME "/aside"
 #define ASIDE_KEEP 3U
-#define ASIDE_PATH_SIZE 64
+#define ASIDE_PATH_SIZE ETCD_PATH_SIZE
 /* For manifest_read(). */
 #define ASIDE_PARKED_TOP "/etc/kubernetes/parked"
 
@@ -36,17 +36,17 @@ int aside_rename(const struct env *env, const char *from, const char *to,
 /* The folder that was set aside last; false when there is none. */
 bool aside_newest(const struct env *env, char path[ASIDE_PATH_SIZE]) MUST_USE;
 
-/* Sets the member's data aside, if there are any. Errors: errno. */
+/* Sets the member's data aside, if there are any. Errors: those of etcd_paths_check(), errno. */
 int aside_put(const struct env *env, struct err *err) MUST_USE;
 
 /* As aside_put(), and the folder member, on the same file system, takes their place in the same
- * instant. Errors: errno. */
+ * instant. */
 int aside_replace(const struct env *env, const char *member, struct err *err) MUST_USE;
 
 /* True while etcd's static pod is parked. */
 bool aside_is_parked(const struct env *env) MUST_USE;
 
-/* Parks etcd's static pod, if kubelet has one. Errors: errno. */
+/* Parks etcd's static pod, if kubelet has one. Errors: as aside_put(). */
 int aside_park_pod(const struct env *env, struct err *err) MUST_USE;
 
 /* True when the member's data are missing, and kubelet's pod would begin an empty cluster. */
@@ -60,5 +60,9 @@ int aside_forbid_beginning(const struct env *env, struct err *err) MUST_USE;
  * value of --initial-cluster. Errors: E_FORMAT, errno. */
 int aside_unpark_pod(
 	const struct env *env, const char *members, struct err *err) MUST_USE;
+
+/* Writes a static pod to path, mode 0600. Errors: errno. */
+int aside_write_pod(const struct env *env, const char *path, const json_t *pod,
+	struct err *err) MUST_USE;
 
 #endif

@@ -11,7 +11,7 @@
 
 static struct etcd_paths paths_at(const char *data, const char *unknown)
 {
-	struct etcd_paths paths = {.unknown = unknown};
+	struct etcd_paths paths = {.unknown = unknown, .is_db_known = !unknown};
 
 	(void)str_copy(paths.data, sizeof(paths.data), data);
 	(void)snprintf(paths.member, sizeof(paths.member), "%s/member", paths.data);
@@ -48,6 +48,7 @@ struct etcd_paths etcd_paths_of_pod(const json_t *pod)
 	const char *inside = setting(pod, "data-dir", "ETCD_DATA_DIR");
 	const char *wal = setting(pod, "wal-dir", "ETCD_WAL_DIR");
 	char data[HOST_PATH_SIZE];
+	struct etcd_paths paths;
 
 	if (setting(pod, "config-file", "ETCD_CONFIG_FILE"))
 		return paths_at(ETCD_DEFAULT_DATA_DIR, "it uses --config-file");
@@ -56,11 +57,32 @@ struct etcd_paths etcd_paths_of_pod(const json_t *pod)
 	if (!host_path_of(pod, inside, data))
 		return paths_at(ETCD_DEFAULT_DATA_DIR,
 			"its --data-dir is not a plain path on a hostPath volume");
-	if ((wal && *wal) || !is_together(pod, inside, data, "/member/wal") ||
-		!is_together(pod, inside, data, "/member/snap"))
-		return paths_at(data,
-			"it keeps a part of the data elsewhere, by --wal-dir or a second volume");
-	return paths_at(data, NULL);
+	if (!is_together(pod, inside, data, "/member/snap"))
+		return paths_at(data, "a second volume is mounted inside its --data-dir");
+	paths = paths_at(data, NULL);
+	if ((wal && *wal) || !is_together(pod, inside, data, "/member/wal"))
+		paths.unknown =
+			"it keeps the write-ahead log elsewhere, by --wal-dir or a second volume";
+	return paths;
+}
+
+int etcd_pod_set_data(json_t *pod, const char *data)
+{
+	const struct etcd_paths paths = etcd_paths_of_pod(pod);
+
+	if (paths.is_db_known && strcmp(paths.data, data) == 0)
+		return 0;
+	TRY(host_path_set_flag(pod, "data-dir", ETCD_DEFAULT_DATA_DIR));
+	return host_path_mount(
+		pod, &(struct host_mount){"etcd-data", ETCD_DEFAULT_DATA_DIR, data,
+			     "DirectoryOrCreate", false});
+}
+
+const char *etcd_pod_flag(const json_t *pod, const char *name)
+{
+	const char *value = host_path_flag(pod, name);
+
+	return value ? value : "";
 }
 
 int etcd_pod_read(const struct env *env, json_t **ret, struct err *err)

@@ -25,6 +25,7 @@ struct etcd_paths {
 	char db[HOST_PATH_SIZE + 16];    /* DATA/member/snap/db */
 	/* Why the pod does not tell, or NULL. The paths are a guess then, good for reading only. */
 	const char *unknown;
+	bool is_db_known; /* db is certain, even if the log is elsewhere */
 };
 
 /* Reads the static pod at each call. Whoever writes, moves or removes anything beneath these paths
@@ -40,5 +41,12 @@ int etcd_paths_check(const struct env *env, struct err *err) MUST_USE;
 /* Reads etcd's static pod, or the parked one where kubelet has none. 1: there is neither. Caller
  * json_decref()s. Errors: those of manifest_read(). */
 int etcd_pod_read(const struct env *env, json_t **ret, struct err *err) MUST_USE;
+
+/* Changes a pod so that its data are in this directory of the host, unless they are. Errors:
+ * -ENOMEM. */
+int etcd_pod_set_data(json_t *pod, const char *data) MUST_USE;
+
+/* As host_path_flag(), but "" when there is none. */
+const char *etcd_pod_flag(const json_t *pod, const char *name) MUST_USE;
 
 #endif

@@ -2,6 +2,7 @@
 #include "kube/etcd/local_etcd.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 
@@ -20,12 +21,13 @@ int local_etcd_read_database(
 	const struct env *env, struct etcd_database *ret, struct err *err)
 {
 	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
+	const struct etcd_paths paths = etcd_paths(env);
 	int rc;
 
-	TRY(fs_map(env->target_fd, LOCAL_ETCD_DB, &map, err));
+	TRY(fs_map(env->target_fd, paths.db, &map, err));
 	rc = etcd_database_read(map.bytes, map.len, ret, err);
 	if (rc < 0 && err)
-		return err_wrap(err, "read '" LOCAL_ETCD_DB "'");
+		return err_wrap(err, "read '%s'", paths.db);
 	return rc;
 }
 
@@ -33,9 +35,11 @@ int local_etcd_read_database(
 int local_etcd_read_log(const struct env *env, struct etcd_log *ret, struct err *err)
 {
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+	char pattern[ETCD_PATH_SIZE];
 
 	*ret = (struct etcd_log){0, 0};
-	if (fs_glob(env->target_fd, CLAIM_MEMBER_DIR "/wal/*.wal", &paths) < 0)
+	(void)snprintf(pattern, sizeof(pattern), "%s/wal/*.wal", etcd_paths(env).member);
+	if (fs_glob(env->target_fd, pattern, &paths) < 0)
 		return err_errno(err, ENOMEM, "list etcd's log");
 	for (size_t i = 0; i < paths.count; i++) {
 		struct buf file CLEANUP(buf_done) = BUF_INIT;
@@ -49,7 +53,8 @@ int local_etcd_read_log(const struct env *env, struct etcd_log *ret, struct err 
 /* bbolt keeps this lock for as long as it has the file open (bolt_unix.go). */
 bool local_etcd_runs(const struct env *env)
 {
-	int fd CLEANUP(fd_close) = fs_open_file(env->target_fd, LOCAL_ETCD_DB, 0, NULL);
+	int fd CLEANUP(fd_close) =
+		fs_open_file(env->target_fd, etcd_paths(env).db, 0, NULL);
 
 	return fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0;
 }
@@ -121,13 +126,11 @@ int local_etcd_open(struct env *env, struct local_etcd *local, struct err *err)
 			"this machine has no static pod of etcd, and the agent looks after no external etcd: use kubeadm and etcdctl");
 	TRY(manifest_read(env->target_fd, "", COMPONENT_ETCD, &local->pod, err));
 	local->image = json_text_at(manifest_container(local->pod), "image");
-	local->name = manifest_flag(local->pod, "name");
-	local->peer_url = manifest_flag(local->pod, "initial-advertise-peer-urls");
-	local->client_url = manifest_flag(local->pod, "advertise-client-urls");
-	if (strcmp(manifest_flag(local->pod, "data-dir"), CLAIM_DATA_DIR) != 0)
-		return err_set(err, E_UNSUPPORTED,
-			"etcd's static pod has another --data-dir than '" CLAIM_DATA_DIR
-			"': mount its data there, and correct the pod");
+	local->name = etcd_pod_flag(local->pod, "name");
+	local->peer_url = etcd_pod_flag(local->pod, "initial-advertise-peer-urls");
+	local->client_url = etcd_pod_flag(local->pod, "advertise-client-urls");
+	if (!etcd_paths_of_pod(local->pod).is_db_known)
+		TRY(etcd_paths_check(env, err));
 	TRY(local_etcd_read_database(env, &local->database, err));
 	TRY(list_urls(local, err));
 	return local_etcd_connect(env, local, &(struct call_limits)CALL_LIMITS_ONCE, err);

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "host/env.h"
 #include "kube/etcd/claim.h"
+#include "kube/etcd/data_dir.h"
 #include "kube/etcd/etcd_files.h"
 
 #define LOCAL_ETCD_DB CLAIM_MEMBER_DIR "/snap/db"
@@ -29,7 +30,7 @@ struct local_etcd {
 
 /* Reads pod, data and certificates; connects to nothing yet. While the member runs, its data may
  * seem damaged for a moment. Caller local_etcd_done()s, also on failure. Errors: E_UNSUPPORTED
- * (there is no pod, or the data are not in CLAIM_DATA_DIR), E_FORMAT, errno. */
+ * (there is no pod, or it does not tell where the database is), E_FORMAT, errno. */
 int local_etcd_open(struct env *env, struct local_etcd *local, struct err *err) MUST_USE;
 
 /* Makes the client anew, with other limits. Of local it needs the urls alone. Errors: errno. */

@@ -138,7 +138,7 @@ static int make_copy(const struct env *env, const struct strlist *paths, bool ha
 		TRY(fs_copy(env->sys, env->target_fd, paths->items[i], copy.bytes, err));
 	}
 	TRY(fs_copy(env->sys, env->target_fd, UPGRADE_FILES, UPGRADE_ROOM, err));
-	return has_etcd ? fs_copy(env->sys, env->target_fd, CLAIM_MEMBER_DIR,
+	return has_etcd ? fs_copy(env->sys, env->target_fd, etcd_paths(env).member,
 				  UPGRADE_ETCD, err)
 			: 0;
 }
@@ -228,12 +228,32 @@ static bool etcd_has_moved_on(const struct env *env, const struct upgrade_record
 	return database.cluster_minor > minor;
 }
 
+/* A restore during the trial may have given the pod another hostPath. The saved pod would start
+ * etcd on the data that were abandoned. */
+static int keep_data_dir(const struct env *env, struct err *err)
+{
+	json_t *now CLEANUP(json_done) = NULL, *saved CLEANUP(json_done) = NULL;
+	struct etcd_paths paths;
+
+	if (etcd_pod_read(env, &now, NULL) != 0 ||
+		manifest_read(
+			env->target_fd, UPGRADE_FILES, COMPONENT_ETCD, &saved, NULL) < 0)
+		return 0;
+	paths = etcd_paths_of_pod(now);
+	if (!paths.is_db_known || strcmp(paths.data, etcd_paths_of_pod(saved).data) == 0)
+		return 0;
+	if (etcd_pod_set_data(saved, paths.data) < 0)
+		return err_errno(err, ENOMEM, "keep etcd's data in '%s'", paths.data);
+	return aside_write_pod(env, UPGRADE_FILES MANIFEST_DIR "/etcd.yaml", saved, err);
+}
+
 int upgrade_go_back(
 	const struct env *env, const struct upgrade_record *record, struct err *err)
 {
 	if (etcd_has_moved_on(env, record) || aside_is_parked(env))
 		TRY(fs_remove(env->sys, env->target_fd,
 			UPGRADE_FILES MANIFEST_DIR "/etcd.yaml", err));
+	TRY(keep_data_dir(env, err));
 	TRY(fs_copy(env->sys, env->target_fd, UPGRADE_FILES, "", err));
 	return fs_remove_tree(env->sys, env->target_fd, UPGRADE_FILES, err);
 }

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "report/journal.h"
 #include "kube/assets/manifests.h"
+#include "kube/etcd/data_dir.h"
 #include "kube/upgrade/settle.h"
 #include "steps/artifact_step.h"
 #include "steps/made.h"
@@ -127,8 +128,9 @@ int selinux_leave(
  * attempt may have ended in the crash of one. */
 static int list_folders(const struct env *env, struct strlist *ret, struct err *err)
 {
-	static const char *const folders[] = {"/etc", "/opt", "/usr/local",
-		"/var/lib/etcd", "/var/lib/kubelet", "/var/lib/promenade"};
+	const struct etcd_paths etcd = etcd_paths(env);
+	const char *const folders[] = {"/etc", "/opt", "/usr/local", etcd.data,
+		"/var/lib/kubelet", "/var/lib/promenade"};
 
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++)
 		if (fs_exists(env->target_fd, folders[i]))
@@ -170,7 +172,7 @@ static int list_unlabelled(
 	strlist_add(&paths, JOURNAL_TARGET_PATH);
 	if (context->role->cluster.action != ROLE_CLUSTER_NONE) {
 		strlist_add(&paths, "/etc/kubernetes");
-		strlist_add(&paths, "/var/lib/etcd");
+		strlist_add(&paths, etcd_paths(context->env).data);
 		strlist_add(&paths, "/var/lib/kubelet");
 	}
 	/* An upgrade and its way back replace files in folders that have their label. */
