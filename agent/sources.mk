@@ -67,7 +67,7 @@ SRC_kube/control := \
 SRC_kube/upgrade := \
 	drain merge rules settle turn upgrade upgrade_check upgrade_objects
 SRC_kube/backup := \
-	backup leave members recover scratch space
+	backup encryption leave members recover scratch space
 SRC_kube/render := \
 	render render_credential render_files render_review render_role render_write seal
 SRC_report := \

@@ -13,6 +13,7 @@
 #include "crypto/base64.h"
 #include "crypto/verify.h"
 #include "formats/json.h"
+#include "kube/backup/encryption.h"
 #include "kube/backup/members.h"
 #include "kube/control/bootstrap.h"
 #include "kube/etcd/aside.h"
@@ -293,13 +294,18 @@ int backup_upload(struct env *env, struct fetch *fetch, const struct role *role,
 	const char *name = strrchr(backup->path, '/') + 1;
 	const struct strlist *pins = &role->cluster.ca_cert_hashes;
 	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
-	char digest[65], note[640];
+	const struct encryption encryption = encryption_look(env, role, backup->path);
+	char digest[65], note[1200];
 
 	TRY(fs_map(env->target_fd, backup->path, &map, err));
 	TRY(verify_sha256_of(map.bytes, map.len, digest, err));
 	TRY(put(fetch, role, name, &(struct fs_content){map.bytes, map.len, 0}, err));
 	(void)snprintf(note, sizeof(note), "file=%s-%s\nsha256=%s\ncaCertHash=%s\n",
 		role->cluster.name, name, digest, pins->count ? pins->items[0] : "");
+	if (encryption.state != ENCRYPTION_NONE)
+		(void)snprintf(note + strlen(note), sizeof(note) - strlen(note),
+			"encryptionConfig=%s\nencryptionKeys=%s\n", encryption.file,
+			encryption.keys);
 	if (has_leader(env))
 		TRY(put(fetch, role, BOOTSTRAP_BACKUP_NOTE,
 			&(struct fs_content){note, strlen(note), 0}, err));

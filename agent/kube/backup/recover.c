@@ -14,20 +14,50 @@
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
 #include "kube/backup/backup.h"
+#include "kube/backup/encryption.h"
 #include "kube/backup/space.h"
 #include "kube/control/bootstrap_record.h"
 #include "kube/control/control_plane_join.h"
 #include "kube/control/promote.h"
 #include "kube/etcd/aside.h"
 
-#define WORK_DIR CLAIM_DATA_DIR "/" CLAIM_OWN_NAME "/work"
-#define WORK_FILE WORK_DIR "/snapshot.db"
-#define WORK_COPY WORK_DIR "/copy"
-#define WORK_DATA WORK_DIR "/data"
-#define ID_FILE "/promenade-recovered" /* in the folder member */
+#define WORK_DIR "%s/" CLAIM_OWN_NAME "/work" /* of the data directory */
+#define ID_FILE "/promenade-recovered"        /* in the folder member */
 /* A client that has seen a higher revision than etcd's gets no events, and no error. This is
  * eleven days of 1000 writes a second. */
 #define BUMP 1000000000ULL
+
+/* Where the new data are made: beside etcd's data, because a rename puts them in place. */
+struct work {
+	char dir[ETCD_PATH_SIZE];
+	char file[ETCD_PATH_SIZE]; /* the snapshot of cluster.recover.url */
+	char copy[ETCD_PATH_SIZE]; /* a data directory with a copy of a member's data */
+	char data[ETCD_PATH_SIZE]; /* the new data directory */
+};
+
+static struct work work_of(const struct env *env)
+{
+	const struct etcd_paths paths = etcd_paths(env);
+	struct work work;
+
+	(void)snprintf(work.dir, sizeof(work.dir), WORK_DIR, paths.data);
+	(void)snprintf(work.file, sizeof(work.file), WORK_DIR "/snapshot.db", paths.data);
+	(void)snprintf(work.copy, sizeof(work.copy), WORK_DIR "/copy", paths.data);
+	(void)snprintf(work.data, sizeof(work.data), WORK_DIR "/data", paths.data);
+	return work;
+}
+
+struct path {
+	char text[SCRATCH_PATH_SIZE];
+};
+
+static struct path below(const char *dir, const char *rest)
+{
+	struct path path;
+
+	(void)snprintf(path.text, sizeof(path.text), "%s%s", dir, rest);
+	return path;
+}
 
 bool recover_is_due(const struct env *env, const struct role *role)
 {
@@ -133,8 +163,8 @@ static int restore_ahead(struct scratch *scratch, const char *file, struct err *
 	const uint64_t id = scratch->role->cluster.recover.id;
 	const uint64_t had = scratch->status.revision / BUMP;
 
-	return scratch_restore(
-		scratch, file, WORK_DATA, BUMP * (id > had ? id - had : 1), err);
+	return scratch_restore(scratch, file, work_of(scratch->env).data,
+		BUMP * (id > had ? id - had : 1), err);
 }
 
 /* etcd syncs an entry before it acknowledges the write, but that it is committed only with the next
@@ -147,7 +177,8 @@ static int commit_log(const struct env *env, struct err *err)
 	struct buf file CLEANUP(buf_done) = BUF_INIT;
 	struct etcd_log_end end = {.index = 0};
 
-	if (fs_glob(env->target_fd, WORK_COPY "/member/wal/*.wal", &paths) < 0)
+	if (fs_glob(env->target_fd, below(work_of(env).copy, "/member/wal/*.wal").text,
+		    &paths) < 0)
 		return err_errno(err, ENOMEM, "list etcd's log");
 	for (size_t i = 0; i < paths.count; i++) {
 		buf_done(&file);
@@ -173,18 +204,21 @@ static int restore_folder(struct scratch *scratch, const char *member, struct er
 {
 	const struct env *env = scratch->env;
 	const struct role_recover *recover = &scratch->role->cluster.recover;
+	const struct work work = work_of(env);
 
-	TRY(fs_copy(env->sys, env->target_fd, member, WORK_COPY "/member", err));
-	TRY(fs_remove(env->sys, env->target_fd, WORK_COPY "/member" ID_FILE, err));
+	TRY(fs_copy(
+		env->sys, env->target_fd, member, below(work.copy, "/member").text, err));
+	TRY(fs_remove(
+		env->sys, env->target_fd, below(work.copy, "/member" ID_FILE).text, err));
 	TRY(commit_log(env, err));
-	TRY(scratch_start(scratch, WORK_COPY, true, err));
+	TRY(scratch_start(scratch, work.copy, true, err));
 	/* This commits them to the database, however etcd ends. */
 	TRY(etcd_post(scratch->local.client, NULL, "/v3/maintenance/defragment",
 		json_object(), NULL, err));
 	TRY(scratch_stop(scratch, err));
 	if (!*scratch->etcdutl && !recover->file)
-		return aside_rename(env, WORK_COPY, WORK_DATA, 0, err);
-	return restore_ahead(scratch, WORK_COPY "/member/snap/db", err);
+		return aside_rename(env, work.copy, work.data, 0, err);
+	return restore_ahead(scratch, below(work.copy, "/member/snap/db").text, err);
 }
 
 static int restore(const struct control_plane_config *config, struct scratch *scratch,
@@ -192,14 +226,16 @@ static int restore(const struct control_plane_config *config, struct scratch *sc
 {
 	const struct env *env = config->env;
 	const struct role_recover *recover = &config->role->cluster.recover;
-	const char *from = recover->url    ? WORK_FILE
+	const struct etcd_paths paths = etcd_paths(env);
+	const struct work work = work_of(env);
+	const char *from = recover->url    ? work.file
 			   : recover->file ? recover->file
-					   : CLAIM_MEMBER_DIR;
+					   : paths.member;
 	char aside[ASIDE_PATH_SIZE], db[SCRATCH_PATH_SIZE + 16];
 	struct stat st;
 
 	if (recover->url)
-		TRY(backup_download(env, config->fetch, config->role, WORK_FILE, err));
+		TRY(backup_download(env, config->fetch, config->role, work.file, err));
 	/* This machine has followed an earlier recovery, which has not come about. */
 	if (!recover->url && !recover->file && !fs_exists(env->target_fd, from) &&
 		aside_is_parked(env) && aside_newest(env, aside)) {
@@ -209,7 +245,7 @@ static int restore(const struct control_plane_config *config, struct scratch *sc
 	}
 	(void)snprintf(db, sizeof(db), "%s/snap/db", from);
 	if (fs_stat(env->target_fd, db, true, &st) == 0) {
-		TRY(scratch_check_room(env, WORK_DIR, 2 * (uint64_t)st.st_size, err));
+		TRY(scratch_check_room(env, work.dir, 2 * (uint64_t)st.st_size, err));
 		return restore_folder(scratch, from, err);
 	}
 	if (fs_stat(env->target_fd, from, true, &st) < 0 || !S_ISREG(st.st_mode))
@@ -221,8 +257,8 @@ static int restore(const struct control_plane_config *config, struct scratch *sc
 		return err_set(err, E_FORMAT,
 			"'%.200s' has no checksum: take a snapshot that is whole; or, if it is a copy of a member's database, give it a path that ends in /snap/db and name that as cluster.recover.file",
 			from);
-	TRY(scratch_restore(scratch, from, WORK_DATA, 0, err));
-	TRY(scratch_start(scratch, WORK_DATA, false, err));
+	TRY(scratch_restore(scratch, from, work.data, 0, err));
+	TRY(scratch_start(scratch, work.data, false, err));
 	TRY(scratch_stop(scratch, err));
 	return restore_ahead(scratch, from, err);
 }
@@ -235,27 +271,27 @@ static int make_data(const struct control_plane *node, struct err *err)
 	json_t *pod CLEANUP(json_done) = NULL;
 	struct scratch scratch CLEANUP(scratch_done) = {
 		.env = env, .role = config->role, .facts = config->facts};
+	const struct work work = work_of(env);
 	int fd CLEANUP(fd_close) = -1;
 
-	if (manifest_read(env->target_fd, aside_is_parked(env) ? ASIDE_PARKED_TOP : "",
-		    COMPONENT_ETCD, &pod, NULL) < 0)
+	if (etcd_pod_read(env, &pod, NULL) != 0)
 		TRY(manifest_make(&node->params, COMPONENT_ETCD, &pod, err));
 	scratch.image = json_text_at(manifest_container(pod), "image");
-	scratch.peer_url = manifest_flag(pod, "initial-advertise-peer-urls");
-	scratch.client_url = manifest_flag(pod, "advertise-client-urls");
-	TRY(fs_make_private(env->sys, env->target_fd, CLAIM_DATA_DIR, err));
-	TRY(fs_remove_tree(env->sys, env->target_fd, WORK_DIR, err));
-	TRY(fs_make_dirs(env->sys, env->target_fd, WORK_DIR, err));
+	scratch.peer_url = etcd_pod_flag(pod, "initial-advertise-peer-urls");
+	scratch.client_url = etcd_pod_flag(pod, "advertise-client-urls");
+	TRY(fs_make_private(env->sys, env->target_fd, etcd_paths(env).data, err));
+	TRY(fs_remove_tree(env->sys, env->target_fd, work.dir, err));
+	TRY(fs_make_dirs(env->sys, env->target_fd, work.dir, err));
 	TRY(scratch_find_programs(&scratch, err));
 	TRY(restore(config, &scratch, err));
-	TRY(scratch_start(&scratch, WORK_DATA, false, err));
+	TRY(scratch_start(&scratch, work.data, false, err));
 	TRY(check_cluster(&scratch, err));
 	TRY(mark_data(&scratch, err));
 	TRY(scratch_stop(&scratch, err));
-	TRY(note_id(config, WORK_DATA "/member" ID_FILE, err));
-	fd = fs_open(env->target_fd, WORK_DIR, O_RDONLY | O_DIRECTORY);
+	TRY(note_id(config, below(work.data, "/member" ID_FILE).text, err));
+	fd = fs_open(env->target_fd, work.dir, O_RDONLY | O_DIRECTORY);
 	if (fd < 0 || env->sys->syncfs(fd) < 0)
-		return err_errno(err, fd < 0 ? -fd : errno, "sync '" WORK_DIR "'");
+		return err_errno(err, fd < 0 ? -fd : errno, "sync '%s'", work.dir);
 	log_event(LOG_LEVEL_NOTICE, "cluster", "recover",
 		"the recovered data have %" PRIu64 " keys, at revision %" PRIu64,
 		scratch.keys, scratch.status.revision);
@@ -282,13 +318,77 @@ static int replace_data(const struct control_plane *node, struct err *err)
 
 	if (make_data(node, err) < 0) {
 		/* It may have filled the disk that etcd needs. */
-		IGNORE_RESULT(fs_remove_tree(env->sys, env->target_fd, WORK_DIR, NULL));
+		IGNORE_RESULT(
+			fs_remove_tree(env->sys, env->target_fd, work_of(env).dir, NULL));
 		return err_wrap(err, "recover etcd, whose data are as before");
 	}
 	TRY(bootstrap_record_end(env, err));
 	TRY(fs_remove(env->sys, env->target_fd, PROMOTE_PATH, err));
 	TRY(fs_remove(env->sys, env->target_fd, JOIN_MARKER_PATH, err));
-	return aside_replace(env, WORK_DATA "/member", err);
+	return aside_replace(env, below(work_of(env).data, "/member").text, err);
+}
+
+/* The static pods of the role, but with the data directory and the key file that were found. */
+static int write_pods(const struct control_plane *node,
+	const struct encryption *encryption, struct err *err)
+{
+	const struct env *env = node->config->env;
+	const struct etcd_paths paths = etcd_paths(env);
+
+	TRY(fs_make_private(env->sys, env->target_fd, MANIFEST_DIR, err));
+	/* etcd's comes last: a repeated recovery writes them only while that one is missing. */
+	for (int i = COMPONENT_COUNT; i-- > 0;) {
+		json_t *pod CLEANUP(json_done) = NULL;
+		char path[MANIFEST_PATH_SIZE];
+
+		TRY(manifest_make(&node->params, (enum component)i, &pod, err));
+		if (i == COMPONENT_ETCD && etcd_pod_set_data(pod, paths.data) < 0)
+			return err_errno(
+				err, ENOMEM, "keep etcd's data in '%s'", paths.data);
+		if (i == COMPONENT_API_SERVER && *encryption->file)
+			TRY(encryption_configure(env, encryption->file, pod, err));
+		TRY(aside_write_pod(
+			env, manifest_path((enum component)i, false, path), pod, err));
+	}
+	return 0;
+}
+
+static int add_key_file(const struct env *env, const char *file, struct err *err)
+{
+	json_t *pod CLEANUP(json_done) = NULL;
+	char path[MANIFEST_PATH_SIZE];
+
+	if (!fs_exists(env->target_fd, manifest_path(COMPONENT_API_SERVER, false, path)))
+		(void)manifest_path(COMPONENT_API_SERVER, true, path);
+	TRY(manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, err));
+	TRY(encryption_configure(env, file, pod, err));
+	return aside_write_pod(env, path, pod, err);
+}
+
+/* A missing key is a warning: all other objects are worth recovering, and the key may come later. */
+static int complete_pods(
+	const struct control_plane *node, bool is_member, struct err *err)
+{
+	const struct env *env = node->config->env;
+	const struct encryption encryption =
+		encryption_look(env, node->config->role, etcd_paths(env).db);
+	char advice[ENCRYPTION_TEXT_SIZE];
+
+	if (!is_member || !fs_exists(env->target_fd, MANIFEST_DIR "/etcd.yaml"))
+		TRY(write_pods(node, &encryption, err));
+	else if (encryption.state == ENCRYPTION_FOUND)
+		TRY(add_key_file(env, encryption.file, err));
+	if (encryption.state == ENCRYPTION_FOUND)
+		log_event(LOG_LEVEL_NOTICE, "cluster", "recover",
+			"the data are encrypted at rest with %s, so the API server now uses '%s'%s",
+			encryption.keys, encryption.file,
+			strstr(encryption.keys, "kms:")
+				? "; it also needs its KMS plugin to run"
+				: "");
+	else if (encryption_is_broken(&encryption))
+		log_event(LOG_LEVEL_WARN, "cluster", "warn", "%s",
+			encryption_advice(&encryption, advice));
+	return 0;
 }
 
 /* 1: the recovery has been done, and this machine has lost its note with its disk. */
@@ -302,7 +402,7 @@ static int lead(
 	TRY(control_plane_check(config, "a recovery", err));
 	TRY(control_plane_params(&node, err));
 	TRY(is_member ? control_plane_renew(config, err) : write_files(&node, err));
-	if (aside_recovered(env, CLAIM_MEMBER_DIR ID_FILE) <
+	if (aside_recovered(env, below(etcd_paths(env).member, ID_FILE).text) <
 		config->role->cluster.recover.id) {
 		int rc = control_plane_find_recovered(config, err);
 
@@ -310,13 +410,12 @@ static int lead(
 			return rc < 0 ? rc : 1;
 		TRY(replace_data(&node, err));
 	}
-	TRY(fs_remove_tree(env->sys, env->target_fd, WORK_DIR, err));
+	TRY(fs_remove_tree(env->sys, env->target_fd, work_of(env).dir, err));
 	if (aside_is_parked(env))
 		TRY(aside_unpark_pod(env, node.params.members, err));
 	/* Should the data ever be missing, etcd then fails instead of beginning an empty cluster. */
 	node.params.initial_cluster_existing = true;
-	if (!is_member || !fs_exists(env->target_fd, MANIFEST_DIR "/etcd.yaml"))
-		TRY(control_plane_write_manifests(&node, err));
+	TRY(complete_pods(&node, is_member, err));
 	return is_member ? 0
 			 : join_record_done(env, &claim, node.pin, &node.api_names, err);
 }
@@ -325,9 +424,9 @@ static int lead(
 static bool is_foreign(const struct env *env)
 {
 	return fs_exists(env->target_fd, MANIFEST_DIR "/etcd.yaml") &&
-	       fs_exists(env->target_fd, CLAIM_MEMBER_DIR) &&
+	       fs_exists(env->target_fd, etcd_paths(env).member) &&
 	       !fs_exists(env->target_fd, JOIN_MARKER_PATH) &&
-	       !fs_exists(env->target_fd, CLAIM_MEMBER_DIR ID_FILE);
+	       !fs_exists(env->target_fd, below(etcd_paths(env).member, ID_FILE).text);
 }
 
 int recover_run(const struct control_plane_config *config, struct err *err)
@@ -338,13 +437,12 @@ int recover_run(const struct control_plane_config *config, struct err *err)
 
 	if (!recover_is_due(env, config->role) || local_etcd_may_run(config->env))
 		return 0;
-	rc = claim_check_owner(env, JOIN_RECORD_PATH, &claim, err);
-	if (rc == 1)
-		rc = claim_check_owner(env, BOOTSTRAP_RECORD_PATH, &claim, err);
+	TRY(etcd_paths_check(env, err));
+	rc = claim_check_owner(env, join_record_path(env), &claim, err);
 	if (rc == 1 && is_foreign(env))
 		return err_set(err, E_EXISTS,
-			"this machine has an etcd that is not of the role's cluster and name: correct the role, or move '" CLAIM_MEMBER_DIR
-			"' away");
+			"this machine has an etcd that is not of the role's cluster and name: correct the role, or move '%s' to a backup directory, since it may be the only copy of that cluster's data",
+			etcd_paths(env).member);
 	if (rc >= 0)
 		rc = is_on(config->role) ? lead(config, rc == 0, err) : 1;
 	if (rc == 1)

@@ -22,7 +22,7 @@ bool recover_look(const struct control_plane_config *config, struct strlist *cha
 
 /* Follows a recovery that is due. Afterwards the machine is etcd's only member, or has to join.
  * Blocks for seconds to minutes. Errors: E_EXISTS (the disk is another machine's or cluster's),
- * E_ROLE (no such data, no programs), those of backup_download(), scratch_start() and of getting
+ * E_ROLE (no such data, no programs), those of etcd_paths_check(), backup_download(), scratch_start() and of getting
  * the keys; the data of the machine `on` are then as before. */
 int recover_run(const struct control_plane_config *config, struct err *err) MUST_USE;
 

@@ -16,8 +16,9 @@
 #define META_MAGIC 0xed0cdaedU
 #define META_SUMMED 56U
 #define BUCKET_HEAD 16U
-/* The buckets that are read here fit into a few pages. This ends a loop of damaged ones. */
+/* The buckets of the members fit into a few pages. This ends a loop of damaged ones. */
 #define PAGES_MAX 256U
+#define DEPTH_MAX 32U
 
 /* etcd, server/storage/wal/wal.go */
 #define RECORD_ENTRY 2U
@@ -62,8 +63,10 @@ static bool is(struct span text, const char *word)
 struct reader {
 	struct span file;
 	uint64_t page_size;
-	unsigned int pages;
+	size_t pages_left;
+	unsigned int depth;
 	struct etcd_database found;
+	json_t *encrypted; /* PROVIDER:KEY_NAME of each key of etcd */
 };
 
 typedef int (*visitor)(struct reader *reader, struct span key, struct span value);
@@ -77,7 +80,8 @@ static int walk(struct reader *reader, struct span page, visitor visit)
 {
 	const uint64_t flags = number(page, 8, 2), count = number(page, 10, 2);
 
-	if (++reader->pages > PAGES_MAX || (flags != PAGE_BRANCH && flags != PAGE_LEAF) ||
+	if (!reader->pages_left-- || ++reader->depth > DEPTH_MAX ||
+		(flags != PAGE_BRANCH && flags != PAGE_LEAF) ||
 		page.len < PAGE_HEAD + count * ELEMENT)
 		return -E_FORMAT;
 	for (uint64_t i = 0; i < count; i++) {
@@ -90,6 +94,7 @@ static int walk(struct reader *reader, struct span page, visitor visit)
 			TRY(visit(reader, part(element, at, key_len),
 				part(element, at + key_len, number(element, 12, 4))));
 	}
+	reader->depth--;
 	return 0;
 }
 
@@ -135,14 +140,20 @@ static int visit_cluster(struct reader *reader, struct span key, struct span val
 }
 
 /* A small bucket has its page in its value. */
-static int visit_bucket(struct reader *reader, struct span key, struct span value)
+static int walk_bucket(struct reader *reader, struct span value, visitor visit)
 {
 	const uint64_t root = number(value, 0, 8);
 
+	return walk(
+		reader, root ? page_of(reader, root) : rest(value, BUCKET_HEAD), visit);
+}
+
+static int visit_bucket(struct reader *reader, struct span key, struct span value)
+{
 	if (!is(key, "members") && !is(key, "cluster"))
 		return 0;
-	return walk(reader, root ? page_of(reader, root) : rest(value, BUCKET_HEAD),
-		is(key, "members") ? visit_member : visit_cluster);
+	return walk_bucket(
+		reader, value, is(key, "members") ? visit_member : visit_cluster);
 }
 
 /* 1 more than the transaction of a meta page; 0: it is damaged. The sum is FNV-1a. */
@@ -157,20 +168,24 @@ static uint64_t age_of(struct span meta)
 	return number(meta, 48, 8) + 1;
 }
 
+static int walk_buckets(struct reader *reader, visitor visit)
+{
+	struct span meta = rest(reader->file, PAGE_HEAD), second;
+
+	reader->page_size = age_of(meta) ? number(meta, 8, 4) : 4096;
+	second = rest(reader->file, reader->page_size + PAGE_HEAD);
+	if (age_of(second) > age_of(meta))
+		meta = second;
+	return age_of(meta) ? walk(reader, page_of(reader, number(meta, 16, 8)), visit)
+			    : -E_FORMAT;
+}
+
 int etcd_database_read(
 	const uint8_t *bytes, size_t len, struct etcd_database *ret, struct err *err)
 {
-	struct reader reader = {.file = {bytes, len}};
-	struct span meta = rest(reader.file, PAGE_HEAD), second;
-	int rc;
+	struct reader reader = {.file = {bytes, len}, .pages_left = PAGES_MAX};
+	const int rc = walk_buckets(&reader, visit_bucket);
 
-	reader.page_size = age_of(meta) ? number(meta, 8, 4) : 4096;
-	second = rest(reader.file, reader.page_size + PAGE_HEAD);
-	if (age_of(second) > age_of(meta))
-		meta = second;
-	rc = age_of(meta)
-		     ? walk(&reader, page_of(&reader, number(meta, 16, 8)), visit_bucket)
-		     : -E_FORMAT;
 	if (rc == 0) {
 		*ret = reader.found;
 		return 0;
@@ -213,6 +228,53 @@ static struct field field_of(struct span message, uint64_t wanted)
 			return field;
 	}
 	return (struct field){.value = 0};
+}
+
+/* The revisions come in order. Each is a KeyValue of etcd's api/mvccpb/kv.proto: field 1 is the key,
+ * and field 5 the value, which a deletion lacks. */
+static int visit_revision(
+	struct reader *reader, struct span revision UNUSED, struct span pair)
+{
+	const struct span key = field_of(pair, 1).bytes, value = field_of(pair, 5).bytes;
+	char head[128] = "", provider[16], name[80];
+
+	if (!key.len)
+		return 0;
+	if (value.len)
+		memcpy(head, value.at,
+			value.len < sizeof(head) ? value.len : sizeof(head) - 1);
+	str_make_printable(head);
+	if (sscanf(head, ETCD_ENCRYPTED_PREFIX "%15[a-z]:v%*1[0-9]:%79[^:]", provider,
+		    name) != 2) {
+		(void)json_object_deln(reader->encrypted, (const char *)key.at, key.len);
+		return 0;
+	}
+	return json_object_setn_new_nocheck(reader->encrypted, (const char *)key.at,
+		       key.len, json_sprintf("%s:%s", provider, name)) < 0
+		       ? -ENOMEM
+		       : 0;
+}
+
+static int visit_key_bucket(struct reader *reader, struct span key, struct span value)
+{
+	return is(key, "key") ? walk_bucket(reader, value, visit_revision) : 0;
+}
+
+int etcd_database_encryption(const uint8_t *bytes, size_t len, struct strlist *ret)
+{
+	json_t *encrypted CLEANUP(json_done) = json_object();
+	struct reader reader = {.file = {bytes, len},
+		.pages_left = PAGES_MAX + len / 4096,
+		.encrypted = encrypted};
+
+	TRY(walk_buckets(&reader, visit_key_bucket));
+	for (void *at = json_object_iter(encrypted); at;
+		at = json_object_iter_next(encrypted, at))
+		if (!strlist_has(ret, json_string_value(json_object_iter_value(at))))
+			TRY(strlist_add(
+				ret, json_string_value(json_object_iter_value(at))));
+	strlist_sort(ret);
+	return 0;
 }
 
 /* Field 2 is the method of a Request of v2, and such a Request in an InternalRaftRequest; no

@@ -27,6 +27,15 @@ struct etcd_database {
 int etcd_database_read(const uint8_t *bytes, size_t len, struct etcd_database *ret,
 	struct err *err) MUST_USE;
 
+/* Begins a value that an API server has encrypted: PROVIDER:VERSION:KEY_NAME:DATA follows
+ * (k8s.io/apiserver, pkg/server/options/encryptionconfig/config.go). */
+#define ETCD_ENCRYPTED_PREFIX "k8s:enc:"
+
+/* Appends PROVIDER:KEY_NAME of each key with which a current value of a database or snapshot is
+ * encrypted, sorted and each once. Earlier revisions do not count. Errors: E_FORMAT, -ENOMEM. */
+int etcd_database_encryption(
+	const uint8_t *bytes, size_t len, struct strlist *ret) MUST_USE;
+
 /* Indexes of raft; 0: there is none. */
 struct etcd_log {
 	uint64_t
