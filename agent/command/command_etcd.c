@@ -9,6 +9,7 @@
 
 #include "command/command_parts.h"
 #include "kube/backup/backup.h"
+#include "kube/backup/encryption.h"
 #include "kube/backup/members.h"
 #include "kube/backup/space.h"
 #include "kube/etcd/etcd_member.h"
@@ -53,29 +54,16 @@ static bool print_member(const struct local_etcd *local, const struct etcd_membe
 	return true;
 }
 
-/* Without a quorum the members are those of this machine's data. */
-static int run_status(
-	struct service *service, const struct options *options UNUSED, struct err *err)
+static void print_backup(const struct node *node)
 {
-	struct node *node = &service->node;
-	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
-	struct etcd_members listed CLEANUP(etcd_members_done) = {NULL, 0};
-	const struct etcd_members *members = &local.database.members;
+	const struct etcd_paths paths = etcd_paths(&node->env);
+	const struct encryption encryption =
+		encryption_look(&node->env, &node->role, paths.db);
+	char advice[ENCRYPTION_TEXT_SIZE];
 	struct backup backup;
-	bool all = true;
 
-	TRY(members_open(&node->env, &local, err));
-	if (etcd_member_list(local.client, &listed, err) == 0)
-		members = &listed;
-	(void)printf("%-16s %-16s %-8s %-8s %-11s DATABASE\n", "MEMBER", "ID", "IS",
-		"VERSION", "REVISION");
-	for (size_t i = 0; i < members->count; i++)
-		all &= print_member(&local, &members->items[i]);
-	if (!all)
-		(void)puts(DOWN_ADVICE);
-	if (listed.count && !etcd_members_by_peer(&listed, local.peer_url))
-		(void)puts(
-			"this machine is no member: boot it by the network to have it join anew");
+	if (strcmp(paths.data, ETCD_DEFAULT_DATA_DIR) != 0)
+		(void)printf("data directory: %s\n", paths.data);
 	backup_newest(&node->env, &node->role, &backup);
 	if (*backup.path)
 		(void)printf("last backup: %s, %" PRId64 " min old%s\n", backup.path,
@@ -85,8 +73,40 @@ static int run_status(
 							: "");
 	else
 		(void)puts("last backup: none on this machine");
+	if (encryption.state != ENCRYPTION_NONE)
+		(void)puts(encryption_advice(&encryption, advice));
+}
+
+/* Where no member of this machine's cluster answers, the members are those of its data. */
+static int run_status(
+	struct service *service, const struct options *options UNUSED, struct err *err)
+{
+	struct node *node = &service->node;
+	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
+	struct etcd_members listed CLEANUP(etcd_members_done) = {NULL, 0};
+	const struct etcd_members *members = &local.database.members;
+	bool all = true, is_split;
+	int rc;
+
+	TRY(members_open(&node->env, &local, err));
+	node->env.small_packets = true; /* or a silent member is blamed on the network */
+	rc = members_list(&node->env, &local, &listed, err);
+	if (rc == 0)
+		members = &listed;
+	is_split = members_check_one_cluster(&local, &node->role, err) < 0 ||
+		   rc == -E_CONFLICT;
+	(void)printf("%-16s %-16s %-8s %-8s %-11s DATABASE\n", "MEMBER", "ID", "IS",
+		"VERSION", "REVISION");
+	for (size_t i = 0; i < members->count; i++)
+		all &= print_member(&local, &members->items[i]);
+	if (!all && !is_split)
+		(void)puts(DOWN_ADVICE);
+	if (listed.count && !is_split && !etcd_members_by_peer(&listed, local.peer_url))
+		(void)puts(
+			"this machine is no member: boot it by the network to have it join anew");
+	print_backup(node);
 	(void)fflush(stdout);
-	return etcd_check_health(local.client, err);
+	return is_split ? err->code : etcd_check_health(local.client, err);
 }
 
 static int upload(struct service *service, const struct backup *backup, struct err *err)
@@ -105,6 +125,8 @@ static int run_backup(
 	struct service *service, const struct options *options UNUSED, struct err *err)
 {
 	struct node *node = &service->node;
+	char advice[ENCRYPTION_TEXT_SIZE];
+	struct encryption encryption;
 	struct backup backup;
 
 	TRY(backup_make(&node->env, &node->role, &node->facts, &backup, err));
@@ -118,6 +140,10 @@ static int run_backup(
 			" keys at revision %" PRIu64,
 			backup.path, MIB(backup.size_bytes), backup.keys,
 			backup.revision);
+	encryption = encryption_look(&node->env, &node->role, backup.path);
+	if (encryption.state != ENCRYPTION_NONE)
+		service_tell(service, REPORT_WARN, "%s",
+			encryption_advice(&encryption, advice));
 	return upload(service, &backup, err);
 }
 
@@ -149,6 +175,8 @@ static int run_watch(
 			"etcd's database has %u %% of its quota, and a full one takes no writes: run 'promenade etcd defragment'%s%s",
 			percent(&local, &status), *status.trouble ? "; it says: " : "",
 			status.trouble);
+	if (members_check_one_cluster(&local, &node->role, err) < 0)
+		service_tell(service, REPORT_WARN, "%s", err->text);
 	/* A recovery needs them, also before the next backup. */
 	TRY(scratch_find_programs(&(struct scratch){.env = &node->env,
 					  .role = &node->role,
@@ -187,7 +215,7 @@ static int run_defragment(
 	TRY(etcd_status(local.client, urls.items[urls.count - 1], &status, err));
 	if (percent(&local, &status) >= SPACE_WARN_PERCENT)
 		service_tell(service, REPORT_WARN,
-			"etcd's database still has %u %% of its quota: delete objects and run this again, or raise --quota-backend-bytes in etcd's static pod on each control plane",
+			"etcd's database still has %u %% of its quota: delete Kubernetes objects that you no longer need and run this again, or raise --quota-backend-bytes in etcd's static pod on each control plane",
 			percent(&local, &status));
 	else
 		service_tell(service, REPORT_SUCCESS,

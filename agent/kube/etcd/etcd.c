@@ -8,6 +8,7 @@
 
 #include "crypto/base64.h"
 #include "formats/json.h"
+#include "formats/url.h"
 #include "kube/etcd/etcd_json.h"
 
 /* Between two checks of the members' health. */
@@ -16,6 +17,7 @@
 struct etcd {
 	struct env *env;
 	struct caller *caller;
+	const struct strlist *endpoints;
 };
 
 int etcd_new(struct env *env, const struct call_config *config, struct etcd **ret,
@@ -26,6 +28,7 @@ int etcd_new(struct env *env, const struct call_config *config, struct etcd **re
 	if (!etcd)
 		return err_errno(err, ENOMEM, "start the etcd client");
 	etcd->env = env;
+	etcd->endpoints = config->endpoints;
 	TRY(caller_new(env, config, "etcd member", etcd_json_error, &etcd->caller, err));
 	*ret = etcd;
 	etcd = NULL;
@@ -216,11 +219,108 @@ static int check_alarms(struct etcd *etcd, struct err *err)
 			: "fix its cause, then run 'etcdctl alarm disarm'");
 }
 
+/* What one member says of its cluster. */
+struct view {
+	const char *url;
+	uint64_t cluster_id; /* 0: not told */
+	struct buf peers;    /* the peer URLs of all members, sorted */
+	char names[100];
+};
+
+static void view_done(struct view *view)
+{
+	buf_done(&view->peers);
+}
+
+/* A member that has had no quorum since its start serves no clients, but its peer port lists the
+ * members (etcd's server/etcdserver/api/etcdhttp/peer.go). Their IDs are too large for jansson. */
+static json_t *ask_peer_port(struct etcd *etcd, const char *client_url)
+{
+	struct buf answer CLEANUP(buf_done) = BUF_INIT;
+	char url[URL_SERVER_SIZE];
+	const struct call call = {.method = "GET",
+		.path = "/members",
+		.endpoint = url_at_port(client_url, ETCD_PEER_PORT, url),
+		.once = true};
+
+	if (!str_has_suffix(client_url, ":" URL_ETCD_PORT) ||
+		caller_run(etcd->caller, &call, &answer, NULL) < 0)
+		return NULL;
+	return json_pack("{s:o}", "members",
+		json_loadb(buf_text(&answer), answer.len, JSON_DECODE_INT_AS_REAL, NULL));
+}
+
+/* The view of a member that does not answer has no peers. Errors: -ENOMEM. */
+static int read_view(struct etcd *etcd, struct view *view)
+{
+	struct strlist peers CLEANUP(strlist_done) = STRLIST_INIT;
+	json_t *answer CLEANUP(json_done) = NULL;
+	const json_t *members;
+
+	if (etcd_post(etcd, view->url, "/v3/cluster/member/list", json_object(), &answer,
+		    NULL) == -E_TIMEOUT)
+		answer = ask_peer_port(etcd, view->url);
+	if (!etcd_json_u64(
+		    json_object_get(answer, "header"), "cluster_id", &view->cluster_id))
+		view->cluster_id = 0;
+	members = json_object_get(answer, "members");
+	for (size_t i = 0; i < json_array_size(members); i++) {
+		const json_t *member = json_array_get(members, i);
+		const char *peer = json_string_value(
+			json_array_get(json_object_get(member, "peerURLs"), 0));
+		const char *name = json_text_at(member, "name");
+
+		strlist_add(&peers, peer ? peer : "");
+		str_add_item(view->names, sizeof(view->names), "%s",
+			*name ? name : "one without a name");
+	}
+	strlist_sort(&peers);
+	return peers.failed ? -ENOMEM : buf_add_list(&view->peers, &peers, " ");
+}
+
+static int compare_views(struct etcd *etcd, const struct strlist *urls, struct err *err)
+{
+	struct view first CLEANUP(view_done) = {.url = NULL};
+
+	for (size_t i = 0; i < urls->count; i++) {
+		struct view next CLEANUP(view_done) = {.url = NULL};
+		struct view *view = first.peers.len ? &next : &first;
+		bool has_other_id;
+
+		view->url = urls->items[i];
+		if (read_view(etcd, view) < 0)
+			return err_errno(err, ENOMEM, "compare etcd's members");
+		has_other_id = first.cluster_id && next.cluster_id &&
+			       first.cluster_id != next.cluster_id;
+		if (has_other_id || (next.peers.len && strcmp(first.peers.bytes,
+							       next.peers.bytes) != 0))
+			return err_set(err, E_CONFLICT,
+				"there are two clusters%s: %.60s has the members [%.70s], and %.60s has [%.70s]. If this persists, " ETCD_SPLIT_ADVICE,
+				has_other_id ? ", with different cluster IDs"
+					     : ", or a member has missed a change",
+				first.url, first.names, next.url, next.names);
+	}
+	return 0;
+}
+
+/* With large packets a silent member would be reported as a fault of the network. */
+int etcd_check_one_cluster(struct etcd *etcd, const struct strlist *urls, struct err *err)
+{
+	const bool was_small = etcd->env->small_packets;
+	int rc;
+
+	etcd->env->small_packets = true;
+	rc = urls->count > 1 ? compare_views(etcd, urls, err) : 0;
+	etcd->env->small_packets = was_small;
+	return rc;
+}
+
 static int check_members(struct etcd *etcd, struct err *err)
 {
 	struct etcd_members members CLEANUP(etcd_members_done) = {NULL, 0};
 	uint64_t leader = 0;
 
+	TRY(etcd_check_one_cluster(etcd, etcd->endpoints, err));
 	TRY(etcd_member_list(etcd, &members, err));
 	for (size_t i = 0; i < members.count; i++)
 		if (!members.items[i].learner)

@@ -25,6 +25,7 @@
 
 /* Far above the 7 that etcd recommends at most. */
 #define ETCD_MEMBERS_MAX 64U
+#define ETCD_PEER_PORT "2380"
 
 struct etcd_member {
 	uint64_t id;
@@ -105,9 +106,19 @@ int etcd_status(struct etcd *etcd, const char *client_url, struct etcd_status *r
 /* True when this very member answers at its client URL, in one attempt, and has a leader. */
 bool etcd_member_works(struct etcd *etcd, const struct etcd_member *member) MUST_USE;
 
-/* 0 when every voter has started and answers, all name the same leader, and there is no
- * alarm; checked once. E_NOT_YET names the first voter that fails; else the common
- * errors. */
+/* What to do when the control planes are in two clusters. A recovery sets data aside, and deletes none. */
+#define ETCD_SPLIT_ADVICE                                                                \
+	"remove no member and no data; set cluster.recover with 'on' naming a control plane that has the data to keep"
+
+/* Asks each of these client URLs once, and succeeds when all that answer have the same cluster ID
+ * and the same members. The ID alone does not tell: a cluster that is created again at the same
+ * address has the same one. Errors: E_CONFLICT, -ENOMEM. */
+int etcd_check_one_cluster(
+	struct etcd *etcd, const struct strlist *urls, struct err *err) MUST_USE;
+
+/* 0 when the client's endpoints are in one cluster, every voter has started and answers,
+ * all name the same leader, and there is no alarm; checked once. E_NOT_YET names the first voter that fails;
+ * else E_CONFLICT or the common errors. */
 int etcd_check_health(struct etcd *etcd, struct err *err) MUST_USE;
 
 /* Waits until etcd_check_health() has succeeded for stable_ms without a break, at most

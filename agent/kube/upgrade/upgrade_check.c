@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Gathers what the rules of an upgrade need, from the target and from the cluster as it runs. */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"
@@ -84,6 +85,7 @@ static int ask_for_control_plane(struct env *env, const struct local_etcd *local
 	for (size_t i = 0; i + 1 < urls.count; i++)
 		if (ask_other(env, local, i, urls.items[i], facts, err) < 0)
 			return not_yet(err, "all other control planes must be up");
+	TRY(etcd_check_one_cluster(local->client, &local->urls, err));
 	if (facts->to > facts->from)
 		IGNORE_RESULT(api_each(client.api, "/api/v1/nodes", note_kubelet,
 			&facts->kubelets, &why));
@@ -130,11 +132,13 @@ static int check_room(const struct env *env, struct err *err)
 {
 	struct strlist files CLEANUP(strlist_done) = STRLIST_INIT;
 	const char *home = "/var/lib/promenade";
+	char pattern[ETCD_PATH_SIZE];
 	uint64_t bytes = 0;
 	struct stat st;
 
-	if (fs_glob(env->target_fd, CLAIM_MEMBER_DIR "/*/*", &files) < 0)
-		return err_errno(err, ENOMEM, "list '" CLAIM_MEMBER_DIR "'");
+	(void)snprintf(pattern, sizeof(pattern), "%s/*/*", etcd_paths(env).member);
+	if (fs_glob(env->target_fd, pattern, &files) < 0)
+		return err_errno(err, ENOMEM, "list '%s'", pattern);
 	for (size_t i = 0; i < files.count; i++)
 		if (fs_stat(env->target_fd, files.items[i], true, &st) == 0)
 			bytes += (uint64_t)st.st_size;
