@@ -12,8 +12,8 @@ SRC_role := \
 SRC_pid1 := \
 	console init rescue switch_root
 SRC_crypto := \
-	base64 certificate certificate_read der hmac hpke jws key key_sign password pem pem_bundle secret sha256_x86 \
-	verify
+	base64 certificate certificate_issuer certificate_read der hmac hpke jws key key_sign password pem \
+	pem_bundle secret sha256_x86 verify
 SRC_model := \
 	cmdline cmdline_network cmdline_os facts facts_text install lvm nic_ids plan plan_root raid storage template
 SRC_host := \
@@ -62,8 +62,8 @@ SRC_kube/node := \
 SRC_kube/control := \
 	bootstrap bootstrap_conditions bootstrap_objects bootstrap_program bootstrap_record \
 	bootstrap_servers control_plane control_plane_adopt control_plane_files control_plane_join \
-	control_plane_join_etcd control_plane_join_keys control_plane_renew join_record \
-	promote self_host temporary temporary_child
+	control_plane_join_etcd control_plane_join_keys control_plane_renew join_record promote self_host \
+	survivors temporary temporary_child
 SRC_kube/upgrade := \
 	drain merge rules settle turn upgrade upgrade_check upgrade_objects
 SRC_kube/backup := \

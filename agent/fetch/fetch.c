@@ -158,6 +158,18 @@ static int small_run(struct fetch_exchange *exchange, struct err *err)
 	return rc;
 }
 
+static void add_certificates(const struct fetch_exchange *exchange, struct buf *ret)
+{
+	const struct curl_certinfo *info = NULL;
+
+	(void)curl_easy_getinfo(exchange->easy, CURLINFO_CERTINFO, &info);
+	for (int i = 0; info && i < info->num_of_certs; i++)
+		for (const struct curl_slist *item = info->certinfo[i]; item;
+			item = item->next)
+			if (str_has_prefix(item->data, "Cert:"))
+				buf_add_str(ret, item->data + strlen("Cert:"));
+}
+
 int fetch_small(struct fetch *fetch, const struct fetch_request *request,
 	struct fetch_answer *ret, struct err *err)
 {
@@ -177,6 +189,8 @@ int fetch_small(struct fetch *fetch, const struct fetch_request *request,
 	if (rc == 0) {
 		rc = small_run(&exchange, err);
 		ret->proof = proof_of(&exchange);
+		if (request->certificates)
+			add_certificates(&exchange, request->certificates);
 		if (curl_easy_getinfo(exchange.easy, CURLINFO_LOCAL_IP, &local) ==
 				CURLE_OK &&
 			local)

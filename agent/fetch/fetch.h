@@ -133,6 +133,8 @@ struct fetch_request {
 	 * negative code with err set ends the exchange with it. */
 	int (*write)(void *context, const void *bytes, size_t len, struct err *err);
 	void *context;
+	/* Gets the certificates that the server has shown, as PEM, also on failure; or NULL. */
+	struct buf *certificates;
 };
 
 /* All but body is set on failure too. */

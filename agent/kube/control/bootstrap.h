@@ -22,10 +22,11 @@
 int bootstrap_look(const struct control_plane_config *config, enum bootstrap_state *ret,
 	struct err *err) MUST_USE;
 
-/* Makes the cluster, or finishes it. 1: an API server of this cluster answers, so that the
+/* Makes the cluster, or finishes it. 1: an API server of this cluster works, so that the
  * machine has to join instead. Blocks for minutes. Effects: the target; processes,
  * all ended at return; the loopback link. Errors: E_ROLE (no address),
- * E_NOT_YET (the clock is not set), E_EXISTS (a port is taken; the cluster has a backup),
+ * E_NOT_YET (the clock is not set; the cluster exists and does not work),
+ * E_EXISTS (a port is taken; the cluster has a backup),
  * E_TRUST, E_CHILD, E_TIMEOUT and E_VERIFY naming what went wrong, those of
  * delivery_get(), api_apply() and writing. */
 int bootstrap_run(const struct control_plane_config *config, struct err *err) MUST_USE;

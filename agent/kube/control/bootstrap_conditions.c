@@ -7,7 +7,9 @@
 #include <sys/socket.h>
 
 #include "base/fs.h"
+#include "formats/json.h"
 #include "kube/control/bootstrap_parts.h"
+#include "kube/control/survivors.h"
 
 /* If two clocks differ by more, one of them is wrong; boot_clock.c has the same limit. */
 #define CLOCK_APART_S 300
@@ -48,28 +50,33 @@ int bootstrap_check_clock(const struct control_plane_config *config, struct err 
 		front.bytes);
 }
 
-/* 0 when no server answers at this endpoint, else 1. One that the cluster's CA vouches for is the
- * cluster's, whatever it answers. */
-static int check_silent(
-	const struct control_plane *node, const char *endpoint, struct err *err)
+/* 1 when an API server can read from etcd. /version would be answered without a quorum. */
+static int check_joinable(const struct control_plane *node,
+	const struct survivor *survivor, struct err *err)
 {
+	const struct role_cluster *cluster = &node->config->role->cluster;
 	struct strlist endpoints CLEANUP(strlist_done) = STRLIST_INIT;
 	struct call_config config = control_plane_api_client(node, &endpoints);
 	struct api *api CLEANUP(api_free) = NULL;
-	char version[API_VERSION_SIZE];
+	json_t *object CLEANUP(json_done) = NULL;
 	int rc;
 
+	/* Without a deadline each endpoint is asked once, so that none hides another. */
 	config.limits =
 		(struct call_limits){.connect_ms = LOOK_MS, .request_ms = LOOK_MS};
-	if (strlist_add(&endpoints, endpoint) < 0)
-		return err_errno(err, ENOMEM, "look for the cluster");
+	TRY(api_endpoints(cluster, &endpoints, err));
 	TRY(api_new(node->config->env, &config, &api, err));
-	rc = api_get_version(api, version, err);
-	if (rc == -E_NET || rc == -E_TIMEOUT || rc == -E_TLS)
-		return 0;
-	if (rc == -ENOMEM)
-		return rc;
-	return 1;
+	node->config->env->small_packets = true; /* or silence is blamed on the network */
+	rc = api_get(api, "/api/v1/namespaces/kube-system", &object, err);
+	if (rc != -E_NET && rc != -E_TIMEOUT && rc != -E_TLS && rc != -E_NOT_YET)
+		return rc == -ENOMEM ? rc : 1;
+	return err_set(err, E_NOT_YET,
+		"this cluster exists, so this machine does not create it again: %.100s %s. It cannot join, because no API server works%s. Boot the other control planes by the network. If half of them or more have lost their data, as one of two, set cluster.recover with 'on' naming a control plane that still has its data",
+		survivor->url,
+		survivor->is_silent
+			? "accepts connections without answering, as etcd does without a quorum"
+			: "has a certificate of the cluster's CA",
+		rc == -E_TLS ? " (has its certificate expired?)" : "");
 }
 
 /* Whether a server of this machine listens on the port of the loopback address. */
@@ -142,7 +149,7 @@ static int check_no_backup(const struct control_plane *node, struct err *err)
 	if (!strlist_has(&cluster->ca_cert_hashes, pin))
 		return 0;
 	return err_set(err, E_EXISTS,
-		"this cluster has existed, and a bootstrap would make it empty: start another control plane, or name the backup '%.120s' in cluster.recover; or, to give it up, delete '%.200s'",
+		"this cluster has existed, and a bootstrap would make it empty: start another control plane, or name the backup '%.120s' in cluster.recover; or, to start over with an empty cluster, rename '%.160s' on that server and keep the backups",
 		file, url.bytes);
 }
 
@@ -161,11 +168,10 @@ int bootstrap_backup_url(
 int bootstrap_check_alone(const struct bootstrap *bootstrap, struct err *err)
 {
 	const struct control_plane *node = &bootstrap->node;
-	struct strlist endpoints CLEANUP(strlist_done) = STRLIST_INIT;
+	struct survivor survivor;
 
-	TRY(api_endpoints(&node->config->role->cluster, &endpoints, err));
 	TRY(check_ports(bootstrap, err));
-	for (size_t i = 0; i < endpoints.count; i++)
-		TRY(check_silent(node, endpoints.items[i], err));
-	return check_no_backup(node, err);
+	TRY(survivors_find(node, &survivor, err));
+	return *survivor.url ? check_joinable(node, &survivor, err)
+			     : check_no_backup(node, err);
 }

@@ -29,9 +29,9 @@ struct bootstrap {
 int bootstrap_check_clock(
 	const struct control_plane_config *config, struct err *err) MUST_USE;
 
-/* 0 when no control plane runs on this machine and no API server of this cluster answers
- * at the role's endpoints; 1 when one answers. Blocks for seconds. Errors: E_EXISTS (also: the
- * cluster has uploaded a backup), those of api_new(). */
+/* 0 when no control plane runs on this machine and nothing of this cluster runs elsewhere
+ * (kube/control/survivors.h); 1 when the cluster works. Blocks for seconds. Errors: E_NOT_YET (it
+ * exists and does not work), E_EXISTS (also: the cluster has uploaded a backup), those of api_new(). */
 int bootstrap_check_alone(const struct bootstrap *bootstrap, struct err *err) MUST_USE;
 
 /* Finds the program of a server; path is where it is on the target. It is extracted from

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT */
+/* Which CA a certificate comes from. This tells whose a server is, never that it may be trusted. */
+#ifndef PROMENADE_CRYPTO_CERTIFICATE_ISSUER_H
+#define PROMENADE_CRYPTO_CERTIFICATE_ISSUER_H
+
+#include <stdbool.h>
+
+#include "base/compiler.h"
+#include "base/str.h"
+
+/* True when a CA of authority has signed the first certificate of chain, whatever its names and
+ * dates are. Both are PEM. */
+bool certificate_is_issued_by(
+	const struct buf *chain, const struct buf *authority) MUST_USE;
+
+#endif

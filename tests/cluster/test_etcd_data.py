@@ -1,0 +1,201 @@
+# SPDX-License-Identifier: MIT
+"""etcd's data in another directory, encrypted data, and a first control plane with a blank disk."""
+import base64
+import contextlib
+import json
+import shutil
+import socket
+import ssl
+import subprocess
+import threading
+import time
+import unittest
+
+import fleet
+import test_etcd
+from fleet import until
+from test_etcd import BACKUPS, MAPS, POD
+
+API_POD, SECRETS = "etc/kubernetes/manifests/kube-apiserver.yaml", "/api/v1/namespaces/default/secrets"
+KEY = base64.b64encode(bytes(range(32))).decode()
+KEY_FILE = "/srv/keys/encryption.yaml"
+
+
+def key_file(name):
+    providers = [{"secretbox": {"keys": [{"name": name, "secret": KEY}]}}, {"identity": {}}]
+    return json.dumps({"apiVersion": "apiserver.config.k8s.io/v1", "kind": "EncryptionConfiguration",
+                       "resources": [{"resources": ["secrets"], "providers": providers}]})
+
+
+class Sole(test_etcd.EtcdCase):
+    MACHINES = ("cp1",)
+
+    def newest_backup(self):
+        return max((self.cp1.root / BACKUPS).glob("*.db"))
+
+    def test_1_restored_into_another_directory(self):
+        """As the Kubernetes documentation describes it: only the pod's hostPath changes."""
+        cp1, peer = self.cp1, f"https://{self.cp1.address}:2380"
+        self.assertNotIn("encrypt", cp1.run("etcd", "backup"))
+        cp1.stop()
+        subprocess.run([self.fleet.old.program("etcdutl"), "snapshot", "restore", self.newest_backup(), "--name=cp1",
+                        f"--data-dir={cp1.root}/srv/etcd", f"--initial-cluster=cp1={peer}",
+                        f"--initial-advertise-peer-urls={peer}"], check=True, capture_output=True)
+        cp1.edit(POD, "      path: /var/lib/etcd\n", "      path: /srv/etcd\n")
+        shutil.rmtree(cp1.root / "var/lib/etcd")
+        cp1.boot()
+        self.write("restored")
+        self.assertIn("data directory: /srv/etcd", cp1.run("etcd", "status"))
+        cp1.run("etcd", "backup")
+        self.fleet.api("DELETE", f"{MAPS}/restored")
+        self.recover(cp1, file=f"/{BACKUPS}/{self.newest_backup().name}")
+        cp1.stop()
+        cp1.edit(POD, "--data-dir=/var/lib/etcd", "--data-dir=/nowhere")
+        self.assertIn("cannot tell where etcd's data are", cp1.apply(status=1))
+        cp1.edit(POD, "--data-dir=/nowhere", "--data-dir=/var/lib/etcd")
+        cp1.boot()
+        self.assertIn("restored", self.written(cp1))
+        self.assertTrue(cp1.exists("srv/etcd/promenade/aside/000001/snap/db"))
+        self.assertFalse(cp1.exists("var/lib/etcd"))
+
+    def secret(self, name):
+        return until("the Secret", lambda: self.fleet.request("GET", f"{SECRETS}/{name}", limit=5)[0] == 200, 60)
+
+    def test_2_encrypted(self):
+        """The key file has another path in the pod than on the host."""
+        cp1 = self.cp1
+        cp1.role["cluster"].pop("recover", None)
+        cp1.role["node"]["files"] = [{"path": KEY_FILE, "content": key_file("one"), "mode": "0600"}]
+        flag = "    - --encryption-provider-config=/keys/encryption.yaml\n"
+        cp1.edit(API_POD, "    - --etcd-cafile=", f"{flag}    - --etcd-cafile=")
+        cp1.edit(API_POD, "    volumeMounts:\n", "    volumeMounts:\n    - {mountPath: /keys, name: keys}\n")
+        cp1.edit(API_POD, "  volumes:\n", "  volumes:\n  - {hostPath: {path: /srv/keys}, name: keys}\n")
+        cp1.boot()
+        cp1.await_api()
+        self.fleet.api("POST", SECRETS, {"metadata": {"name": "old"}, "stringData": {"word": "first"}})
+        for said in (cp1.run("etcd", "backup"), cp1.run("etcd", "status")):
+            self.assertIn(f"with secretbox:one, and no backup contains the key: keep a copy of '{KEY_FILE}'", said)
+            self.assertNotIn(KEY, said)
+        self.assertIn(f"encryptionConfig={KEY_FILE}\nencryptionKeys=secretbox:one\n",
+                      (self.fleet.folder / "backups/kubernetes-latest.txt").read_text())
+        self.assertNotIn(KEY.encode(), self.newest_backup().read_bytes())
+        (cp1.root / KEY_FILE[1:]).write_text(key_file("two"))
+        self.assertIn(f"'{KEY_FILE}' lacks the key secretbox:one", cp1.run("etcd", "status"))
+        (cp1.root / KEY_FILE[1:]).unlink()
+        self.assertIn(f"'{KEY_FILE}' is missing", cp1.run("etcd", "status"))
+
+    def test_3_new_disk_without_and_with_the_key(self):
+        """The role says join, as a boot server's does once the cluster exists. The operator follows each message."""
+        cp1 = self.cp1
+        if "files" not in cp1.role["node"]:
+            self.test_2_encrypted()
+        files = cp1.role["node"].pop("files")
+        self.new_disk(cp1)
+        cp1.role["cluster"]["action"] = "join"
+        with cp1.other_role() as role:
+            role["cluster"]["timeouts"]["api"] = 1
+            self.assertIn("cluster.recover", self.show(cp1.apply(status=3)))
+        self.recover(cp1, **self.uploaded())
+        self.assertRegex(self.show(cp1.apply()), "state=warn .*encrypted at rest with secretbox:one.*keeps its data")
+        cp1.role["node"]["files"] = files
+        self.recover(cp1)
+        self.assertIn(f"the API server now uses '{KEY_FILE}'", cp1.boot())
+        self.secret("old")
+        self.new_disk(cp1)
+        self.recover(cp1, **self.uploaded())
+        self.assertNotIn("cannot read", cp1.boot())
+        self.secret("old")
+        self.fleet.api("POST", SECRETS, {"metadata": {"name": "new"}, "stringData": {"word": "second"}})
+        stored = json.loads(cp1.etcdctl("get", "/registry/secrets/default/new", "-w", "json"))["kvs"][0]["value"]
+        self.assertTrue(base64.b64decode(stored).startswith(b"k8s:enc:secretbox:v1:one:"))
+        self.assertIn(f"path: {KEY_FILE}", cp1.read(API_POD))
+
+
+class FirstOfTwo(test_etcd.EtcdCase):
+    MACHINES = ("cp1", "cp2")
+
+    def test_new_disk(self):
+        """The survivor has restarted without a quorum. A second cluster can start only while it is off."""
+        cp1, cp2 = self.cp1, self.cp2
+        self.write("precious")
+        del cp1.role["cluster"]["backup"]
+        cp1.new_disk("etcd", "kube-apiserver")
+        cp2.stop()
+        cp2.start(("etcd",))
+        until("cp2 listens", lambda: socket.socket().connect_ex((cp2.address, 2380)) == 0)
+        self.assertRegex(self.show(cp1.apply(status=3)), "this cluster exists.*set cluster.recover .* still has its data")
+        self.assertFalse(cp1.exists("var/lib/etcd") or cp1.exists(POD))
+        cp2.stop()
+        cp1.boot()
+        cp2.start(("etcd",))
+        cp1.await_api()
+        for machine in (cp1, cp2):
+            said = self.show(machine.run("etcd", "status", status=3))
+            self.assertRegex(said, "there are two clusters.*has the data to keep")
+            self.assertNotIn("etcd remove", said)
+        self.assertIn("there are two clusters", cp2.run("etcd", "remove", "cp1", status=3))
+        self.recover(cp2)
+        cp1.stop()
+        cp2.boot()
+        self.come_back(cp1)
+        self.assertIn("precious", self.written(cp1))
+        self.assertTrue(cp1.exists(f"{test_etcd.ASIDE}/000001/snap/db"))
+        cp1.run("etcd", "status")
+
+
+class Listeners(unittest.TestCase):
+    """What keeps a blank first control plane from bootstrapping. Its etcd fails, so no cluster is needed."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.fleet = fleet.Fleet("cp1")
+        cls.addClassCleanup(cls.fleet.close)
+        cls.cp1 = cp1 = cls.fleet.machines["cp1"]
+        for name in ("etcd", "kube-apiserver"):
+            cp1.bring(name, cls.fleet.provision.serve(f"/{name}", "no program"), fleet.sha256(b"no program"))
+        cls.fleet.render("other")
+        (cls.fleet.folder / "hosts").write_text(f"{cp1.address} api.example\n{fleet.HUB} api.example\n")
+        subprocess.run(cp1.inside("mount", "--bind", cls.fleet.folder / "hosts", "/etc/hosts"), check=True)
+        cp1.role["cluster"].update(endpoint="https://api.example:7443", endpoints=[])
+
+    def certificate(self, ca):
+        """It has expired, and has none of the server's names."""
+        folder, ca = self.fleet.folder, self.fleet.folder / ca
+        script = """openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout old.key -subj /CN=old |
+            openssl x509 -req -CA "$0.crt" -CAkey "$0.key" -set_serial 7 -days 0 -out old.crt"""
+        subprocess.run(["sh", "-ec", script, ca], cwd=folder, check=True, capture_output=True)
+        time.sleep(1)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(folder / "old.crt", folder / "old.key")
+        return context
+
+    @contextlib.contextmanager
+    def listener(self, port, ca=None):
+        """Without a CA it accepts connections and never answers."""
+        def shake_hands(context):
+            with contextlib.suppress(OSError):
+                while True:
+                    with server.accept()[0] as client, contextlib.suppress(OSError):
+                        context.wrap_socket(client, server_side=True).close()
+
+        with socket.create_server((fleet.HUB, port)) as server:
+            if ca:
+                threading.Thread(target=shake_hands, args=(self.certificate(ca),), daemon=True).start()
+            try:
+                yield
+            finally:
+                server.shutdown(socket.SHUT_RDWR)
+
+    def test_expired_certificate_at_the_second_address_of_the_endpoint(self):
+        for port, ca in ((7443, "out/pki/ca"), (2379, "out/pki/etcd/ca"), (2380, "out/pki/etcd/ca")):
+            with self.subTest(port=port), self.listener(port, ca):
+                said = self.cp1.apply(status=3)
+                self.assertIn(f"https://{fleet.HUB}:{port} has a certificate of the cluster's CA", said)
+
+    def test_silent_etcd(self):
+        with self.listener(2379):
+            self.assertRegex(self.cp1.apply(status=3), "accepts connections without answering.*still has its data")
+
+    def test_another_cluster_does_not_count(self):
+        with self.listener(7443, "other/pki/ca"), self.listener(2380, "other/pki/etcd/ca"):
+            self.assertIn("start etcd and kube-apiserver", self.cp1.apply(status=None))
