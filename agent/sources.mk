@@ -4,8 +4,8 @@
 SRC_base := \
 	confine err fs fs_copy log proc str str_show sys sys_default wait
 SRC_formats := \
-	boot_menu compression cpio daemon_json fstab gpt json json_text line_undo timeline toml toml_scan \
-	url version
+	boot_menu compression cpio daemon_json fstab gpt host_replace json json_text line_undo timeline toml \
+	toml_scan url version
 SRC_role := \
 	cluster_document role role_address role_check role_decode role_keys role_mistake \
 	role_network role_scalar role_slip role_tree role_value role_value_k8s
@@ -26,8 +26,8 @@ SRC_host/probe := \
 	block block_id block_volume probe probe_instance probe_layout probe_network probe_nic probe_target \
 	probe_unclaimed probe_unit
 SRC_net := \
-	address clock config dhcp dhcp_client dhcp_options net net_choose net_links net_made net_wait \
-	net_words netlink nlmsg packet resolve sntp
+	address address_owner clock config dhcp dhcp_client dhcp_options net net_choose net_links net_made \
+	net_wait net_words netlink nlmsg packet resolve sntp
 SRC_net/ipv6 := \
 	dhcp6 net_ipv6 slaac
 SRC_net/wire := \
@@ -67,7 +67,7 @@ SRC_kube/control := \
 SRC_kube/upgrade := \
 	drain merge rules settle turn upgrade upgrade_check upgrade_objects
 SRC_kube/backup := \
-	backup encryption leave members recover scratch space
+	backup encryption leave members move reclaim recover scratch space tend
 SRC_kube/render := \
 	render render_credential render_files render_review render_role render_write seal
 SRC_report := \
@@ -93,8 +93,8 @@ SRC_steps/network := \
 	network network_ifupdown network_os network_os_ifupdown network_os_address network_os_link \
 	network_map network_map_adopt network_map_aside network_map_write network_os_netplan
 SRC_steps/kube := \
-	cluster cluster_control_plane kubelet kubelet_unit leave_step member_version node_ip update_source upgrade_steps \
-	virtual_address
+	cluster cluster_control_plane kubelet kubelet_unit leave_step member_address member_guard \
+	member_version node_ip update_source upgrade_steps virtual_address
 SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network \
 	boot_options boot_role

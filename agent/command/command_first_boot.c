@@ -19,6 +19,7 @@
 #include "report/wait_news.h"
 #include "host/probe/probe.h"
 #include "host/systemd.h"
+#include "kube/control/join_record.h"
 #include "kube/upgrade/turn.h"
 #include "model/template.h"
 #include "command/node.h"
@@ -68,6 +69,9 @@ static int forget_other(const struct env *env, struct err *err)
 {
 	static const char *const paths[] = {"/etc/promenade/serial", STATE_ROLE_PATH,
 		UPGRADE_ROLE_PATH, UPGRADE_RECORD_PATH, TURN_NOTE_PATH};
+	/* A control plane either carries on as the same member or is refused. Both need its last
+	 * good role, and the state of its upgrade. */
+	const size_t count = join_record_exists(env) ? 1 : ARRAY_LEN(paths);
 	char other[200];
 	int rc = 0;
 
@@ -77,7 +81,7 @@ static int forget_other(const struct env *env, struct err *err)
 	log_event(LOG_LEVEL_NOTICE, "instance", "other",
 		"this disk was prepared as instance '%s' and is another one's now",
 		other);
-	for (size_t i = 0; i < ARRAY_LEN(paths) && rc == 0; i++)
+	for (size_t i = 0; i < count && rc == 0; i++)
 		rc = fs_remove(env->sys, env->target_fd, paths[i], err);
 	return rc == 0 ? fs_remove(env->sys, env->target_fd, RECORD_PATH, err) : rc;
 }

@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "steps/edit/trial.h"
+#include "steps/kube/member_guard.h"
 #include "steps/root/root.h"
 
 /* A refusal that waits until all gates have spoken. */
@@ -191,10 +192,37 @@ static int run_step(struct run *run, const struct step *step, struct verdict *ve
 	return err_wrap(err, "%s", name);
 }
 
+/* The index of the first step that may write, in a plan that applies a role to the installed OS.
+ * Any other plan has none, so that a refused machine can still enter its OS. */
+static size_t first_writer(const struct plan *plan)
+{
+	size_t first = plan->count;
+
+	for (size_t i = 0; i < plan->count; i++) {
+		if (first == plan->count &&
+			step_ops_of(plan->steps[i].kind)->writes_target)
+			first = i;
+		if (plan->steps[i].kind == STEP_KIND_STATE)
+			return first;
+	}
+	return plan->count;
+}
+
+static int guard_member(struct run *run, struct err *err)
+{
+	const char *name = step_kind_name(STEP_KIND_CLUSTER);
+
+	if (member_guard(run->context, err) == 0)
+		return 0;
+	tell_end(run, REPORT_FAIL, name, "failed", err->text);
+	return err_wrap(err, "%s", name);
+}
+
 int run_plan(struct run *run, size_t from, struct err *err)
 {
 	const struct plan *plan = run->context->plan;
 	struct verdict verdict = {.refused = false};
+	const size_t writer = first_writer(plan);
 
 	for (size_t i = from; i < plan->count; i++) {
 		const struct step *step = &plan->steps[i];
@@ -202,6 +230,8 @@ int run_plan(struct run *run, size_t from, struct err *err)
 
 		if (verdict.refused && !is_gate(step_ops_of(step->kind)))
 			break;
+		if (i == (writer > from ? writer : from) && writer < plan->count)
+			TRY(guard_member(run, err));
 		rc = run_step(run, step, &verdict, err);
 		if (rc < 0)
 			return rc;
@@ -241,21 +271,41 @@ static int preview_report(
 	return ret->failed ? -ENOMEM : 0;
 }
 
+static int preview_step(const char *name, int rc, const struct err *why,
+	struct step_report *report, struct buf *ret)
+{
+	if (rc < 0)
+		step_report_set(report, STEP_REFUSED, -rc, "%s", why->text);
+	return preview_report(name, report, ret);
+}
+
 int run_preview(
 	struct step_context *context, struct buf *ret, size_t *ret_todo, struct err *err)
 {
+	const size_t writer = first_writer(context->plan);
+	bool refused = false;
 	size_t todo = 0;
 
 	for (size_t i = 0; i < context->plan->count; i++) {
 		const struct step *step = &context->plan->steps[i];
 		struct step_report report = {.state = STEP_DONE};
-		struct err step_err = ERR_INIT;
-		int rc = step_check(context, step, &report, &step_err);
+		struct err why = ERR_INIT;
+		int rc;
 
-		if (rc < 0)
-			step_report_set(&report, STEP_REFUSED, -rc, "%s", step_err.text);
+		/* The refusal takes the place of step cluster, at the point where a run would end. */
+		if (i == writer && member_guard(context, &why) < 0) {
+			struct step_report refusal = {.state = STEP_DONE};
+
+			refused = true;
+			todo++;
+			IGNORE_RESULT(preview_step(step_kind_name(STEP_KIND_CLUSTER),
+				why.code, &why, &refusal, ret)); /* ret holds a failure */
+		}
+		if (refused && step->kind == STEP_KIND_CLUSTER)
+			continue;
+		rc = step_check(context, step, &report, &why);
+		rc = preview_step(step_kind_name(step->kind), rc, &why, &report, ret);
 		todo += report.state == STEP_TODO || report.state == STEP_REFUSED;
-		rc = preview_report(step_kind_name(step->kind), &report, ret);
 		step_report_done(&report);
 		if (rc < 0)
 			return err_errno(err, -rc, "render the plan");

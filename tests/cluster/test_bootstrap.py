@@ -646,7 +646,7 @@ class Bootstrap(BootstrapCase):
         node = Node(self)
         (node.root / "var/lib/etcd/member/wal").mkdir(parents=True)
         (node.root / "var/lib/etcd/member/wal/0.wal").write_text("precious")
-        node.refused("/var/lib/etcd.*no bootstrap of this agent made", "empty it")
+        node.refused("/var/lib/etcd.*no bootstrap of this agent made", "to a backup directory")
         self.assertEqual(node.read("var/lib/etcd/member/wal/0.wal"), "precious")
         self.assertFalse(node.exists("etc/kubernetes/pki"))
 

@@ -88,7 +88,8 @@ static void whole_life(void **state)
 	assert_int_equal(look(), BOOTSTRAP_NEW);
 	begin();
 	assert_int_equal(look(), BOOTSTRAP_BROKEN_OFF);
-	assert_int_equal(fs_stat(root.env.target_fd, CLAIM_DATA_DIR, true, &st), 0);
+	assert_int_equal(
+		fs_stat(root.env.target_fd, ETCD_DEFAULT_DATA_DIR, true, &st), 0);
 	assert_int_equal(st.st_mode & 07777, 0700);
 	finish();
 	assert_int_equal(look(), BOOTSTRAP_UNFINISHED);
@@ -126,7 +127,7 @@ static void counts_as_empty(void **state)
 	temp_root_text(&root, "var/lib/etcd/.promenade-bootstrap.promenade", "mach");
 	assert_int_equal(look(), BOOTSTRAP_NEW);
 	temp_root_text(&root, "var/lib/etcd/name", "x");
-	refused("no bootstrap of this agent made: join that cluster instead");
+	refused("no bootstrap of this agent made. To keep that cluster");
 }
 
 static void data_of_others(void **state)
@@ -136,10 +137,10 @@ static void data_of_others(void **state)
 	refused("'/var/lib/etcd' holds etcd data");
 	temp_root_text(&root, "var/lib/etcd/promenade-bootstrap",
 		"machine=11:22:33:44:55:66\nnode=cp1\n");
-	refused("machine '11:22:33:44:55:66' became a control plane as 'cp1', and this");
+	refused("machine '11:22:33:44:55:66' became a control plane as 'cp1', which");
 	temp_root_text(&root, "var/lib/etcd/promenade-bootstrap",
 		"machine=AA:BB:CC:DD:EE:FF\nnode=cp2\n");
-	refused("as 'cp2', and this is 'aa:bb:cc:dd:ee:ff' as 'cp1': put the disk back");
+	refused("the control plane 'cp2', but its role names it 'cp1'");
 	temp_root_text(&root, "var/lib/etcd/promenade-bootstrap",
 		"machine=AA:BB:CC:DD:EE:FF\nnode=cp1\n");
 	assert_int_equal(look(), BOOTSTRAP_BROKEN_OFF);

@@ -14,6 +14,8 @@
 #include "kube/api/client.h"
 #include "kube/assets/manifests.h"
 #include "kube/backup/members.h"
+#include "kube/backup/move.h"
+#include "kube/backup/reclaim.h"
 #include "kube/backup/scratch.h"
 #include "kube/control/bootstrap_record.h"
 #include "kube/control/join_record.h"
@@ -37,15 +39,15 @@
 static const char *const files[] = {JOIN_KUBELET_CONF, JOIN_BOOTSTRAP_CONF, CLIENT_ADMIN,
 	"/etc/kubernetes/super-admin.conf", "/etc/kubernetes/controller-manager.conf",
 	"/etc/kubernetes/scheduler.conf", JOIN_WORKER_RECORD_PATH, JOIN_RECORD_PATH,
-	BOOTSTRAP_RECORD_PATH, BOOTSTRAP_GENESIS_PATH, PROMOTE_PATH, UPGRADE_RECORD_PATH,
-	TURN_NOTE_PATH, ASIDE_RECOVERED_PATH, UPGRADE_ROLE_PATH,
-	CNI_DIR "/10-flannel.conflist"};
+	BOOTSTRAP_RECORD_PATH, BOOTSTRAP_GENESIS_PATH, PROMOTE_PATH, MOVE_PATH,
+	MOVE_LINK_PATH, MOVE_UNIT_PATH, UPGRADE_RECORD_PATH, TURN_NOTE_PATH,
+	ASIDE_RECOVERED_PATH, UPGRADE_ROLE_PATH, CNI_DIR "/10-flannel.conflist"};
 
 /* They are emptied, because each may be a file system of its own. The images of the engine stay,
  * and kubelet removes containers that its next cluster does not know. `kubeadm upgrade` leaves copies
  * of etcd's data in tmp. */
 static const char *const folders[] = {MANIFEST_DIR, ASIDE_PARKED_TOP,
-	"/etc/kubernetes/pki", "/etc/kubernetes/tmp", CLAIM_DATA_DIR, SCRATCH_HOME,
+	"/etc/kubernetes/pki", "/etc/kubernetes/tmp", ETCD_DEFAULT_DATA_DIR, SCRATCH_HOME,
 	UPGRADE_DIR, "/var/lib/kubelet", "/var/lib/cni"};
 
 /* 0: the machine's CA is one of these; E_TRUST: it is another. */
@@ -125,6 +127,9 @@ static int start_member(const struct leave *leave, struct local_etcd *local,
 		return scratch_lacks(scratch, "etcd", err);
 	for (size_t i = 0; json_is_string(json_array_get(words, i)); i++)
 		strlist_add(&command, json_string_value(json_array_get(words, i)));
+	/* The pod's flag is the path inside of its container. */
+	if (command.count)
+		command_set(&command, "data-dir", etcd_paths(leave->env).data);
 	if (command.failed || !command.count)
 		return err_errno(err, ENOMEM, "start etcd");
 	TRY(temporary_loopback_up(leave->env, err));
@@ -269,19 +274,33 @@ static int leave_api(const struct leave *leave, const struct strlist *servers,
 	return rc == -E_NOT_FOUND ? 0 : rc == -E_FORBIDDEN ? 1 : rc;
 }
 
+/* A clone must not remove the member and the Node of the original. */
+static bool is_clone(const struct leave *leave)
+{
+	const struct control_plane_config config = {
+		.env = leave->env, .facts = leave->facts, .role = leave->role};
+
+	return reclaim_is_due(&config) && reclaim_check_alone(leave->env, NULL) < 0;
+}
+
 static int leave_cluster(
 	const struct leave *leave, struct strlist *warnings, struct err *err)
 {
 	const int fd = leave->env->target_fd;
 	const bool is_learner = members_learner_id(leave->env);
-	const bool has_etcd =
-		is_learner || fs_exists(fd, MANIFEST_DIR "/etcd.yaml") ||
-		(fs_exists(fd, CLAIM_MEMBER_DIR) && !aside_is_parked(leave->env));
+	const bool has_etcd = is_learner || fs_exists(fd, MANIFEST_DIR "/etcd.yaml") ||
+			      (fs_exists(fd, etcd_paths(leave->env).member) &&
+				      !aside_is_parked(leave->env));
 	const bool force = leave->role->cluster.leave.force;
 	struct strlist servers CLEANUP(strlist_done) = STRLIST_INIT;
 	char name[CERTIFICATE_NAME_MAX + 1] = "NAME";
 	int rc;
 
+	if (is_clone(leave)) {
+		strlist_add(warnings,
+			"this disk is a clone of a control plane that runs on another machine: its etcd member and its Node stay in the cluster");
+		return 0;
+	}
 	if (has_etcd && (is_learner ? members_remove_learner(leave->env, err)
 				    : leave_etcd(leave, &servers, err)) < 0) {
 		if (!force)
@@ -372,6 +391,28 @@ static int begin(const struct leave *leave, struct strlist *warnings, struct err
 		&(struct fs_content){pin, strlen(pin), 0644}, err);
 }
 
+/* Before the static pod goes, which says where the data are. A directory that the operator has chosen
+ * may hold other files too, so only those of etcd and the agent are deleted. */
+static int remove_moved_data(
+	const struct env *env, struct strlist *warnings, struct err *err)
+{
+	static const char *const names[] = {
+		"member", CLAIM_OWN_NAME, CLAIM_JOIN_MARKER, CLAIM_BOOTSTRAP_MARKER};
+	const struct etcd_paths paths = etcd_paths(env);
+
+	if (paths.unknown)
+		strlist_printf(warnings,
+			"etcd's data stay if they are outside of '" ETCD_DEFAULT_DATA_DIR
+			"', because its static pod does not say where they are: %s",
+			paths.unknown);
+	if (paths.unknown || strcmp(paths.data, ETCD_DEFAULT_DATA_DIR) == 0)
+		return 0;
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		TRY(fs_remove_tree(
+			env->sys, env->target_fd, claim_marker(env, names[i]).path, err));
+	return 0;
+}
+
 int leave_run(const struct leave *leave, struct strlist *warnings, struct err *err)
 {
 	struct env *env = leave->env;
@@ -383,6 +424,7 @@ int leave_run(const struct leave *leave, struct strlist *warnings, struct err *e
 		TRY(begin(leave, warnings, err));
 	for (size_t i = 0; i < ARRAY_LEN(files); i++)
 		TRY(fs_remove(env->sys, env->target_fd, files[i], err));
+	TRY(remove_moved_data(env, warnings, err));
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++)
 		TRY(empty_folder(env, folders[i], warnings, err));
 	warn_of_networks(leave, warnings);

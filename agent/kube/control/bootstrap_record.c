@@ -6,15 +6,17 @@
 
 #include "base/fs.h"
 
-#define MARKER "promenade-bootstrap"
-#define MARKER_PATH CLAIM_DATA_DIR "/" MARKER
-
 const char *bootstrap_record_path(const struct env *env)
 {
 	return !fs_exists(env->target_fd, BOOTSTRAP_RECORD_PATH) &&
 			       fs_exists(env->target_fd, BOOTSTRAP_GENESIS_PATH)
 		       ? BOOTSTRAP_GENESIS_PATH
 		       : BOOTSTRAP_RECORD_PATH;
+}
+
+bool bootstrap_record_has_marker(const struct env *env)
+{
+	return fs_exists(env->target_fd, claim_marker(env, CLAIM_BOOTSTRAP_MARKER).path);
 }
 
 int bootstrap_record_look(const struct env *env, const struct claim *claim,
@@ -24,26 +26,24 @@ int bootstrap_record_look(const struct env *env, const struct claim *claim,
 	bool data;
 	int rc = claim_check_record(env, bootstrap_record_path(env), claim, err);
 
-	*ret = fs_exists(env->target_fd, MARKER_PATH) ? BOOTSTRAP_UNFINISHED
-						      : BOOTSTRAP_DONE;
+	*ret = bootstrap_record_has_marker(env) ? BOOTSTRAP_UNFINISHED : BOOTSTRAP_DONE;
 	if (rc <= 0)
 		return rc;
-	TRY(claim_data_found(env, MARKER, &data, err));
+	TRY(claim_data_found(env, CLAIM_BOOTSTRAP_MARKER, &data, err));
 	*ret = data ? BOOTSTRAP_BROKEN_OFF : BOOTSTRAP_NEW;
 	if (!data)
 		return 0;
-	rc = claim_read(env, MARKER_PATH, claim, &marker, err);
+	rc = claim_read(
+		env, claim_marker(env, CLAIM_BOOTSTRAP_MARKER).path, claim, &marker, err);
 	if (rc == 1)
-		return err_set(err, E_EXISTS,
-			"'" CLAIM_DATA_DIR
-			"' holds etcd data that no bootstrap of this agent made: join that cluster instead; or, if it is not needed, empty it");
+		return claim_refuse_data(env, "bootstrap", err);
 	return rc;
 }
 
 int bootstrap_record_begin(
 	const struct env *env, const struct claim *claim, struct err *err)
 {
-	return claim_data_begin(env, MARKER, claim, err);
+	return claim_data_begin(env, CLAIM_BOOTSTRAP_MARKER, claim, err);
 }
 
 int bootstrap_record_done(const struct env *env, const struct claim *claim,
@@ -58,5 +58,6 @@ int bootstrap_record_done(const struct env *env, const struct claim *claim,
 
 int bootstrap_record_end(const struct env *env, struct err *err)
 {
-	return fs_remove(env->sys, env->target_fd, MARKER_PATH, err);
+	return fs_remove(env->sys, env->target_fd,
+		claim_marker(env, CLAIM_BOOTSTRAP_MARKER).path, err);
 }

@@ -34,6 +34,9 @@ enum bootstrap_state {
 /* The path of the record on this target, under either name. Static storage. */
 const char *bootstrap_record_path(const struct env *env) MUST_USE;
 
+/* True while a bootstrap has begun and has not written the static pods. Reads the target. */
+bool bootstrap_record_has_marker(const struct env *env) MUST_USE;
+
 /* Reads only. Errors: E_EXISTS, with what to do: data that we have not made, a record of
  * another cluster or machine, or a record whose data are missing. errno. */
 int bootstrap_record_look(const struct env *env, const struct claim *claim,

@@ -30,12 +30,11 @@ int join_record_look(const struct env *env, const struct claim *claim,
 	ret->state = data ? JOIN_BROKEN_OFF : JOIN_NEW;
 	if (!data)
 		return 0;
-	rc = claim_read(env, JOIN_MARKER_PATH, claim, &marker, err);
+	rc = claim_read(
+		env, claim_marker(env, CLAIM_JOIN_MARKER).path, claim, &marker, err);
 	if (rc == 1)
-		return err_set(err, E_EXISTS,
-			"'" CLAIM_DATA_DIR
-			"' holds etcd data that no join of this agent made: empty it, if it is not needed");
-	ret->data = fs_exists(env->target_fd, CLAIM_MEMBER_DIR);
+		return claim_refuse_data(env, "join", err);
+	ret->data = fs_exists(env->target_fd, etcd_paths(env).member);
 	claim_value(&marker, "member", member, sizeof(member));
 	ret->member = strtoull(member, NULL, 16);
 	return rc;
@@ -59,6 +58,34 @@ int join_record_read(const struct env *env, struct buf *ret, struct err *err)
 	return rc == -ENOENT ? 1 : rc;
 }
 
+bool join_record_has_marker(const struct env *env)
+{
+	return fs_exists(env->target_fd, claim_marker(env, CLAIM_JOIN_MARKER).path);
+}
+
+bool join_record_read_claim(const struct env *env, struct buf *ret)
+{
+	return join_record_read(env, ret, NULL) == 0 ||
+	       fs_read(env->target_fd, claim_marker(env, CLAIM_JOIN_MARKER).path,
+		       FS_TEXT_MAX, ret, NULL) == 0 ||
+	       fs_read(env->target_fd, claim_marker(env, CLAIM_BOOTSTRAP_MARKER).path,
+		       FS_TEXT_MAX, ret, NULL) == 0;
+}
+
+/* The file that join_record_read_claim() prefers comes last, so that a kill leaves the change due. */
+int join_record_set(
+	const struct env *env, const char *key, const char *value, struct err *err)
+{
+	const struct claim_marker bootstrap = claim_marker(env, CLAIM_BOOTSTRAP_MARKER);
+	const struct claim_marker join = claim_marker(env, CLAIM_JOIN_MARKER);
+	const char *const paths[] = {bootstrap.path, join.path, BOOTSTRAP_GENESIS_PATH,
+		BOOTSTRAP_RECORD_PATH, JOIN_RECORD_PATH};
+
+	for (size_t i = 0; i < ARRAY_LEN(paths); i++)
+		TRY(claim_set(env, paths[i], key, value, err));
+	return 0;
+}
+
 int join_record_begin(const struct env *env, const struct claim *claim, struct err *err)
 {
 	return claim_data_begin(env, CLAIM_JOIN_MARKER, claim, err);
@@ -70,7 +97,8 @@ int join_record_member(const struct env *env, const struct claim *claim, uint64_
 	char more[48];
 
 	(void)snprintf(more, sizeof(more), "member=%" PRIx64 "\n", member);
-	return claim_write(env, JOIN_MARKER_PATH, claim, more, err);
+	return claim_write(
+		env, claim_marker(env, CLAIM_JOIN_MARKER).path, claim, more, err);
 }
 
 int join_record_wipe(const struct env *env, struct err *err)
@@ -81,18 +109,23 @@ int join_record_wipe(const struct env *env, struct err *err)
 /* Without a static pod no etcd can start, and the join writes all of them. */
 int join_record_anew(const struct env *env, const struct claim *claim, struct err *err)
 {
+	TRY(etcd_paths_check(env, err));
 	TRY(join_record_member(env, claim, 0, err));
 	TRY(aside_park_pod(env, err));
-	/* A person has removed the record, and the pod may be that of another address. */
-	if (!join_record_exists(env))
+	/* A person has removed the record, and the pod may be that of another address. It also says
+	 * where the data are, so those are moved first. The new pod has the default directory. */
+	if (!join_record_exists(env) && aside_is_parked(env)) {
+		TRY(aside_put(env, err));
 		TRY(fs_remove_tree(env->sys, env->target_fd, ASIDE_PARKED_TOP, err));
+		TRY(join_record_member(env, claim, 0, err));
+	}
 	if (!aside_is_parked(env)) {
 		TRY(fs_remove(env->sys, env->target_fd, BOOTSTRAP_GENESIS_PATH, err));
 		TRY(fs_remove(env->sys, env->target_fd, BOOTSTRAP_RECORD_PATH, err));
 		TRY(fs_remove(env->sys, env->target_fd, JOIN_RECORD_PATH, err));
 	}
 	TRY(aside_put(env, err));
-	TRY(fs_make_private(env->sys, env->target_fd, CLAIM_DATA_DIR, err));
+	TRY(fs_make_private(env->sys, env->target_fd, etcd_paths(env).data, err));
 	return bootstrap_record_end(env, err);
 }
 

@@ -53,6 +53,17 @@ int join_record_read(const struct env *env, struct buf *ret, struct err *err) MU
 /* True when the target has the record of a join or of a bootstrap. */
 bool join_record_exists(const struct env *env) MUST_USE;
 
+/* True while a join is unfinished, or its etcd has no vote. Reads the target. */
+bool join_record_has_marker(const struct env *env) MUST_USE;
+
+/* Reads the record or, without one, the marker of a join or bootstrap. False: there is none that can
+ * be read. Caller buf_done()s. */
+bool join_record_read_claim(const struct env *env, struct buf *ret) MUST_USE;
+
+/* Sets one value in each record and marker that exists. May be killed and repeated. Errors: errno. */
+int join_record_set(const struct env *env, const char *key, const char *value,
+	struct err *err) MUST_USE;
+
 /* Writes the marker into the data folder. Only after join_record_look() has said
  * JOIN_NEW. Errors: errno. */
 int join_record_begin(

@@ -69,7 +69,8 @@ static int clean_up(const struct env *env, struct err *err)
 	static const char *const paths[] = {PROMOTE_PATH, LINK_PATH, UNIT_PATH};
 
 	if (fs_exists(env->target_fd, JOIN_RECORD_PATH))
-		TRY(fs_remove(env->sys, env->target_fd, JOIN_MARKER_PATH, err));
+		TRY(fs_remove(env->sys, env->target_fd,
+			claim_marker(env, CLAIM_JOIN_MARKER).path, err));
 	for (size_t i = 0; i < ARRAY_LEN(paths); i++)
 		TRY(fs_remove(env->sys, env->target_fd, paths[i], err));
 	return 0;

@@ -46,6 +46,13 @@ int claim_values(const struct buf *text, const char *key, struct strlist *ret)
 	return ret->failed ? -ENOMEM : 0;
 }
 
+int claim_refuse_name(const char *recorded, const char *wanted, struct err *err)
+{
+	return err_set(err, E_EXISTS,
+		"this machine is the control plane '%.63s', but its role names it '%.63s'. An etcd member and its Node cannot be renamed: change 'name' back to '%.63s'. To rename one of several control planes, remove it from the cluster with 'leave' first, and then let it join under the new name",
+		recorded, wanted, recorded);
+}
+
 int claim_read(const struct env *env, const char *path, const struct claim *claim,
 	struct buf *ret, struct err *err)
 {
@@ -56,12 +63,54 @@ int claim_read(const struct env *env, const char *path, const struct claim *clai
 		return rc == -ENOENT ? 1 : rc;
 	claim_value(ret, "machine", machine, sizeof(machine));
 	claim_value(ret, "node", node, sizeof(node));
-	if (strcasecmp(machine, claim->machine) == 0 && strcmp(node, claim->node) == 0)
+	if (*node && strcmp(node, claim->node) != 0)
+		return claim_refuse_name(node, claim->node, err);
+	if (*node && (!claim->machine || strcasecmp(machine, claim->machine) == 0))
 		return 0;
 	return err_set(err, E_EXISTS,
-		"'%s' says that machine '%s' became a control plane as '%s', and this is '%s' as '%s': put the disk back, or empty '" CLAIM_DATA_DIR
-		"' and remove that file",
-		path, machine, node, claim->machine, claim->node);
+		"'%s' says that machine '%s' became a control plane as '%.63s', which is not this one: put the disk back into that machine. If the file is damaged, or the disk is this machine's now, correct its lines 'machine=' and 'node=' (see 'promenade facts')",
+		path, machine, node);
+}
+
+int claim_set(const struct env *env, const char *path, const char *key, const char *value,
+	struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT,
+			changed CLEANUP(buf_done) = BUF_INIT;
+	const char *old;
+	size_t len = 0;
+	int rc = fs_read(env->target_fd, path, BYTES_MAX, &text, err);
+
+	if (rc < 0)
+		return rc == -ENOENT ? 0 : rc;
+	old = find_value(buf_text(&text), key, &len);
+	if (old)
+		buf_printf(&changed, "%.*s%s%s", (int)(old - text.bytes), text.bytes,
+			value, old + len);
+	else
+		buf_printf(&changed, "%s=%s\n%s", key, value, buf_text(&text));
+	if (changed.failed)
+		return err_errno(err, ENOMEM, "write '%s'", path);
+	return fs_replace(env->sys, env->target_fd, path,
+		&(struct fs_content){changed.bytes, changed.len, 0644}, err);
+}
+
+struct claim_marker claim_marker(const struct env *env, const char *name)
+{
+	struct claim_marker marker;
+
+	(void)snprintf(
+		marker.path, sizeof(marker.path), "%s/%.32s", etcd_paths(env).data, name);
+	return marker;
+}
+
+int claim_refuse_data(const struct env *env, const char *maker, struct err *err)
+{
+	const struct etcd_paths paths = etcd_paths(env);
+
+	return err_set(err, E_EXISTS,
+		"'%.100s' holds etcd data that no %s of this agent made. To keep that cluster, restore its files in '/etc/kubernetes' and use a role with 'action: join'; or name the data in cluster.recover.file. To proceed without the data, move the contents of '%.100s' to a backup directory outside of it",
+		paths.data, maker, paths.data);
 }
 
 int claim_write(const struct env *env, const char *path, const struct claim *claim,
@@ -91,12 +140,12 @@ int claim_data_found(
 	const struct env *env, const char *marker, bool *ret, struct err *err)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
-	int rc = fs_list(env->target_fd, CLAIM_DATA_DIR, &names);
+	const struct etcd_paths paths = etcd_paths(env);
+	int rc = fs_list(env->target_fd, paths.data, &names);
 
 	*ret = false;
 	if (rc < 0)
-		return rc == -ENOENT ? 0
-				     : err_errno(err, -rc, "list '" CLAIM_DATA_DIR "'");
+		return rc == -ENOENT ? 0 : err_errno(err, -rc, "list '%s'", paths.data);
 	for (size_t i = 0; i < names.count; i++)
 		if (strcmp(names.items[i], "lost+found") != 0 &&
 			strcmp(names.items[i], CLAIM_OWN_NAME) != 0 &&
@@ -131,34 +180,34 @@ int claim_check_owner(const struct env *env, const char *path, const struct clai
 int claim_check_record(const struct env *env, const char *path, const struct claim *claim,
 	struct err *err)
 {
+	const struct etcd_paths paths = etcd_paths(env);
+
 	TRY(claim_check_owner(env, path, claim, err));
 	/* Other files there are no data of etcd, which would begin an empty cluster. */
-	if (!fs_exists(env->target_fd, CLAIM_MEMBER_DIR) &&
-		!fs_exists(env->target_fd, CLAIM_DATA_DIR "/" CLAIM_JOIN_MARKER))
-		return err_set(err, E_EXISTS,
-			"this machine is a control plane, but etcd's data is not in '" CLAIM_DATA_DIR
-			"': mount it; or, to join anew if the others have a quorum, stop kubelet, remove '" CLAIM_MEMBER_DIR
-			"' and '%s', and reboot; else restore a snapshot by cluster.recover",
-			path);
-	return 0;
+	if (fs_exists(env->target_fd, paths.member) ||
+		fs_exists(env->target_fd, claim_marker(env, CLAIM_JOIN_MARKER).path))
+		return 0;
+	TRY(etcd_paths_check(env, err));
+	return err_set(err, E_EXISTS,
+		"this machine is a control plane, but etcd's data is not in '%.100s': mount it, or move the directory 'member' back. If the data are lost and the other control planes have a quorum, stop kubelet, move any '%.100s' to a backup directory, remove '%s', and reboot to join again. Otherwise restore a snapshot with cluster.recover",
+		paths.data, paths.member, path);
 }
 
 int claim_data_begin(const struct env *env, const char *marker, const struct claim *claim,
 	struct err *err)
 {
-	char path[128];
+	const struct etcd_paths paths = etcd_paths(env);
 	int fd CLEANUP(fd_close) = -1;
 
-	TRY(fs_make_dirs(env->sys, env->target_fd, CLAIM_DATA_DIR, err));
+	TRY(etcd_paths_check(env, err));
+	TRY(fs_make_dirs(env->sys, env->target_fd, paths.data, err));
 	/* The marker comes first, so that the folder is ours whenever a kill comes. etcd
 	 * ignores files that it does not know there (server/etcdmain/etcd.go,
 	 * identifyDataDirOrDie). */
-	(void)snprintf(path, sizeof(path), CLAIM_DATA_DIR "/%s", marker);
-	TRY(claim_write(env, path, claim, "", err));
-	TRY(fs_remove_tree(env->sys, env->target_fd, CLAIM_MEMBER_DIR, err));
-	fd = fs_open(env->target_fd, CLAIM_DATA_DIR, O_RDONLY | O_DIRECTORY);
+	TRY(claim_write(env, claim_marker(env, marker).path, claim, "", err));
+	TRY(fs_remove_tree(env->sys, env->target_fd, paths.member, err));
+	fd = fs_open(env->target_fd, paths.data, O_RDONLY | O_DIRECTORY);
 	if (fd < 0 || env->sys->fchmod(fd, 0700) < 0)
-		return err_errno(
-			err, fd < 0 ? -fd : errno, "protect '" CLAIM_DATA_DIR "'");
+		return err_errno(err, fd < 0 ? -fd : errno, "protect '%s'", paths.data);
 	return 0;
 }

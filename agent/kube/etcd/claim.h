@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/str.h"
 #include "host/env.h"
+#include "kube/etcd/data_dir.h"
 
 #define CLAIM_DATA_DIR "/var/lib/etcd"
 #define CLAIM_MEMBER_DIR CLAIM_DATA_DIR "/member"
@@ -21,10 +22,12 @@
 #define CLAIM_OWN_NAME "promenade"
 /* Beside etcd's data while a control plane joins; stays until its etcd has started. */
 #define CLAIM_JOIN_MARKER "promenade-join"
+/* There until a bootstrap has written the static pods. */
+#define CLAIM_BOOTSTRAP_MARKER "promenade-bootstrap"
 
 /* The machine that claims the data. Borrowed. */
 struct claim {
-	const char *machine;        /* its UUID, serial number or MAC */
+	const char *machine;        /* its UUID, serial number or MAC; NULL: any */
 	const char *node;           /* Node name */
 	const char *address;        /* that it advertises */
 	const struct strlist *pins; /* of the cluster's CA; empty: any */
@@ -44,6 +47,23 @@ int claim_read(const struct env *env, const char *path, const struct claim *clai
 /* Writes the claim and further lines, durably. Errors: errno. */
 int claim_write(const struct env *env, const char *path, const struct claim *claim,
 	const char *more, struct err *err) MUST_USE;
+
+/* Sets one value in the file at path, if that exists, and keeps all other lines. Errors: errno. */
+int claim_set(const struct env *env, const char *path, const char *key, const char *value,
+	struct err *err) MUST_USE;
+
+struct claim_marker {
+	char path[ETCD_PATH_SIZE];
+};
+
+/* Where the marker of that name is: beside etcd's data. Reads etcd's static pod. */
+struct claim_marker claim_marker(const struct env *env, const char *name) MUST_USE;
+
+/* The error E_EXISTS for a role that would rename a control plane. */
+int claim_refuse_name(const char *recorded, const char *wanted, struct err *err) MUST_USE;
+
+/* The error E_EXISTS for data without record and marker. maker is "join" or "bootstrap". */
+int claim_refuse_data(const struct env *env, const char *maker, struct err *err) MUST_USE;
 
 /* Checks the record at path, if there is one: it must name this machine and a cluster
  * that the role accepts, and the data must be there. 1: there is none. Errors: E_EXISTS,

@@ -126,7 +126,7 @@ static void cluster_places(const struct step_context *context, struct strlist *r
 	strlist_add(ret, "/etc/kubernetes");
 	strlist_add(ret, "/var/lib/kubelet");
 	if (cluster_is_control_plane(&context->role->cluster))
-		strlist_add(ret, CLAIM_DATA_DIR);
+		strlist_add(ret, etcd_paths(context->env).data);
 }
 
 static int cluster_check(struct step_context *context, const struct step *step,

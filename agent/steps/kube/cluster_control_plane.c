@@ -11,9 +11,9 @@
 
 #include "base/fs.h"
 #include "base/log.h"
-#include "formats/json.h"
-#include "kube/assets/manifests.h"
 #include "kube/backup/members.h"
+#include "kube/backup/move.h"
+#include "kube/backup/reclaim.h"
 #include "kube/backup/recover.h"
 #include "kube/backup/space.h"
 #include "kube/control/bootstrap.h"
@@ -25,20 +25,39 @@
 #include "kube/etcd/local_etcd.h"
 #include "steps/kube/cluster_parts.h"
 #include "steps/kube/kubelet_parts.h"
+#include "steps/kube/member_address.h"
+#include "steps/kube/member_guard.h"
+#include "steps/root/root.h"
 
 static bool is_bootstrap(const struct role *role)
 {
 	return role->cluster.action == ROLE_CLUSTER_BOOTSTRAP;
 }
 
-/* The machine that has made the cluster keeps its role when it has to join. */
+/* The machine that has made the cluster keeps its role when it has to join. One that has made it and
+ * lacks only its static pods finishes that, also where its role says join by now. */
 static bool makes_cluster(const struct control_plane_config *config)
 {
-	const int fd = config->env->target_fd;
+	const struct env *env = config->env;
 
-	return is_bootstrap(config->role) && !config->role->cluster.recover.id &&
-	       !fs_exists(fd, JOIN_RECORD_PATH) && !fs_exists(fd, JOIN_MARKER_PATH) &&
-	       !aside_is_parked(config->env);
+	return (is_bootstrap(config->role) ||
+		       (join_record_exists(env) && bootstrap_record_has_marker(env))) &&
+	       !config->role->cluster.recover.id &&
+	       !fs_exists(env->target_fd, JOIN_RECORD_PATH) &&
+	       !join_record_has_marker(env) && !aside_is_parked(env);
+}
+
+/* Nobody has used the data of a bootstrap that has no record. A role that says join means that the
+ * cluster was made elsewhere. */
+static bool abandons_bootstrap(const struct control_plane_config *config)
+{
+	return !makes_cluster(config) && !join_record_exists(config->env) &&
+	       bootstrap_record_has_marker(config->env);
+}
+
+static bool takes_over(const struct control_plane_config *config)
+{
+	return !join_record_exists(config->env) && control_plane_is_adoptable(config);
 }
 
 /* Logs each stage: the whole takes minutes. */
@@ -48,77 +67,16 @@ static void log_stage(void *context, const char *what)
 		"%s", what);
 }
 
-/* The address that the machine had when it became a control plane: etcd, the static pods and
- * the certificates have it for good. */
-static void read_recorded_address(const struct env *env, char address[64])
-{
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	json_t *pod CLEANUP(json_done) = NULL;
-
-	IGNORE_RESULT(join_record_read(env, &text, NULL));
-	claim_value(&text, "address", address, 64);
-	/* kubeadm has made it. */
-	if (!*address && fs_exists(env->target_fd, CLAIM_MEMBER_DIR) &&
-		manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, NULL) == 0)
-		(void)str_copy(address, 64, manifest_flag(pod, "advertise-address"));
-}
-
-/* The address to advertise, "" unknown. */
-struct advertised {
-	char address[64]; /* the recorded one, else what the node will have */
-	char node[64];    /* what the node will have */
-	bool certain;     /* node is so */
-	bool recorded;
-};
-
-static int find_address(
-	const struct step_context *context, struct advertised *ret, struct err *err)
-{
-	const char *given = context->role->cluster.advertise_address;
-	int rc = kubelet_node_ip(context, ret->node, &ret->certain);
-
-	if (rc < 0)
-		return err_errno(err, -rc, "find the node's address");
-	if (given) {
-		(void)str_copy(ret->node, sizeof(ret->node), given);
-		ret->certain = true;
-	}
-	read_recorded_address(context->env, ret->address);
-	ret->recorded = *ret->address != '\0';
-	if (!ret->recorded)
-		(void)str_copy(ret->address, sizeof(ret->address), ret->node);
-	return 0;
-}
-
-/* Says what may keep etcd and the API server from their address. */
-static void check_address(const struct env *env, const struct advertised *address,
-	struct strlist *ret_warnings)
-{
-	if (!*address->node) /* a boot without network tells nothing */
-		return;
-	if (!address->recorded && !address->certain)
-		strlist_printf(ret_warnings,
-			"this control plane is made with the address %s, but the installed OS may get another one, with which etcd and the API server cannot start: if so, add cluster.advertiseAddress to the role before the machine boots",
-			address->node);
-	if (address->recorded && address->certain &&
-		strcmp(address->node, address->address) != 0)
-		strlist_printf(ret_warnings,
-			"this control plane was made with the address %s, and the node will have %s: etcd and the API server cannot start until the installed OS has %s again. To move it while the others have a quorum, stop kubelet, move '" CLAIM_MEMBER_DIR
-			"' out of '" CLAIM_DATA_DIR "', remove '%s', and reboot",
-			address->address, address->node, address->address,
-			join_record_path(env));
-}
-
 /* Borrows from context and address. */
 static int make_config(struct step_context *context, struct control_plane_config *ret,
-	struct advertised *address, struct err *err)
+	struct member_address *address, struct err *err)
 {
-	TRY(find_address(context, address, err));
+	TRY(member_address_find(context, address, err));
 	*ret = (struct control_plane_config){.env = context->env,
 		.fetch = context->fetch,
 		.facts = context->facts,
 		.role = context->role,
-		.address = address->address,
+		.address = address->advertised,
 		.local = kubelet_local(context),
 		.now = (int64_t)time(NULL),
 		.say = log_stage,
@@ -148,7 +106,9 @@ static int find_change(
 	if (makes_cluster(config)) {
 		TRY(bootstrap_look(config, &bootstrap, err));
 		*ret = bootstrap_changes[bootstrap];
-	} else if (control_plane_is_adoptable(config)) {
+	} else if (abandons_bootstrap(config)) {
+		*ret = "move the etcd data of an interrupted bootstrap to a backup directory, and join";
+	} else if (takes_over(config)) {
 		*ret = "take over the control plane that kubeadm has made";
 	} else {
 		TRY(control_plane_join_look(config, &join, err));
@@ -176,6 +136,7 @@ static int check_renewals(const struct control_plane_config *config,
  * ended for lack of data leaves one without members, which only a learner may have. */
 static void check_database(const struct env *env, struct strlist *ret_warnings)
 {
+	const struct etcd_paths paths = etcd_paths(env);
 	struct etcd_database database;
 	int rc =
 		local_etcd_runs(env) ? 1 : local_etcd_read_database(env, &database, NULL);
@@ -183,13 +144,10 @@ static void check_database(const struct env *env, struct strlist *ret_warnings)
 
 	if (rc == 0)
 		etcd_members_done(&database.members);
-	if ((empty || rc == -E_FORMAT) && !fs_exists(env->target_fd, JOIN_MARKER_PATH))
+	if ((empty || rc == -E_FORMAT) && !join_record_has_marker(env))
 		strlist_printf(ret_warnings,
-			"'" LOCAL_ETCD_DB
-			"' seems damaged: if etcd does not start and the others have a quorum, stop kubelet, move '" CLAIM_MEMBER_DIR
-			"' out of '" CLAIM_DATA_DIR
-			"', remove '%s', and reboot; the static pods then come from the role anew, without edits by hand. Without a quorum use cluster.recover",
-			join_record_path(env));
+			"'%s' seems damaged: if etcd does not start and the other control planes have a quorum, stop kubelet, move '%s' to a backup directory outside of '%s', remove '%s', and reboot; the static pods then come from the role again, without manual edits. Without a quorum use cluster.recover",
+			paths.db, paths.member, paths.data, join_record_path(env));
 }
 
 /* While the role has selfHosted, kubelet's unit does that. */
@@ -202,7 +160,12 @@ static bool ends_self_hosting(const struct control_plane_config *config)
 static int check_member(const struct control_plane_config *config,
 	struct step_report *ret, struct err *err)
 {
+	struct err why = ERR_INIT;
+
 	check_database(config->env, &ret->warnings);
+	if (member_check_keys(config->env, &why) < 0)
+		strlist_printf(
+			&ret->warnings, "certificates cannot be renewed: %s", why.text);
 	if (ends_self_hosting(config))
 		strlist_add(&ret->changes, "bring the static pods back for good");
 	if (members_is_stale(config->env))
@@ -220,16 +183,71 @@ static bool would_begin_empty(const struct env *env)
 	return join_record_exists(env) && aside_pod_would_begin(env);
 }
 
+static int check_reclaim(const struct control_plane_config *config,
+	const struct member_address *address, struct err *err)
+{
+	return reclaim_check(config, address->certain ? address->node : "", err);
+}
+
+/* The certificates get the new address in the same boot, which needs the right time. */
+static int check_move(const struct control_plane_config *config,
+	const struct member_address *address, struct err *err)
+{
+	if (local_etcd_may_run(config->env))
+		return err_set(err, E_NOT_YET,
+			"this control plane moves from %s to %s only while kubelet and etcd do not run: netboot the machine with this role",
+			address->recorded, address->advertised);
+	if (strcmp(address->recorded, address->advertised) != 0 &&
+		reclaim_ask_etcd(config->env, address->recorded) == 0)
+		return err_set(err, E_EXISTS,
+			"this control plane cannot move to %s, because the cluster's etcd still answers at %s. If this disk is a clone, switch this machine off and give it a new disk. If this machine replaces the other one, switch the other one off first",
+			address->advertised, address->recorded);
+	return control_plane_check(config, "a move to a new address", err);
+}
+
+int cluster_control_plane_admit(struct step_context *context, struct err *err)
+{
+	struct strlist places CLEANUP(strlist_done) = STRLIST_INIT;
+	struct control_plane_config config;
+	struct member_address address;
+	const char *change;
+
+	TRY(make_config(context, &config, &address, err));
+	/* Data on a file system that is not mounted would be reported as lost. */
+	strlist_add(&places, etcd_paths(config.env).data);
+	if (config.env->initramfs)
+		TRY(root_check_visible(config.env, config.facts, &places, err));
+	if (reclaim_is_due(&config))
+		TRY(check_reclaim(&config, &address, err));
+	TRY(member_guard_role(config.env, config.role, err));
+	if (reclaim_is_due(&config))
+		return 0;
+	if (address.moves)
+		TRY(check_move(&config, &address, err));
+	if (recover_is_due(config.env, config.role))
+		return 0;
+	return find_change(&config, &change, err);
+}
+
 int cluster_control_plane_check(
 	struct step_context *context, struct step_report *ret, struct err *err)
 {
 	struct control_plane_config config;
 	const char *change = NULL;
-	struct advertised address;
+	struct member_address address;
 
 	TRY(make_config(context, &config, &address, err));
-	check_address(config.env, &address, &ret->warnings);
-	if (recover_look(&config, &ret->changes, &ret->warnings))
+	if (*address.warning)
+		strlist_add(&ret->warnings, address.warning);
+	if (reclaim_is_due(&config))
+		strlist_printf(&ret->changes,
+			"carry on as control plane '%s' on new hardware",
+			config.role->name);
+	else if (address.moves)
+		strlist_printf(&ret->changes, "move this control plane from %s to %s",
+			address.recorded, address.advertised);
+	if (recover_look(&config, &ret->changes, &ret->warnings) ||
+		reclaim_is_due(&config) || address.moves)
 		return 0;
 	if (would_begin_empty(config.env)) {
 		strlist_add(&ret->changes, "keep etcd from beginning an empty cluster");
@@ -263,24 +281,52 @@ static int tend_member(const struct control_plane_config *config, struct err *er
 	return space_is_wasted(config->env) ? space_defragment_idle(config, err) : 0;
 }
 
+/* Brings the record, and the files that depend on it, in line with this machine. The checks are
+ * repeated, because the steps before this one may have taken minutes. */
+static int settle_identity(const struct control_plane_config *config,
+	const struct member_address *address, struct err *err)
+{
+	struct control_plane_config before = *config;
+
+	if (reclaim_is_due(config)) {
+		TRY(check_reclaim(config, address, err));
+		TRY(reclaim_run(config, err));
+	}
+	if (*address->recorded)
+		before.address = address->recorded;
+	if (takes_over(config))
+		TRY(control_plane_adopt(&before, err));
+	if (address->moves) {
+		TRY(check_move(config, address, err));
+		return move_run(config, address->recorded, err);
+	}
+	if (!join_record_exists(config->env) &&
+		recover_is_due(config->env, config->role) &&
+		strcmp(config->role->cluster.recover.on, config->role->name) == 0)
+		return move_expect_restored(config->env, err);
+	return 0;
+}
+
 int cluster_control_plane_apply(struct step_context *context, struct err *err)
 {
 	struct control_plane_config config;
 	const char *change = NULL;
-	struct advertised address;
+	struct member_address address;
 	int rc;
 
 	TRY(make_config(context, &config, &address, err));
 	if (ends_self_hosting(&config))
 		TRY(self_host_restore(context->env, err));
-	if (control_plane_is_adoptable(&config))
-		TRY(control_plane_adopt(&config, err));
 	if (would_begin_empty(config.env))
 		TRY(aside_forbid_beginning(config.env, err));
+	TRY(member_guard_role(config.env, config.role, err));
+	TRY(settle_identity(&config, &address, err));
 	TRY(recover_run(&config, err));
 	TRY(find_change(&config, &change, err));
 	if (!change)
 		return tend_member(&config, err);
+	if (abandons_bootstrap(&config))
+		return join_anew(&config, err);
 	if (!makes_cluster(&config))
 		return control_plane_join_run(&config, err);
 	rc = bootstrap_run(&config, err);
@@ -292,7 +338,7 @@ int cluster_control_plane_upgrade(struct step_context *context,
 {
 	struct control_plane_config config;
 	struct control_plane node CLEANUP(control_plane_done) = {.config = &config};
-	struct advertised address;
+	struct member_address address;
 
 	TRY(make_config(context, &config, &address, err));
 	TRY(control_plane_params(&node, err));

@@ -19,6 +19,11 @@ bool cluster_is_control_plane(const struct role_cluster *cluster) MUST_USE;
 bool cluster_worker_version(
 	struct env *env, const struct role *role, char *version, size_t size) MUST_USE;
 
+/* The refusals of the step that can be known before any step has written, for member_guard(). Reads
+ * only, and blocks as reclaim_check(). Errors: its, those of member_guard_role(), bootstrap_look() and
+ * control_plane_join_look(); E_NOT_YET for a move to a new address while the node runs. */
+int cluster_control_plane_admit(struct step_context *context, struct err *err) MUST_USE;
+
 /* check of the step (steps/step.h) for a control plane. Reads the target, and asks etcd's
  * other members as members_is_stale() does. Errors:
  * those of bootstrap_look(), control_plane_join_look() and control_plane_renew_look(). */

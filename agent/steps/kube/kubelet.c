@@ -10,6 +10,7 @@
 #include "base/fs.h"
 #include "fetch/artifact/artifact.h"
 #include "host/probe/probe.h"
+#include "kube/backup/tend.h"
 #include "kube/control/bootstrap.h"
 #include "kube/etcd/aside.h"
 #include "kube/node/join.h"
@@ -135,6 +136,7 @@ static int collect_flags(
 	const char *socket = kubelet_runtime_endpoint(node->engine);
 	struct buf labels CLEANUP(buf_done) = BUF_INIT,
 			  taints CLEANUP(buf_done) = BUF_INIT;
+	struct strlist all_taints CLEANUP(strlist_done) = STRLIST_INIT;
 	char node_ip[64];
 	bool certain;
 	int rc = kubelet_node_ip(context, node_ip, &certain);
@@ -142,8 +144,11 @@ static int collect_flags(
 	if (rc < 0)
 		return err_errno(err, -rc, "find the node's address");
 	join_labels(&kubelet->labels, &labels);
-	buf_add_list(&taints, &kubelet->taints, ",");
-	if (labels.failed || taints.failed)
+	for (size_t i = 0; i < kubelet->taints.count; i++)
+		strlist_add(&all_taints, kubelet->taints.items[i]);
+	control_plane_taints(context->role, &all_taints);
+	buf_add_list(&taints, &all_taints, ",");
+	if (labels.failed || taints.failed || all_taints.failed)
 		return err_errno(err, ENOMEM, "collect kubelet's flags");
 	add_flag(flags, kubelet, "container-runtime-endpoint", socket ? socket : "");
 	add_flag(flags, kubelet, "hostname-override", context->role->name);

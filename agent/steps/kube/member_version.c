@@ -22,6 +22,7 @@
 #include "steps/edit/unit_file.h"
 #include "steps/kube/cluster_parts.h"
 #include "steps/kube/kubelet_parts.h"
+#include "steps/kube/member_guard.h"
 
 #define API_SERVER_IMAGE "/kube-apiserver:v"
 
@@ -475,6 +476,7 @@ int version_is_due(
 			err));
 		return 1;
 	}
+	TRY(member_guard_role(env, role, err));
 	if (role->cluster.action == ROLE_CLUSTER_NONE ||
 		!find_member(env, role, &member) ||
 		!wants_other_version(role, &member.version, &member.earlier))

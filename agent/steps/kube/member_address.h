@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: MIT */
+/* The address of a control plane in this boot: the recorded one, or a new one that it moves to. */
+#ifndef PROMENADE_STEPS_KUBE_MEMBER_ADDRESS_H
+#define PROMENADE_STEPS_KUBE_MEMBER_ADDRESS_H
+
+#include "base/compiler.h"
+#include "steps/step.h"
+
+/* Addresses are "" where they are unknown. */
+struct member_address {
+	char advertised[64];        /* by etcd and the API server after this boot */
+	char recorded[64];          /* that the static pods and certificates have now */
+	char node[64];              /* that the installed OS will have */
+	bool certain;               /* node is so */
+	bool moves;                 /* move_run() is due (kube/backup/move.h) */
+	char warning[ERR_TEXT_MAX]; /* what may keep the servers from starting, or "" */
+};
+
+/* Reads the role and the target. Errors: those of kubelet_node_ip(). */
+int member_address_find(const struct step_context *context, struct member_address *ret,
+	struct err *err) MUST_USE;
+
+#endif

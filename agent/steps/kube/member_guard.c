@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: MIT */
+#include "steps/kube/member_guard.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/fs.h"
+#include "crypto/secret.h"
+#include "formats/json.h"
+#include "kube/assets/manifests.h"
+#include "kube/backup/leave.h"
+#include "kube/backup/members.h"
+#include "kube/backup/recover.h"
+#include "kube/control/join_record.h"
+#include "kube/etcd/aside.h"
+#include "kube/etcd/data_dir.h"
+#include "kube/pki/identity.h"
+#include "steps/kube/cluster_parts.h"
+
+static bool wants_control_plane(const struct role *role)
+{
+	return role->cluster.action != ROLE_CLUSTER_NONE &&
+	       cluster_is_control_plane(&role->cluster);
+}
+
+/* True when kubelet would run an etcd member here, whoever has set it up. */
+static bool has_member(const struct env *env)
+{
+	return fs_exists(env->target_fd, MANIFEST_DIR "/etcd.yaml") &&
+	       fs_exists(env->target_fd, etcd_paths(env).member);
+}
+
+/* A role without a cluster may prepare a machine that kubeadm manages. */
+static int check_demotion(const struct env *env, const struct role *role, struct err *err)
+{
+	const bool is_worker = role->cluster.action != ROLE_CLUSTER_NONE;
+
+	if (!join_record_exists(env) &&
+		!(is_worker && (has_member(env) || members_learner_id(env))))
+		return 0;
+	TRY(leave_check_pin(env, role, err));
+	return err_set(err, E_EXISTS,
+		"this machine is a control plane, but its role %s. Its etcd member, API server and CA key would stay, without backups or certificate renewal. Set 'role: control-plane' again. To remove the control plane, boot it once with 'leave: {}' in the cluster file (cluster.leave in a role); it can join as a worker afterwards",
+		is_worker ? "says that it is a worker" : "names no cluster");
+}
+
+static int read_keys(const struct env *env, struct authorities *keys, struct err *err)
+{
+	for (size_t i = 0; i < AUTHORITIES_PARTS; i++) {
+		const struct authorities_part *part = &authorities_parts[i];
+		struct buf pem CLEANUP(secret_done) = BUF_INIT;
+		struct err why = ERR_INIT;
+		char path[128];
+
+		(void)snprintf(path, sizeof(path), "/etc/kubernetes/pki/%s", part->path);
+		if (fs_read(env->target_fd, path, FS_TEXT_MAX, &pem, &why) < 0 ||
+			authorities_part_take(keys, part, pem.bytes, pem.len, &why) < 0)
+			return err_set(err, E_EXISTS,
+				"'%s' is %s (%.120s). Copy it from another control plane, from the site's 'pki' directory or from a backup",
+				path,
+				fs_exists(env->target_fd, path) ? "unreadable"
+								: "missing",
+				why.text);
+	}
+	return 0;
+}
+
+int member_check_keys(const struct env *env, struct err *err)
+{
+	struct authorities keys CLEANUP(authorities_done) = {0};
+
+	return read_keys(env, &keys, err);
+}
+
+static int check_pin(const struct env *env, const struct role *role, struct err *err)
+{
+	struct certificate_info info CLEANUP(certificate_info_done) = {.ca = false};
+	struct buf pem CLEANUP(buf_done) = BUF_INIT;
+	struct err why = ERR_INIT;
+
+	/* read_keys() reports a file that cannot be read. */
+	if (!role->cluster.ca_cert_hashes.count ||
+		fs_read(env->target_fd, IDENTITY_CA_PATH, FS_TEXT_MAX, &pem, &why) < 0 ||
+		certificate_read(buf_text(&pem), pem.len, "ca.crt", &info, &why) < 0 ||
+		certificate_pin_check(
+			&(struct certificate_text){pem.bytes, pem.len, "ca.crt"},
+			&role->cluster.ca_cert_hashes, &why) == 0)
+		return 0;
+	return err_set(err, E_EXISTS,
+		"this machine is a control plane of another cluster, whose CA is %s. To take that cluster over, put this pin into caCertHashes. To move the machine to the role's cluster, name the pin in cluster.leave.caCertHash",
+		info.spki_pin);
+}
+
+/* For a member without record or marker: kubeadm has created it, or its record is lost. Says why
+ * control_plane_is_adoptable() is false. */
+static int check_takeover(const struct env *env, const struct role *role, struct err *err)
+{
+	struct authorities keys CLEANUP(authorities_done) = {0};
+	json_t *pod CLEANUP(json_done) = NULL;
+
+	TRY(check_pin(env, role, err));
+	if (manifest_read(env->target_fd, "", COMPONENT_ETCD, &pod, err) < 0)
+		return err_wrap(err, "cannot take over this control plane");
+	if (strcmp(manifest_flag(pod, "name"), role->name) != 0)
+		return claim_refuse_name(manifest_flag(pod, "name"), role->name, err);
+	if (read_keys(env, &keys, err) < 0 ||
+		authorities_check(&keys, (int64_t)time(NULL), err) < 0)
+		return err_wrap(err,
+			"cannot take over this control plane without usable CA keys");
+	if (role->cluster.action == ROLE_CLUSTER_BOOTSTRAP && !recover_is_due(env, role))
+		return err_set(err, E_EXISTS,
+			"this machine is a control plane already, but the agent has no record of it, and its role would bootstrap a new cluster. To take it over with its data, give it a role with 'action: join' and the pin of its CA in caCertHashes");
+	return 0;
+}
+
+int member_guard_role(struct env *env, const struct role *role, struct err *err)
+{
+	const struct claim claim = {
+		.node = role->name, .pins = &role->cluster.ca_cert_hashes};
+	struct buf marker CLEANUP(buf_done) = BUF_INIT;
+
+	if (leave_is_due(env, role))
+		return 0;
+	if (!wants_control_plane(role))
+		return check_demotion(env, role, err);
+	if (join_record_exists(env)) {
+		TRY(leave_check_pin(env, role, err));
+		return claim_check_owner(env, join_record_path(env), &claim, err);
+	}
+	return has_member(env) && !join_record_read_claim(env, &marker)
+		       ? check_takeover(env, role, err)
+		       : 0;
+}
+
+int member_guard(struct step_context *context, struct err *err)
+{
+	struct env *env = context->env;
+
+	if (!wants_control_plane(context->role) || leave_is_due(env, context->role))
+		return member_guard_role(env, context->role, err);
+	/* The refused machine still enters its OS, so step cluster must first keep etcd from starting
+	 * an empty cluster there. It refuses right after that. */
+	if (join_record_exists(env) && aside_pod_would_begin(env))
+		return 0;
+	return cluster_control_plane_admit(context, err);
+}
