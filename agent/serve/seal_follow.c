@@ -25,7 +25,7 @@
 #define KEYS_MAX 32U
 
 #define HOW_TO_GO_ON                                                                     \
-	"the log has the addresses that asked; keep others than the machine from that server, empty the log, and start this command anew"
+	"the log has the addresses that asked; keep others than the machine from that server, rotate the log (rename it, and have the web server reopen it), and start this command anew"
 
 /* What a person is told, behind the machine's name. */
 static const char *const news[] = {

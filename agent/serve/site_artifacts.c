@@ -231,7 +231,7 @@ static int check_lock(
 		"' says: %sremove its line there to accept it",
 		is_new ? "what was fetched as" : "the file", artifact->name,
 		artifact->site->folder,
-		is_new ? "" : "remove the file to have it fetched again, or ");
+		is_new ? "" : "rename the file to have it fetched again, or ");
 }
 
 /* The file gets its name when it is whole, and durable. */

@@ -89,10 +89,10 @@ def case_lock():
     sh(r"cd lab/artifacts; sha256sum ./[ck]* | sed 's/^[0-9a-f]*/\U&/' >SHA256SUMS")
     fetch()
     (ARTIFACTS / "kubelet-v1.34.2").write_bytes(b"damaged")
-    has(fetch(1), "the file 'kubelet-v1.34.2' has another digest .* remove the file")
-    (ARTIFACTS / "kubelet-v1.34.2").unlink()
+    has(fetch(1), "the file 'kubelet-v1.34.2' has another digest .* rename the file")
+    (ARTIFACTS / "kubelet-v1.34.2").rename(ARTIFACTS / "kubelet.old")
     has(fetch(1), "what was fetched as 'kubelet-v1.34.2' has another digest .* remove its line")
-    assert sorted(os.listdir(ARTIFACTS)) == ["SHA256SUMS", CNI]
+    assert sorted(os.listdir(ARTIFACTS)) == ["SHA256SUMS", CNI, "kubelet.old"]
     sh("sed -i /kubelet/d lab/artifacts/SHA256SUMS")
     fetch()
     server.kill()
