@@ -69,7 +69,8 @@ SRC_kube/upgrade := \
 SRC_kube/backup := \
 	backup encryption leave members move reclaim recover scratch space tend
 SRC_kube/render := \
-	render render_credential render_files render_review render_role render_write seal
+	cluster_record expiry render render_credential render_files render_review render_role render_write \
+	seal
 SRC_report := \
 	events journal phone_home syslog wait_news
 SRC_steps := \

@@ -110,7 +110,7 @@ def case_files(folder):
     secrets = {f"pki/{part}" for part in PARTS} | {
         "admin.conf", "credentials/cp-01.json", "credentials/cp-02.json", "credentials/worker-01.pem"}
     expected = secrets | {f"roles/{name}.yaml" for name in ("cp-01", "cp-02", "worker-01")} | {
-        "review/objects.yaml", "review/kubelet-config.yaml"} | {
+        ".gitignore", "review/objects.yaml", "review/kubelet-config.yaml"} | {
         f"review/cp-01/etc/kubernetes/manifests/{name}.yaml"
         for name in ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")}
     assert set(files) == expected, sorted(set(files) ^ expected)
@@ -235,7 +235,7 @@ def case_other_ca(folder):
     _, err = good(folder)
     assert "credentials/worker-01.pem" in err and "not by this cluster's CA" in err and "--renew" in err, err
     _, err = good(folder, "--renew")
-    assert err == "", err
+    assert "worker-01" not in err, err
     openssl("verify", "-CAfile", f"{folder}/out/pki/ca.crt", f"{folder}/out/credentials/worker-01.pem")
 
 
@@ -362,6 +362,9 @@ def case_renewal(folder):
 
 
 def main():
+    if not os.environ.get("RENDER_IS_OFFLINE"):  # render asks the documents' addresses whether the cluster exists
+        os.environ["RENDER_IS_OFFLINE"] = "1"
+        os.execvp("unshare", ["unshare", "--map-root-user", "--net", sys.executable, *sys.argv])
     passed = failed = 0
     for name, case in sorted(globals().items()):
         if not name.startswith("case_"):

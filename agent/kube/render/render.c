@@ -6,6 +6,8 @@
 
 #include "crypto/secret.h"
 #include "kube/pki/pki.h"
+#include "kube/render/cluster_record.h"
+#include "kube/render/expiry.h"
 #include "kube/render/render_parts.h"
 
 void render_files_done(struct render_files *files)
@@ -57,18 +59,37 @@ static int create_authorities(struct render *render)
 	return 0;
 }
 
+/* Where no server answers, the cluster may exist all the same: see add_warnings(). */
+static int find_cluster(struct render *render)
+{
+	struct env env CLEANUP(env_done) = {.run_fd = -1, .target_fd = -1};
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	if (render->cluster_exists || render->input->refresh)
+		return 0;
+	TRY(env_init(&env, render->err));
+	if (!cluster_record_probe(&env, render->input->document, render->input->out_fd))
+		return 0;
+	render->cluster_exists = true;
+	buf_add_str(&text, CLUSTER_RECORD_TEXT);
+	return render_add(render, CLUSTER_RECORD_PATH, 0644, &text);
+}
+
 /* Uses the CAs of OUT/pki. New ones are made only where none of their files is there. */
 static int load_authorities(struct render *render)
 {
 	size_t found;
 
 	TRY(read_authorities(render, &found));
+	if (!found && render->cluster_exists)
+		return err_set(render->err, E_TRUST,
+			"the CAs in 'pki' are gone, and their cluster exists: restore that directory from your backup, or from /etc/kubernetes/pki of a control plane");
 	if (!found)
 		return create_authorities(render);
 	if (authorities_check(&render->authorities, render->input->now, render->err) < 0)
 		return err_wrap(render->err,
 			"the CAs in 'pki' are used and never made anew; put the missing or right file back from your backup, or render a new cluster into another directory");
-	return 0;
+	return find_cluster(render);
 }
 
 static int read_pin(struct render *render)
@@ -110,16 +131,37 @@ static int check_document(const struct cluster_document *document, struct err *e
 	return 0;
 }
 
+static void add_warnings(const struct render *render)
+{
+	const struct render_input *input = render->input;
+	struct expiry expiries[EXPIRY_FILES];
+	char text[EXPIRY_TEXT_SIZE];
+
+	for (size_t i = 0; i < input->document->machine_count; i++)
+		if (input->document->machines[i].bootstrap && !render->cluster_exists)
+			strlist_printf(&render->files->remarks,
+				"warning: 'roles/%s.yaml' bootstraps the cluster, and on a blank disk it could create a second, empty one. Once the cluster is up, run this command again and serve the new role. If this host cannot reach the API server, first create the file '" CLUSTER_RECORD_PATH
+				"' in the output directory",
+				input->document->machines[i].name);
+	expiry_read_all(input->out_fd, input->now, expiries);
+	for (size_t i = 0; i < EXPIRY_FILES; i++)
+		if (expiries[i].is_ca && expiry_is_near(&expiries[i], input->now))
+			strlist_printf(&render->files->remarks, "warning: %s",
+				expiry_describe(&expiries[i], "", input->now, text));
+}
+
 static int make_files(struct render *render)
 {
 	if (!render->input->document->version)
 		return render_roles(render);
 	TRY(check_document(render->input->document, render->err));
 	TRY(make_params(render));
+	render->cluster_exists = cluster_record_exists(render->input->out_fd);
 	TRY(load_authorities(render));
 	TRY(read_pin(render));
 	TRY(render_credentials(render));
 	TRY(render_roles(render));
+	add_warnings(render);
 	return render_review(render);
 }
 

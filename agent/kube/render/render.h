@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * `promenade render`: makes everything that the machines of a cluster need from one
- * cluster document, on the operator's machine and offline. All files are made in memory
+ * cluster document, on the operator's machine; it needs no network. All files are made in memory
  * first, so an error leaves the output directory as it was. A CA that is there is used
  * and never made anew; a credential that is there stays, unless renewing is asked for.
+ * admin.conf is renewed from half of its life on.
  *
  *   OUT/pki/                      the CAs and the key of service accounts   0600, keep it
  *   OUT/admin.conf                for kubectl                               0600
@@ -11,6 +12,8 @@
  *   OUT/credentials/NAME.json     a control plane's: a Secret               0600
  *   OUT/roles/NAME.yaml, .sig     one role per machine, signed              0644
  *   OUT/review/                   what the machines will make of it         0644
+ *   OUT/cluster-exists            see cluster_record.h                      0644
+ *   OUT/.gitignore                keeps the secrets out of git              0644
  */
 #ifndef PROMENADE_KUBE_RENDER_RENDER_H
 #define PROMENADE_KUBE_RENDER_RENDER_H
@@ -40,7 +43,7 @@ struct render_file {
 struct render_files {
 	struct render_file *items;
 	size_t count;
-	/* For the operator: credentials that were kept although they are no good. */
+	/* For the operator: credentials that were kept although they are no good, and warnings. */
 	struct strlist remarks;
 	struct strlist gaps; /* params_list_gaps() of all roles, each text once */
 };
@@ -52,7 +55,7 @@ struct render_input {
 	int64_t now;
 	bool renew; /* credentials and admin.conf anew although they are good */
 	/* Those anew that are of no use, or of which less than half the time is left; signed roles only then. */
-	bool refresh;
+	bool refresh; /* the caller also finds out itself whether the cluster exists */
 	/* Adds to a machine's role, before that is checked. params is NULL without a cluster. May be NULL. */
 	int (*complete)(void *context, const struct cluster_params *params, json_t *role,
 		struct err *err);
@@ -60,7 +63,8 @@ struct render_input {
 };
 
 /* Makes the files that are missing or must change. Reads out_fd, writes nothing. RSA keys
- * take seconds each. Caller render_files_done()s. Errors: E_ROLE (a machine's role is
+ * take seconds each, and so may cluster_record_probe(), which runs where the CAs were
+ * there already. Caller render_files_done()s. Errors: E_ROLE (a machine's role is
  * refused, with the mistake), E_FORMAT, E_TRUST (the CA that is there is damaged or
  * incomplete), E_UNSUPPORTED (signing key), E_BUG, errno of reading, -ENOMEM. */
 int render_make(const struct render_input *input, struct render_files *ret,
@@ -70,6 +74,11 @@ int render_make(const struct render_input *input, struct render_files *ret,
  * Blocks on fsync. Errors: errno. */
 int render_write(const struct sys_ops *sys, int out_fd, const struct render_files *files,
 	struct strlist *ret_done, struct err *err) MUST_USE;
+
+/* Puts the patterns, one per line, that .gitignore beneath out_fd lacks in front of its own lines, which therefore
+ * keep the last word. A line "*" stands for all patterns. Errors: errno. */
+int render_ignore(const struct sys_ops *sys, int out_fd, const char *patterns,
+	struct err *err) MUST_USE;
 
 /* True when the file beneath out_fd has these bytes and this mode. */
 bool render_is_written(

@@ -9,6 +9,7 @@
 #include "kube/pki/kubeadm_certs.h"
 #include "kube/pki/kubeconfig.h"
 #include "kube/pki/pki.h"
+#include "kube/render/expiry.h"
 #include "kube/render/render_parts.h"
 
 #define ADMIN_NAME "kubernetes-admin"
@@ -21,9 +22,9 @@ void render_credential_path(
 		machine->role == ROLE_NODE_WORKER ? "pem" : "json");
 }
 
-/* Why an existing credential is of no use; NULL when it is good. */
-static const char *why_useless(
-	const struct render *render, const struct buf *pem, const char *common_name)
+/* Why an existing credential is of no use; NULL when it is good, and has left_s seconds left. */
+static const char *why_useless(const struct render *render, const struct buf *pem,
+	const char *common_name, int64_t left_s)
 {
 	const struct buf *ca = &render->authorities.ca.certificate_pem;
 	struct certificate_text leaf = {pem->bytes, pem->len, "credential"};
@@ -36,10 +37,7 @@ static const char *why_useless(
 		return "is for another name";
 	if (render->input->now >= info.not_after)
 		return "has expired";
-	if (render->input->refresh &&
-		info.not_after - render->input->now <
-			(int64_t)render->input->document->credential_hours * HOUR_S / 2 &&
-		info.not_after - render->input->now < PKI_VALID_S / 2)
+	if (info.not_after - render->input->now < left_s)
 		return "ends soon";
 	return certificate_check_chain(&leaf, &authority, render->input->now, NULL) < 0
 		       ? "is not by this cluster's CA"
@@ -52,12 +50,16 @@ static const char *why_useless(
 static int is_wanted(
 	const struct render *render, const char *path, const char *common_name, bool *ret)
 {
+	const int64_t half_s =
+		(int64_t)render->input->document->credential_hours * HOUR_S / 2;
 	struct buf pem CLEANUP(secret_done) = BUF_INIT;
 	const char *why;
 
 	TRY(render_read(render, path, &pem));
 	*ret = !pem.len || render->input->renew;
-	why = *ret || !common_name ? NULL : why_useless(render, &pem, common_name);
+	why = *ret || !common_name ? NULL
+				   : why_useless(render, &pem, common_name,
+					     render->input->refresh ? half_s : 0);
 	if (why && render->input->refresh)
 		*ret = true;
 	else if (why)
@@ -117,34 +119,38 @@ static int add_control_plane(struct render *render, const char *path)
 	return render_add(render, path, 0600, &bytes);
 }
 
-/* True when admin.conf is for another endpoint, or its certificate is of no use. */
-static bool is_admin_stale(const struct render *render)
+/* For `serve`: true when admin.conf is for another endpoint, or its certificate is of no use. */
+static bool is_admin_stale(const struct render *render, const struct kubeconfig *config)
 {
-	struct buf text CLEANUP(secret_done) = BUF_INIT;
-	struct kubeconfig config CLEANUP(kubeconfig_done) = {.document = NULL};
-
-	return render_read(render, "admin.conf", &text) < 0 ||
-	       kubeconfig_read(buf_text(&text), text.len, "admin.conf", &config, NULL) <
-		       0 ||
-	       strcmp(config.server, render->input->document->endpoint) != 0 ||
-	       why_useless(render, &config.certificate_pem, ADMIN_NAME);
+	return !config->server ||
+	       strcmp(config->server, render->input->document->endpoint) != 0 ||
+	       why_useless(render, &config->certificate_pem, ADMIN_NAME, 0);
 }
 
 static int add_admin(struct render *render)
 {
+	const struct render_input *input = render->input;
 	const struct buf *ca = &render->authorities.ca.certificate_pem;
-	const struct kubeconfig_cluster cluster = {render->input->document->endpoint,
-		ca->bytes, ca->len, render->params.minor};
+	struct kubeconfig_cluster cluster = {
+		input->document->endpoint, ca->bytes, ca->len, render->params.minor};
 	struct issued_pair pair CLEANUP(issued_pair_done) = {0};
-	struct buf text CLEANUP(secret_done) = BUF_INIT;
-	bool wanted;
+	struct buf old CLEANUP(secret_done) = BUF_INIT,
+		       text CLEANUP(secret_done) = BUF_INIT;
+	struct kubeconfig config CLEANUP(kubeconfig_done) = {.document = NULL};
 
-	TRY(is_wanted(render, "admin.conf", NULL, &wanted));
-	if (!wanted && !(render->input->refresh && is_admin_stale(render)))
-		return 0;
+	TRY(render_read(render, EXPIRY_ADMIN, &old));
+	IGNORE_RESULT(kubeconfig_read(buf_text(&old), old.len, EXPIRY_ADMIN, &config,
+		NULL)); /* a damaged one has no server */
+	if (old.len && !input->renew &&
+		!(input->refresh && is_admin_stale(render, &config))) {
+		if (!config.server ||
+			!expiry_read(input->out_fd, EXPIRY_ADMIN, input->now).is_due)
+			return 0;
+		cluster.server = config.server; /* it may be the operator's tunnel */
+	}
 	TRY(issue_client(render, ADMIN_NAME, PKI_ADMIN_GROUP, PKI_VALID_S, &pair));
 	text.failed = kubeconfig_write_user(&cluster, ADMIN_NAME, &pair, &text) < 0;
-	return render_add(render, "admin.conf", 0600, &text);
+	return render_add(render, EXPIRY_ADMIN, 0600, &text);
 }
 
 int render_credentials(struct render *render)

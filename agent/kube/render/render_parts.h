@@ -15,6 +15,7 @@ struct render {
 	struct cluster_params params; /* of the cluster, without a machine */
 	struct authorities authorities;
 	char pin[CERTIFICATE_PIN_SIZE]; /* of the cluster's CA */
+	bool cluster_exists;            /* so no role may bootstrap it */
 	struct render_files *files;
 	struct err *err;
 };

@@ -154,7 +154,9 @@ static int fill_cluster(const struct render *render,
 			cluster, "credential", make_credential(render, machine)));
 	return json_object_update_new(cluster,
 		json_pack("{s:[s], s:s, s:s, s:s, s:s, s:s, s:s*}", "caCertHashes",
-			render->pin, "action", machine->bootstrap ? "bootstrap" : "join",
+			render->pin, "action",
+			machine->bootstrap && !render->cluster_exists ? "bootstrap"
+								      : "join",
 			"role",
 			machine->role == ROLE_NODE_WORKER ? "worker" : "control-plane",
 			"name", document->name, "version", document->version, "endpoint",

@@ -10,6 +10,12 @@
 
 #define PKI_DIR "pki"
 #define PKI_STAGE "pki.new"
+#define IGNORE_PATH ".gitignore"
+/* Not "*": the directory may be the top of a repository, and people keep roles/ and review/ in git. The stars cover
+ * copies and fs_replace()'s temporary files. */
+#define SECRET_PATTERNS                                                                  \
+	"/pki*/\n/credentials*/\n/*admin.conf*\n/released/\n/sealed/\n/*.key\n/*.pem\n"  \
+	"/serve/tls*/\n/page-password\n"
 
 struct writer {
 	const struct sys_ops *sys;
@@ -28,6 +34,41 @@ bool render_is_written(int out_fd, const char *path, const struct fs_content *co
 	       (!old.len || memcmp(old.bytes, content->bytes, old.len) == 0) &&
 	       fs_stat(out_fd, path, true, &status) == 0 &&
 	       (status.st_mode & 07777) == content->mode;
+}
+
+static bool has_line(const char *text, const char *line, size_t len)
+{
+	for (size_t own; *text; text += own + strspn(text + own, "\r\n")) {
+		own = strcspn(text, "\r\n");
+		if (own == len && memcmp(text, line, len) == 0)
+			return true;
+	}
+	return false;
+}
+
+int render_ignore(
+	const struct sys_ops *sys, int out_fd, const char *patterns, struct err *err)
+{
+	struct buf old CLEANUP(buf_done) = BUF_INIT, text CLEANUP(buf_done) = BUF_INIT;
+
+	if (fs_exists(out_fd, IGNORE_PATH))
+		TRY(fs_read(out_fd, IGNORE_PATH, FS_TEXT_MAX, &old, err));
+	for (size_t len; *patterns; patterns += len + 1) {
+		len = strcspn(patterns, "\n");
+		if (has_line(buf_text(&old), "*", 1) ||
+			has_line(buf_text(&old), patterns, len))
+			continue;
+		if (!text.len)
+			buf_add_str(&text,
+				"# Added by promenade: this directory holds the cluster's private keys.\n");
+		buf_add(&text, patterns, len + 1);
+	}
+	if (!text.len && !text.failed)
+		return 0;
+	if (buf_add_str(&text, buf_text(&old)) < 0 || text.failed)
+		return err_errno(err, ENOMEM, "write '" IGNORE_PATH "'");
+	return fs_replace(sys, out_fd, IGNORE_PATH,
+		&(struct fs_content){text.bytes, text.len, 0644}, err);
 }
 
 static int write_file(const struct writer *work, const struct render_file *file,
@@ -77,6 +118,7 @@ int render_write(const struct sys_ops *sys, int out_fd, const struct render_file
 {
 	const struct writer *work = &(struct writer){sys, out_fd, files, ret_done};
 
+	TRY(render_ignore(sys, out_fd, SECRET_PATTERNS, err));
 	TRY(write_pki(work, err));
 	for (size_t i = 0; i < work->files->count; i++) {
 		const struct render_file *file = &work->files->items[i];
