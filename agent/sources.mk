@@ -100,7 +100,8 @@ SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network \
 	boot_options boot_role
 SRC_serve := \
-	ask ask_explain nodes page pxe rack rack_view screen seal_follow servers site site_artifacts site_boot site_link site_roles site_trust watch
+	ask ask_explain certificates nodes page pxe rack rack_view screen seal_follow servers site \
+	site_artifacts site_boot site_link site_roles site_trust watch
 SRC_command := \
 	command_check command_etcd command_first_boot command_network command_node command_parts command_promote \
 	command_render command_role command_seal command_self_host command_serve command_settle command_status command_update first_boot_notice main \

@@ -17,11 +17,15 @@
 #include "formats/url.h"
 #include "kube/api/api.h"
 #include "kube/pki/kubeconfig.h"
+#include "kube/render/cluster_record.h"
 
 /* Between two questions: so long, and longer for each machine, whose Node is some 10 KB. */
 #define PAUSE_MS 5000U
 #define PAUSE_EACH_MS 100U
 #define FAILURES_MAX 3U
+
+/* The child's exit status, if not 0. */
+enum { ASK_SILENT = 1, ASK_REFUSED = 3 };
 
 struct question {
 	const struct site *site;
@@ -48,8 +52,9 @@ void nodes_print(int fd, const json_t *node)
 
 		if (strcmp(json_text_at(condition, "type"), "Ready") != 0)
 			continue;
-		(void)dprintf(fd, "%s %lld ", name,
-			read_time(json_text_at(condition, "lastTransitionTime")));
+		(void)dprintf(fd, "%s %lld %lld ", name,
+			read_time(json_text_at(condition, "lastTransitionTime")),
+			read_time(json_text_at(condition, "lastHeartbeatTime")));
 		if (strcmp(json_text_at(condition, "status"), "True") == 0)
 			(void)dprintf(fd, "Ready\n");
 		else /* A node writes its own reason. */
@@ -66,10 +71,9 @@ static int print_to(void *fd, const json_t *node, struct err *err)
 	return 0;
 }
 
-/* The child: writes a line "NAME SINCE STATE" for each node. */
-static int ask(void *context)
+/* Writes a line for each node. Returns 1 when that fails. */
+static int list_nodes(struct question *question)
 {
-	struct question *question = context;
 	const struct site *site = question->site;
 	struct buf text CLEANUP(secret_done) = BUF_INIT;
 	struct kubeconfig admin CLEANUP(kubeconfig_done) = {.document = NULL};
@@ -103,6 +107,20 @@ static int ask(void *context)
 	       api_each(api, "/api/v1/nodes", print_to, &question->answer, &err) < 0;
 }
 
+/* The child. */
+static int ask(void *context)
+{
+	struct question *question = context;
+	const struct site *site = question->site;
+
+	if (list_nodes(question) == 0)
+		return 0;
+	return !cluster_record_exists(site->fd) &&
+			       cluster_record_probe(site->env, &site->document, site->fd)
+		       ? ASK_REFUSED
+		       : ASK_SILENT;
+}
+
 /* What an API server said before it fell silent is soon no longer true. */
 void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack)
 {
@@ -114,6 +132,7 @@ void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack)
 	for (size_t i = 0; i < rack->named_count; i++) {
 		char *node = rack->machines[i].node;
 
+		rack->machines[i].node_heartbeat = 0;
 		if (is_good)
 			*node = '\0';
 		else if (*node && nodes->failures >= FAILURES_MAX)
@@ -123,10 +142,12 @@ void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack)
 	for (char *rest = text.bytes, *line; (line = strsep(&rest, "\n"));) {
 		struct rack_machine *machine = rack_find(rack, strsep(&line, " "));
 		const char *since = strsep(&line, " ");
+		const char *heartbeat = strsep(&line, " ");
 
 		if (!machine || !line)
 			continue;
 		machine->node_since = strtoll(since, NULL, 10);
+		machine->node_heartbeat = strtoll(heartbeat, NULL, 10);
 		(void)str_show(machine->node, sizeof(machine->node), line);
 	}
 }
@@ -137,16 +158,20 @@ void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack)
 	int status = 0;
 
 	if (nodes->child > 0) {
-		if (waitpid(nodes->child, &status, WNOHANG) == 0)
+		const pid_t ended = waitpid(nodes->child, &status, WNOHANG);
+
+		if (ended == 0)
 			return;
+		nodes->has_answered = ended > 0 && WIFEXITED(status) &&
+				      (status == 0 || WEXITSTATUS(status) == ASK_REFUSED);
 		nodes_take_answer(nodes, status == 0, rack);
 		fd_close(&nodes->answer);
 		nodes->child = 0;
 		nodes->next_ms = site->env->now_ms() + PAUSE_MS +
 				 PAUSE_EACH_MS * rack->named_count;
 	}
-	if (site->env->now_ms() < nodes->next_ms ||
-		!site_is_released(site, site->first.name))
+	if (site->env->now_ms() < nodes->next_ms || !*site->first.name ||
+		!fs_exists(site->fd, "admin.conf"))
 		return;
 	question.answer = nodes->answer = memfd_create("nodes", MFD_CLOEXEC);
 	nodes->child = nodes->answer < 0 ? 0 : proc_fork(site->env->sys, ask, &question);

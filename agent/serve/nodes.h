@@ -14,13 +14,14 @@ struct nodes {
 	int answer; /* while there is a child */
 	uint64_t next_ms;
 	unsigned int failures; /* in a row */
+	bool has_answered; /* the last child has reached an API server, even one that listed no nodes */
 };
 
 /* Takes a child's answer into the rack, or starts a child when the last answer is some seconds old, by the site's
  * admin.conf. Does not block. */
 void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack);
 
-/* Writes a line "NAME SINCE STATE" to fd for a Node, as the child does. Blocks as fd does. */
+/* Writes a line "NAME SINCE HEARTBEAT STATE" to fd for a Node, as the child does. Blocks as fd does. */
 void nodes_print(int fd, const json_t *node);
 
 /* Takes those lines from nodes->answer into the rack; without is_good it counts a failure instead. Does not block. */

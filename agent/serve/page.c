@@ -85,6 +85,6 @@ int page_write_view(const struct site *site, const json_t *view, struct err *err
 	if (!view || json_add_line(&data, view) < 0 ||
 		rack_add_metrics(view, &metrics) < 0)
 		return err_errno(err, ENOMEM, "make the page's data");
-	TRY(replace(site, FOLDER "rack.json", &data, err));
+	TRY(replace(site, PAGE_DATA, &data, err));
 	return replace(site, FOLDER "metrics", &metrics, err);
 }

@@ -14,6 +14,9 @@
 /* A DHCP client pauses for 65 s at most (RFC 2131, 4.1). What comes later is of another boot. */
 #define ASKING_S 70
 #define TIME_MAX_S 1e12
+#define EXPIRES_MAX_S 253402300800LL /* X.509 ends with the year 9999 */
+#define NAME_CHARACTERS                                                                  \
+	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
 
 /* What one request tells of its sender. */
 struct sender {
@@ -217,6 +220,7 @@ static void begin_boot(struct rack_machine *machine)
 	machine->lacks_role = machine->lacks_code = machine->has_fallen_back = false;
 	machine->warning[0] = machine->failure[0] = '\0';
 	machine->update = RACK_UNSEEN;
+	machine->expiry.expires = 0; /* it may no longer be a control plane */
 	machine->timeline = (struct timeline){.count = 0};
 	machine->since = machine->heard;
 	machine->held_since = machine->kubelet_since = 0;
@@ -271,6 +275,20 @@ static void take_nics(struct rack_machine *machine, const json_t *nics)
 		(void)str_show(
 			nic->codes, sizeof(nic->codes), json_text_at(from, "codes"));
 	}
+}
+
+/* The name becomes the value of a label in the metrics, so it must need no escapes. */
+static void take_expiry(struct rack_machine *machine, const json_t *certificate)
+{
+	const char *name = json_text_at(certificate, "name");
+	struct expiry expiry = {
+		.expires = json_integer_value(json_object_get(certificate, "expires")),
+		.is_ca = json_is_true(json_object_get(certificate, "ca"))};
+
+	if (machine && *name && !name[strspn(name, NAME_CHARACTERS)] &&
+		str_copy(expiry.name, sizeof(expiry.name), name) && expiry.expires > 0 &&
+		expiry.expires < EXPIRES_MAX_S)
+		machine->expiry = expiry;
 }
 
 /* "prepare" and "boot" tell of the whole try, after the step that has failed. */
@@ -504,6 +522,13 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 		return NULL;
 	}
 	read_sender(request, json_object_get(event, "node"), &sender);
+	/* The hourly report is no sign of a boot, and must not end the silence of a node that is NotReady. */
+	if (json_object_get(event, "certificates")) {
+		machine = *sender.address ? find_sender(rack, &sender) : NULL;
+		take_expiry(machine, json_object_get(event, "certificates"));
+		if (!json_object_get(event, "result"))
+			return machine;
+	}
 	find_firmware(rack, &sender, time);
 	machine = *sender.address ? find_sender(rack, &sender) : NULL;
 	if (!machine && *sender.address && sender.ids[RACK_MAC][0] &&

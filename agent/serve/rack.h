@@ -12,6 +12,7 @@
 #include "base/compiler.h"
 #include "base/str.h"
 #include "formats/timeline.h"
+#include "kube/render/expiry.h"
 #include "role/cluster_document.h"
 
 /* In the order in which a machine asks for its role by them. */
@@ -57,6 +58,8 @@ struct rack_machine {
 	char update_text[RACK_TEXT_SIZE];
 	char node[48]; /* what the cluster says, such as "Ready"; "": nothing */
 	int64_t node_since;
+	int64_t node_heartbeat; /* when its kubelet last reported to the cluster, or 0 */
+	struct expiry expiry;   /* of its certificate that expires first */
 	struct timeline timeline; /* of its last boot */
 	struct rack_nic nics[24];
 	size_t nic_count;
@@ -73,6 +76,8 @@ struct rack_asker {
 struct rack {
 	struct rack_machine *machines;
 	size_t count, named_count;
+	struct expiry
+		expiries[EXPIRY_FILES]; /* of the site directory; set by the caller */
 	struct rack_asker askers[1024]; /* the oldest gives way */
 };
 

@@ -318,6 +318,38 @@ static void add_stranger(json_t *lines, const struct rack_machine *machine)
 	(void)json_array_append_new(lines, json_text(buf_text(&line)));
 }
 
+/* The list is sorted by expiry, and so begins with the earliest. */
+static void add_expiry(
+	json_t *list, const struct expiry *expiry, const char *machine, int64_t now)
+{
+	char text[EXPIRY_TEXT_SIZE];
+	size_t at = json_array_size(list);
+
+	if (!expiry->expires)
+		return;
+	while (at && json_integer_value(json_object_get(
+			     json_array_get(list, at - 1), "expires")) > expiry->expires)
+		at--;
+	(void)json_array_insert_new(list, at,
+		json_pack("{s:s, s:o*, s:I, s:b, s:b, s:s}", "name", expiry->name,
+			"machine", text_if_any(machine), "expires",
+			(json_int_t)expiry->expires, "ca", expiry->is_ca, "warning",
+			expiry_is_near(expiry, now), "text",
+			expiry_describe(expiry, machine, now, text)));
+}
+
+static void add_expiries(json_t *view, const struct rack *rack, int64_t now)
+{
+	json_t *list CLEANUP(json_done) = json_array();
+
+	for (size_t i = 0; i < EXPIRY_FILES; i++)
+		add_expiry(list, &rack->expiries[i], "", now);
+	for (size_t i = 0; i < rack->named_count; i++)
+		add_expiry(list, &rack->machines[i].expiry, rack->machines[i].name, now);
+	if (json_array_size(list))
+		(void)json_object_set(view, "certificates", list);
+}
+
 /* With state only those that have it. */
 static void append_groups(json_t *list, json_t *groups, const char *state)
 {
@@ -358,6 +390,7 @@ json_t *rack_view(const struct rack *rack, const struct rack_scene *scene)
 	for (size_t i = 0; i < ARRAY_LEN(states); i++)
 		append_groups(json_object_get(view, "causes"), causes, states[i]);
 	append_groups(json_object_get(view, "nics"), nics, NULL);
+	add_expiries(view, rack, scene->now);
 	return view;
 }
 
@@ -365,6 +398,29 @@ static void add_family(struct buf *ret, const char *name, const char *help)
 {
 	buf_printf(ret, "# HELP promenade_%s %s\n# TYPE promenade_%s gauge\n", name, help,
 		name);
+}
+
+static void add_expiry_metrics(const json_t *certificates, struct buf *ret)
+{
+	size_t warnings = 0;
+
+	if (!certificates)
+		return;
+	add_family(ret, "certificate_expiry_timestamp_seconds",
+		"When a certificate of the site, or the earliest one of a control plane, expires.");
+	for (size_t i = 0; i < json_array_size(certificates); i++) {
+		const json_t *one = json_array_get(certificates, i);
+
+		buf_printf(ret,
+			"promenade_certificate_expiry_timestamp_seconds{machine=\"%s\",certificate=\"%s\",ca=\"%s\"} %lld\n",
+			json_text_at(one, "machine"), json_text_at(one, "name"),
+			json_is_true(json_object_get(one, "ca")) ? "true" : "false",
+			json_integer_value(json_object_get(one, "expires")));
+		warnings += json_is_true(json_object_get(one, "warning"));
+	}
+	add_family(ret, "certificate_warnings",
+		"Certificates with less than 90 days left, and CAs with less than a year.");
+	buf_printf(ret, "promenade_certificate_warnings %zu\n", warnings);
 }
 
 /* The names of the document, and the codes that rack_take() lets in, need no escapes. */
@@ -405,5 +461,6 @@ int rack_add_metrics(const json_t *view, struct buf *ret)
 				"promenade_heard_timestamp_seconds{machine=\"%s\"} %lld\n",
 				json_text_at(machine, "name"), json_integer_value(heard));
 	}
+	add_expiry_metrics(json_object_get(view, "certificates"), ret);
 	return ret->failed ? -ENOMEM : 0;
 }

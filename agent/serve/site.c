@@ -6,11 +6,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "formats/json.h"
+#include "kube/render/cluster_record.h"
 #include "kube/render/render.h"
 #include "kube/render/seal.h"
+#include "serve/certificates.h"
 #include "serve/page.h"
 #include "serve/site_parts.h"
 
@@ -188,6 +192,8 @@ int site_make_folder(struct site *site, struct err *err)
 		return err_errno(err, errno, "open directory '%s'", site->folder);
 	TRY(set_mode(site, err));
 	check_served(site);
+	if (render_ignore(site->env->sys, site->fd, "*\n", err) < 0)
+		return err_wrap(err, "in '%s'", site->folder);
 	TRY(fs_make_dirs(site->env->sys, site->fd, "serve/tmp", err));
 	return fs_make_dirs(site->env->sys, site->fd, SITE_SEALED, err);
 }
@@ -218,20 +224,53 @@ int site_set_document(struct site *site, struct cluster_document *document, bool
 	return 0;
 }
 
+/* Releases that kept no record left what they knew in the page's data, where only the API server can make a machine
+ * of a cluster "ready". */
+static bool was_ready_before(const struct site *site)
+{
+	int fd CLEANUP(fd_close) = fs_open_file(site->fd, PAGE_DATA, 0, NULL);
+	json_t *view CLEANUP(json_done) = fd < 0 ? NULL : json_loadfd(fd, 0, NULL);
+
+	return site_is_released(site, site->first.name) &&
+	       *json_text_at(view, "version") &&
+	       json_integer_value(
+		       json_object_get(json_object_get(view, "counts"), "ready")) > 0;
+}
+
+/* Once, before this process writes its first roles; from then on nodes.c looks, without blocking. */
+static int find_cluster(struct site *site, struct err *err)
+{
+	site->has_probed = true;
+	if (site->document.version &&
+		(cluster_record_exists(site->fd) || was_ready_before(site) ||
+			cluster_record_probe(site->env, &site->document, site->fd)))
+		return site_put_cluster_record(site, err);
+	return 0;
+}
+
 int site_write(struct site *site, struct err *err)
 {
 	struct render_files files CLEANUP(render_files_done) = {.count = 0};
+	struct expiry expiries[EXPIRY_FILES];
+	const bool is_start = !site->has_probed;
 	/* The log has the machines' keys, from which their codes follow. */
 	int log CLEANUP(fd_close) =
 		fs_open_append(site->env->sys, site->fd, SITE_LOG, 0600, err);
 
 	if (log < 0)
 		return log;
+	if (is_start)
+		TRY(find_cluster(site, err));
 	/* A mistake of the document shows in its roles, before anything is served anew. */
 	TRY(site_make_roles(site, &files, err));
 	TRY(page_write(site, err));
 	TRY(site_write_boot(site, err));
-	return site_put_roles(site, &files, err);
+	TRY(site_put_roles(site, &files, err));
+	if (is_start) {
+		expiry_read_all(site->fd, (int64_t)time(NULL), expiries);
+		certificates_say(site, expiries, NULL);
+	}
+	return 0;
 }
 
 bool site_is_released(const struct site *site, const char *name)

@@ -35,7 +35,7 @@ struct site_first {
 	char address[ADDRESS_TEXT_MAX]; /* from which it has asked; "": it has not */
 	bool is_final;   /* it has asked from there with the key that was released */
 	bool is_learned; /* the document does not say where the API is */
-	bool joins;      /* it has taken the place of the one that made the cluster */
+	bool joins; /* the cluster exists, or this one has taken the place of its maker */
 };
 
 struct site {
@@ -61,6 +61,8 @@ struct site {
 	char http[80], https[80];    /* URLs without a slash at the end */
 	struct site_first first;
 
+	bool has_cluster; /* it is known to exist, even if that could not be recorded */
+	bool has_probed;  /* site_write() has looked for the cluster */
 	bool must_restart; /* site_write() has changed what a server reads when it starts */
 	struct strlist digests; /* site_artifacts.c: files that were hashed */
 	struct strlist missing; /* likewise: those that could not be fetched */
@@ -94,6 +96,10 @@ int site_check_roles(struct site *site, struct err *err) MUST_USE;
  * Errors: as site_write(). */
 int site_learn_address(
 	struct site *site, const char *address, bool is_proven, struct err *err) MUST_USE;
+
+/* Records that the cluster's API server has answered, and replaces the role that bootstraps it. Errors: as
+ * site_write(); that role is then not served at all. */
+int site_record_cluster(struct site *site, struct err *err) MUST_USE;
 
 /* True when a control plane of this name may have the cluster's keys. A worker's credential does not count. */
 bool site_is_released(const struct site *site, const char *name) MUST_USE;

@@ -38,7 +38,10 @@ bool site_range(const struct cluster_serve *serve, struct address ret[2]) MUST_U
 int site_choose_first(const struct site *site, struct cluster_document *document,
 	struct site_first *ret, struct err *err) MUST_USE;
 
-/* Makes the boot server's CA and certificate where they are missing or of no use, and appends the archive with the
+/* Writes the record of cluster_record.h unless it is there, and notes it in the site. Errors: errno. */
+int site_put_cluster_record(struct site *site, struct err *err) MUST_USE;
+
+/* Makes the boot server's CA and certificate where they are missing or of no use, renews the certificate, and appends the archive with the
  * policy to an initramfs. */
 int site_write_trust(struct site *site, struct buf *initramfs, struct err *err) MUST_USE;
 

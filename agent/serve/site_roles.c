@@ -11,6 +11,7 @@
 #include "crypto/secret.h"
 #include "formats/json.h"
 #include "formats/url.h"
+#include "kube/render/cluster_record.h"
 #include "kube/render/render.h"
 #include "serve/rack.h"
 #include "serve/site_parts.h"
@@ -57,18 +58,26 @@ static void read_record(const struct site *site, struct site_first *ret)
 	ret->joins = strstr(line, " joins") != NULL;
 }
 
+/* The address at which the API server has answered is the cluster's, whoever asks in the first machine's name later. */
+static void note_cluster(struct site_first *first)
+{
+	first->joins = true;
+	first->is_final |= first->is_learned && *first->address;
+}
+
 /* Another order of the machines, or a lost line, must not make a second cluster. */
 int site_choose_first(const struct site *site, struct cluster_document *document,
 	struct site_first *ret, struct err *err)
 {
 	struct cluster_machine *machine;
+	const bool has_cluster = site->has_cluster || cluster_record_exists(site->fd);
 	bool has_begun;
 
 	read_record(site, ret);
-	has_begun = ret->joins || site_is_released(site, ret->name);
+	has_begun = ret->joins || has_cluster || site_is_released(site, ret->name);
 	machine = document->version ? find_first(document, has_begun ? ret->name : "")
 				    : NULL;
-	if (has_begun &&
+	if (has_begun && *ret->name &&
 		!(machine && (strcmp(machine->name, ret->name) == 0 ||
 				     (machine->bootstrap && document->endpoint))))
 		return err_set(err, E_ROLE,
@@ -83,6 +92,8 @@ int site_choose_first(const struct site *site, struct cluster_document *document
 		return 0;
 	(void)str_copy(ret->name, sizeof(ret->name), machine->name);
 	ret->is_learned = !document->endpoint && !machine->advertise_address;
+	if (has_cluster)
+		note_cluster(ret);
 	if (!ret->is_learned && !ret->is_final)
 		*ret->address =
 			'\0'; /* its role no longer has the one from which it asked */
@@ -223,7 +234,7 @@ static int complete_kubelet(struct site *site, json_t *role, struct err *err)
 }
 
 /* With a new disk the first machine gets its keys without a code. Only the other control planes can then tell it that
- * the cluster is there (bootstrap_check_alone()), and its role names those that have an address. */
+ * the cluster is there (bootstrap_check_alone()) or let it rejoin, and its role names those that have an address. */
 static void warn_of_new_disk(struct site *site)
 {
 	const struct cluster_document *document = &site->document;
@@ -234,8 +245,11 @@ static void warn_of_new_disk(struct site *site)
 		if (machine->role != ROLE_NODE_WORKER && !machine->bootstrap &&
 			!machine->advertise_address)
 			screen_say_once(site->screen,
-				"warning: with a new disk %s would make a second cluster beside %s: give %s an 'advertiseAddress'",
-				site->first.name, machine->name, machine->name);
+				"warning: with a new disk %s %s %s: give %s an 'advertiseAddress'",
+				site->first.name,
+				site->first.joins ? "could not rejoin the cluster through"
+						  : "would make a second cluster beside",
+				machine->name, machine->name);
 	}
 }
 
@@ -254,8 +268,7 @@ static int complete_role(
 	if (site->first.joins &&
 		json_object_set_new(cluster, "action", json_string("join")) < 0)
 		return err_errno(err, ENOMEM, "complete a role");
-	if (!site->document.endpoint && !site->document.endpoints.count &&
-		!site->first.joins)
+	if (!site->document.endpoint && !site->document.endpoints.count)
 		warn_of_new_disk(site);
 	TRY(complete_kubelet(site, role, err));
 	if (!json_object_get(json_object_get(role, "cni"), "plugins"))
@@ -303,7 +316,7 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 		return 0;
 	if (site_is_released(site, site->first.name) && !fs_exists(site->fd, "pki"))
 		return err_set(err, E_TRUST,
-			"'%s/pki' is gone, and its cluster is there: put the folder back from your backup",
+			"'%s/pki' is gone, and its cluster is there: restore that directory from your backup, or from /etc/kubernetes/pki of a control plane",
 			site->folder);
 	(void)str_copy(address, sizeof(address),
 		*site->first.address ? site->first.address : "192.0.2.2");
@@ -446,6 +459,24 @@ static int drop_former_credentials(const struct site *site, struct err *err)
 	return 0;
 }
 
+/* A worker that came back after months would get its expired credential. Without the file it waits, and its request
+ * has the new one sealed. */
+static int drop_outdated_seals(
+	const struct site *site, const struct render_files *files, struct err *err)
+{
+	for (size_t i = 0; i < files->count; i++) {
+		const char *name = files->items[i].path;
+		char path[PATH_SIZE];
+
+		if (!str_has_prefix(name, "credentials/") ||
+			!str_has_suffix(name, ".pem"))
+			continue;
+		(void)snprintf(path, sizeof(path), SITE_SEALED "%s", strchr(name, '/'));
+		TRY(fs_remove(site->env->sys, site->fd, path, err));
+	}
+	return 0;
+}
+
 static int write_record(const struct site *site, struct err *err)
 {
 	struct buf line CLEANUP(buf_done) = BUF_INIT;
@@ -476,10 +507,13 @@ int site_put_roles(struct site *site, const struct render_files *files, struct e
 			    kept CLEANUP(strlist_done) = STRLIST_INIT;
 	const bool had_authorities = fs_exists(site->fd, "pki");
 
+	if (site->has_cluster)
+		TRY(site_put_cluster_record(site, err));
 	TRY(write_record(site, err));
 	if (site->document.version)
 		TRY(drop_former_credentials(site, err));
 	if (!site->first.is_learned || *site->first.address) {
+		TRY(drop_outdated_seals(site, files, err));
 		TRY(render_write(site->env->sys, site->fd, files, &done, err));
 		TRY(publish(site, files, false, &kept, err));
 	}
@@ -497,6 +531,36 @@ int site_write_roles(struct site *site, struct err *err)
 
 	TRY(site_make_roles(site, &files, err));
 	return site_put_roles(site, &files, err);
+}
+
+int site_put_cluster_record(struct site *site, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	site->has_cluster = true;
+	note_cluster(&site->first);
+	if (cluster_record_exists(site->fd))
+		return 0;
+	buf_add_str(&text, CLUSTER_RECORD_TEXT);
+	TRY(site_put(site, CLUSTER_RECORD_PATH, &text, 0644, err));
+	screen_say(site->screen,
+		"the cluster's API server has answered: from now on every role joins that cluster, and none bootstraps it");
+	return 0;
+}
+
+int site_record_cluster(struct site *site, struct err *err)
+{
+	const struct cluster_machine *first = find_first(&site->document, "");
+	const struct strlist none = STRLIST_INIT;
+	char path[PATH_SIZE] = "";
+
+	if (first && !site->first.joins)
+		TRY(name_role(site, first, &none, path, err));
+	if (site_put_cluster_record(site, err) == 0 && site_write_roles(site, err) == 0)
+		return 0;
+	if (*path) /* the first error is the one to report */
+		IGNORE_RESULT(fs_remove(site->env->sys, site->fd, path, NULL));
+	return err->code;
 }
 
 int site_learn_address(

@@ -12,11 +12,14 @@
 #include "formats/cpio.h"
 #include "host/policy.h"
 #include "kube/pki/authorities.h"
+#include "kube/render/expiry.h"
 #include "serve/site_parts.h"
 
 /* Each has a certificate and its key, so that a kill cannot leave one without the other. */
-#define CA_PATH "serve/tls/ca.pem"
-#define SERVER_PATH "serve/tls/server.pem"
+#define CA_PATH EXPIRY_SERVER_CA
+#define SERVER_PATH EXPIRY_SERVER
+#define NEW_CA_ADVICE                                                                    \
+	"rename the directory 'serve/tls' to get a new CA, which each machine trusts only from its next netboot on"
 #define DAY_S 86400
 #define CA_DAYS 7300
 
@@ -66,7 +69,7 @@ static int load_authority(
 	if (!found || key_parse(both.bytes, both.len, CA_PATH, &ret->key, NULL) < 0)
 		return err_set(err, E_FORMAT,
 			"'%s/" CA_PATH
-			"' lacks its certificate or its key: remove it to get a new CA",
+			"' lacks its certificate or its key: restore it from your backup; or " NEW_CA_ADVICE,
 			site->folder);
 	if (buf_add(&ret->certificate_pem, both.bytes,
 		    (size_t)(found - both.bytes) + strlen(end)) < 0)
@@ -74,40 +77,47 @@ static int load_authority(
 	return certificate_check_authority(
 		       &(struct certificate_text){both.bytes, both.len, CA_PATH}, now,
 		       err) < 0
-		       ? err_wrap(err,
-				 "correct this host's clock, or remove the boot server's CA to get a new one")
+		       ? err_wrap(err, "correct this host's clock; or " NEW_CA_ADVICE)
 		       : 0;
 }
 
-static bool has_certificate(
-	const struct site *site, const struct authority *ca, int64_t now)
+/* For the bare address, so that a boot needs no DNS. Its key lies beside that of the CA, and lasts as long. A renewal
+ * keeps the names that an operator has added. */
+static int write_certificate(
+	struct site *site, const struct authority *ca, int64_t now, struct err *err)
 {
 	const struct certificate_text authority = {
 		ca->certificate_pem.bytes, ca->certificate_pem.len, CA_PATH};
-	struct certificate_info info CLEANUP(certificate_info_done) = {.ca = false};
+	struct certificate_info old CLEANUP(certificate_info_done) = {.ca = false};
 	struct buf both CLEANUP(secret_done) = BUF_INIT;
-
-	return fs_read(site->fd, SERVER_PATH, FS_TEXT_MAX, &both, NULL) == 0 &&
-	       certificate_read(both.bytes, both.len, SERVER_PATH, &info, NULL) == 0 &&
-	       strlist_has(&info.addresses, site->host) &&
-	       certificate_check_chain(
-		       &(struct certificate_text){both.bytes, both.len, SERVER_PATH},
-		       &authority, now, NULL) == 0;
-}
-
-/* For the bare address, so that a boot needs no DNS. Its key lies beside that of the CA, and lasts as long. */
-static int make_certificate(
-	struct site *site, const struct authority *ca, int64_t now, struct err *err)
-{
+	struct issued_pair pair CLEANUP(issued_pair_done) = {0};
 	char *host = site->host;
-	const struct certificate_spec spec = {.common_name = host,
+	struct certificate_spec spec = {.common_name = host,
 		.server = true,
 		.addresses = &(struct strlist){.items = &host, .count = 1},
 		.not_after = now + (int64_t)CA_DAYS * DAY_S};
-	struct issued_pair pair CLEANUP(issued_pair_done) = {0};
+	const bool has_address =
+		fs_read(site->fd, SERVER_PATH, FS_TEXT_MAX, &both, NULL) == 0 &&
+		certificate_read(both.bytes, both.len, SERVER_PATH, &old, NULL) == 0 &&
+		strlist_has(&old.addresses, host);
 
+	if (has_address && !expiry_read(site->fd, SERVER_PATH, now).is_due &&
+		certificate_check_chain(
+			&(struct certificate_text){both.bytes, both.len, SERVER_PATH},
+			&authority, now, NULL) == 0)
+		return 0;
+	if (has_address) {
+		spec.addresses = &old.addresses;
+		spec.dns = &old.dns;
+	}
 	TRY(authority_issue(ca, KEY_EC_P256, &spec, &pair, err));
-	return put_pair(site, SERVER_PATH, &pair, err);
+	TRY(put_pair(site, SERVER_PATH, &pair, err));
+	if (has_address)
+		screen_say(site->screen,
+			"renewed '%s/" SERVER_PATH
+			"': if you run your own nginx, reload it",
+			site->folder);
+	return 0;
 }
 
 /* Refuses what would hold every machine, or give a key to all of them. */
@@ -121,7 +131,7 @@ static int check_policy(
 		has_secret |= strstr(policy->keys.items[i], "PRIVATE KEY-----") != NULL;
 	if (has_secret)
 		return err_set(err, E_TRUST,
-			"a file of ca/ or keys/ holds a private key, and everybody can fetch the policy: take it out");
+			"a file of ca/ or keys/ holds a private key, and everybody can fetch the policy: move that key out of the policy directory");
 	if (policy->require_signature && (!site->signing_key || !policy->keys.count))
 		return err_set(err, E_TRUST,
 			"'require-signature yes' needs the public key as keys/NAME.pem, and the private one by --key");
@@ -180,6 +190,5 @@ int site_write_trust(struct site *site, struct buf *initramfs, struct err *err)
 	}
 	TRY(pack_policy(site, initramfs, err));
 	/* Last, because after a failure nginx goes on at the address that it had. */
-	return has_certificate(site, &ca, now) ? 0
-					       : make_certificate(site, &ca, now, err);
+	return write_certificate(site, &ca, now, err);
 }

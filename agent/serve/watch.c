@@ -7,18 +7,22 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <time.h>
 
 #include "base/fs.h"
 #include "formats/json.h"
 #include "formats/json_text.h"
+#include "kube/render/cluster_record.h"
+#include "serve/certificates.h"
 #include "serve/nodes.h"
 #include "serve/page.h"
 #include "serve/rack_view.h"
 #include "serve/seal_follow.h"
 
-/* A worker's credential lasts an hour at least, and is made anew when half of that is over. */
-#define REFRESH_MS (20U * 60U * 1000U)
+/* kubelet renews its certificate of a year with 36 days left at the latest, so the certificate of a node that the
+ * cluster has heard more recently has not expired (client-go, util/certificate/certificate_manager.go). */
+#define LAPSED_S (30 * 86400)
 #define SHOW_MS 200U
 #define PAGE_MS 1000U
 
@@ -30,9 +34,11 @@ struct watch {
 	struct seal_folders folders;
 	struct rack rack;
 	struct nodes nodes;
+	struct certificates certificates;
+	struct strlist readmitted; /* "NAME HEARTBEAT" for each call of readmit() */
 	struct timespec changed,
 		seen; /* of the document: as it was read, and at the last turn */
-	uint64_t refresh_ms, show_ms, page_ms;
+	uint64_t show_ms, page_ms;
 	/* The last code from the page, the name that its sender has given the request, and what was said to it. */
 	char code[16], request[40], answer[1024];
 	bool has_code, is_answering;
@@ -48,6 +54,7 @@ static void watch_done(struct watch *watch)
 {
 	nodes_done(&watch->nodes);
 	rack_done(&watch->rack);
+	strlist_done(&watch->readmitted);
 	fd_close(&watch->folders.out_fd);
 }
 
@@ -107,6 +114,33 @@ static void note_address(struct watch *watch, const json_t *request, bool is_pro
 	watch->is_proven = is_proven;
 }
 
+/* A worker without a TPM has a new key at each boot, and asks again when its certificate has expired. As at its first
+ * contact, the first key that asks gets the credential: once, and only if the cluster itself says that the node has been
+ * away for long enough. */
+static void readmit(struct watch *watch, const struct seal_ask *ask)
+{
+	const struct rack_machine *machine = rack_find(&watch->rack, ask->name);
+	const int64_t heartbeat = machine->node_heartbeat,
+		      away_s = (int64_t)time(NULL) - heartbeat;
+	struct err err = ERR_INIT;
+	char absence[sizeof(ask->name) + 24];
+
+	(void)snprintf(
+		absence, sizeof(absence), "%s %lld", ask->name, (long long)heartbeat);
+	if (heartbeat <= 0 || away_s < LAPSED_S || strcmp(machine->node, "Ready") == 0 ||
+		seal_is_control_plane(&watch->folders, ask->name) ||
+		strlist_has(&watch->readmitted, absence))
+		return;
+	(void)flock(watch->folders.from_fd, LOCK_EX);
+	if (seal_machine(&watch->folders, ask, &err) < 0)
+		screen_say_once(watch->site->screen, "%s: %s", ask->name, err.text);
+	else if (strlist_add(&watch->readmitted, absence) == 0)
+		screen_say(watch->site->screen,
+			"%s: sealed a new credential to its new key, because the cluster has not heard from this node for %lld days",
+			ask->name, (long long)(away_s / 86400));
+	(void)flock(watch->folders.from_fd, LOCK_UN);
+}
+
 /* True for a request for the secret of a machine that is in the document. */
 static bool take_secret_request(
 	struct watch *watch, const json_t *request, const char *line, bool is_live)
@@ -118,6 +152,8 @@ static bool take_secret_request(
 		!rack_find(&watch->rack, ask.name))
 		return false;
 	state = seal_look(&watch->folders, &ask);
+	if (state == SEAL_OTHER_KEY && is_live && watch->keeps_folder)
+		readmit(watch, &ask);
 	if (state == SEAL_COMPARE || state == SEAL_OTHER_KEY)
 		screen_say_once(watch->site->screen,
 			"never type a code that you read here: anybody on the network can write in a machine's name");
@@ -125,7 +161,9 @@ static bool take_secret_request(
 		strcmp(ask.name, watch->site->first.name) == 0 &&
 		(state == SEAL_DONE || state == SEAL_CHANGED))
 		note_address(watch, request, true);
-	return true;
+	/* A worker may have lost the key of an old request, and a file sealed to that key would fail its boot. */
+	return is_live || state != SEAL_CHANGED ||
+	       seal_is_control_plane(&watch->folders, ask.name);
 }
 
 static bool take_line(void *context, const char *line, bool is_live)
@@ -318,9 +356,11 @@ static int bring_up_to_date(struct watch *watch, struct err *err)
 	(void)sigprocmask(SIG_UNBLOCK, &watch->ending, NULL);
 	if (has_new_document(watch)) {
 		rc = take_document(watch, err);
-	} else if (site->env->now_ms() >= watch->refresh_ms) {
-		watch->refresh_ms = site->env->now_ms() + REFRESH_MS;
-		rc = site_write_roles(site, err);
+	} else if (!site->has_cluster && site->document.version &&
+		   (watch->nodes.has_answered || cluster_record_exists(site->fd))) {
+		rc = site_record_cluster(site, err);
+	} else {
+		rc = certificates_renew(&watch->certificates, site, &watch->rack, err);
 	}
 	(void)sigprocmask(SIG_BLOCK, &watch->ending, NULL);
 	return rc;
@@ -370,6 +410,7 @@ static bool turn(void *context)
 		watch->rc = check_served(site, watch->err);
 	site->must_restart = false;
 	nodes_turn(&watch->nodes, site, &watch->rack);
+	certificates_turn(&watch->certificates, site, &watch->rack);
 	note_releases(watch);
 	show(watch);
 	if (watch->keeps_folder && site->env->now_ms() >= watch->page_ms)
@@ -387,7 +428,7 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 		.folders = {site->env->sys, site->fd,
 			fs_open(site->fd, SITE_SEALED, O_DIRECTORY)},
 		.changed = site->changed,
-		.refresh_ms = site->env->now_ms() + REFRESH_MS,
+		.certificates.is_passive = !keeps_folder,
 		.err = err};
 	const struct seal_watcher watcher = {
 		say, take_line, note_typed, give_code, note_released, turn, &watch};

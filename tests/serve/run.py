@@ -13,15 +13,18 @@ import tempfile
 import time
 
 import artifacts
+import bootstrap
+import expiry
 import folder
 import machines
 import page
 import process
+import safekeeping
 import stage
 import terminal
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
-         for module in (artifacts, folder, machines, page, process, terminal)
+         for module in (artifacts, bootstrap, expiry, folder, machines, page, process, safekeeping, terminal)
          for name, function in vars(module).items() if name.startswith("case_")}
 
 

@@ -142,20 +142,35 @@ function nics() {
         : make("span", { class: "dim" }, "none"))))));
 }
 
+const sentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
+
+function expiryWarnings(certificates) {
+  return certificates.filter(one => one.warning).map(one =>
+    make("li", { class: `cause ${one.expires > rack.now ? "waiting" : "held"}` }, make("b", { class: "count", "aria-hidden": true }, "!"),
+      make("div", {}, make("p", {}, sentence(one.text)), one.machine && names([one.machine])),
+      make("span", { class: "dim" }, one.expires > rack.now && `in ${duration(one.expires - rack.now)}`)));
+}
+
+function expiries([earliest, ...rest]) {
+  return earliest ? [make("p", {}, make("b", {}, "Earliest expiry: "), `${earliest.text}.`),
+    rest.length > 0 && make("details", {}, make("summary", {}, `${rest.length} more`), rest.map(one => make("p", {}, sentence(one.text))))] : [];
+}
+
 function draw() {
-  const { machines, counts } = rack, states = Object.keys(WORDS).filter(state => counts[state]);
+  const { machines, counts, certificates = [] } = rack, states = Object.keys(WORDS).filter(state => counts[state]);
   const chosen = machines.find(machine => `#${machine.name}` === location.hash) ??
     ["held", "silent", "working"].map(state => machines.find(machine => machine.state === state)).find(Boolean) ?? machines[0];
-  const needy = counts.held + counts.silent;
+  const warnings = expiryWarnings(certificates), needy = counts.held + counts.silent + warnings.length;
   document.title = `${needy ? `(${needy}) ` : ""}${counts.ready}/${machines.length} ready: ${rack.name}`;
   show("done", machines.length ? `${counts.ready} of ${machines.length} machines are ready` : "The document has no machine yet");
   show("site", rack.name, rack.version && `, Kubernetes ${rack.version}`);
   show("bar", states.map(state => make("i", { class: state, style: { "flex-grow": counts[state] } })));
   show("legend", states.map(state => make("li", {}, square(state), make("b", {}, counts[state]), ` ${WORDS[state]}`)));
-  show("needs", causes(["held", "silent"]));
+  show("needs", causes(["held", "silent"]), warnings);
   show("waits", causes(["waiting", "unseen"]));
   show("racks", racks(chosen));
   show("detail", chosen ? detail(chosen) : []);
+  show("certificates", expiries(certificates));
   show("nics", nics());
   show("strangers", rack.strangers.length ? [make("p", {}, "Copy these lines below ", make("code", {}, "machines:"),
     ", and choose the names. Anybody on the network can appear here."), make("pre", { tabindex: 0 }, rack.strangers.join("\n"))] : []);

@@ -1,0 +1,170 @@
+# SPDX-License-Identifier: MIT
+"""Once the cluster exists, no role bootstraps it again. tests/cluster/test_site.py has the same with a real cluster."""
+import http.server
+import json
+import shutil
+import ssl
+import threading
+
+import yaml
+from stage import DOCUMENT, LAB, WORK, Machine, Serve, has, pair, promenade, sh, tree, until, write
+
+RECORD = LAB / "cluster-exists"
+ENDPOINT = "https://10.9.0.11:6443"
+
+
+class ApiServer:
+    """Answers each request with `status` and a list of `nodes`. Its certificate is of the CA in the directory `pki`."""
+
+    def __init__(self, address="10.9.0.11", pki=LAB / "pki", status=200, nodes=()):
+        self.nodes, self.connections, outer = list(nodes), 0, self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                body = json.dumps({"apiVersion": "v1", "kind": "NodeList", "items": outer.nodes}).encode()
+                self.send_response(status)
+                self.send_header("Content-Length", str(len(body)))
+                self.end_headers()
+                self.wfile.write(body)
+
+            def log_message(self, *_):
+                pass
+
+        class Server(http.server.HTTPServer):
+            def get_request(self):
+                outer.connections += 1
+                return super().get_request()
+
+        sh("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=api -keyout api.key "
+           f"-out api.pem -CA {pki}/ca.crt -CAkey {pki}/ca.key -addext subjectAltName=IP:{address} "
+           "-addext basicConstraints=CA:FALSE")
+        self.server, context = Server((address, 6443), Handler), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain("api.pem", "api.key")
+        self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
+
+    def __enter__(self):
+        threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        self.server.shutdown()
+        self.server.server_close()
+
+
+def bootstrapping():
+    """The roles in the site directory, served or not, that could create a cluster."""
+    roles = [*LAB.glob("roles/*.yaml"), *LAB.glob("serve/https/**/*.yaml")]
+    assert roles
+    return [path for path in roles if yaml.safe_load(path.read_text())["cluster"]["action"] == "bootstrap"]
+
+
+def render(out=LAB, status=0):
+    return promenade("render", "--cluster", DOCUMENT, "--out", out, status=status)
+
+
+def write_for_render():
+    first, worker = pair()
+    first.entry["bootstrap"] = True
+    write(first, worker, endpoint=ENDPOINT, defaults={
+        "os": {"root": {"label": "root"}}, "cni": {"plugins": []},
+        "node": {"engine": {"name": "containerd"}, "kubelet": {"binary": "/usr/bin/kubelet"}}})
+
+
+def case_the_api_server_has_answered():
+    first, worker = Machine("cp", 11), Machine("w1", 21)
+    second = Machine("cp2", 12, role="control-plane", bootstrap=True)
+    sh("openssl ecparam -name prime256v1 -genkey -noout -out key; mkdir other; cd other\n"
+       "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=x -keyout ca.key -out ca.crt")
+    write(first, worker)
+    with Serve("--key", "key") as serve:
+        before = first.awaits_role()
+        first.is_released(serve)
+        assert first.secret(".json")
+        with ApiServer(pki=WORK / "other") as stranger:
+            until(lambda: stranger.connections >= 2)
+        serve.settle()
+        assert first.role() == before and not RECORD.exists(), "neither fetched keys nor another CA's server count"
+        with ApiServer(status=500):
+            serve.says("the cluster's API server has answered")
+        serve.settle()
+        after = first.role()
+        assert after["cluster"] == {**before["cluster"], "action": "join"} and after["serial"] > before["serial"]
+        serve.takes(worker, first)
+        assert not bootstrapping()
+        write(Machine("renamed", 11), worker)
+        serve.says("error: cp has made the cluster")
+    write(Machine("cp", 11, role="control-plane", bootstrap=True), worker)
+    promenade("serve", "--write", DOCUMENT)
+    assert not bootstrapping()
+    write(second, worker, endpoint=ENDPOINT)
+    (LAB / "bootstrap").unlink()
+    shutil.rmtree(LAB / "released")
+    with Serve("--watch", first="watching"):
+        assert not bootstrapping()
+
+
+def case_starting_over():
+    """The advice of the record itself."""
+    write(*pair())
+    promenade("serve", "--write", DOCUMENT)
+    with ApiServer():
+        has(promenade("serve", "--write", DOCUMENT), "has answered")
+        assert not bootstrapping()
+        has(RECORD.read_text(), "rename this directory")
+        LAB.rename(WORK / "old")
+        old = tree(WORK / "old")
+        for _ in range(2):
+            promenade("serve", "--write", DOCUMENT)
+    assert bootstrapping() and tree(WORK / "old") == old
+    assert (LAB / "pki/ca.crt").read_text() != (WORK / "old/pki/ca.crt").read_text()
+
+
+def case_only_another_control_plane_answers():
+    write(*pair(), Machine("cp2", 12, role="control-plane", advertiseAddress="10.9.0.12"))
+    with Serve("--watch", first="watching") as serve, ApiServer("10.9.0.12", status=401):
+        serve.says("has answered")
+        until(lambda: not bootstrapping())
+
+
+def case_a_release_without_the_record_has_seen_it():
+    first, worker = pair()
+    write(first, worker)
+    with Serve() as serve:
+        first.is_released(serve)
+    path = LAB / "serve/page/rack/rack.json"
+    for ready in (0, 1):
+        path.write_text(json.dumps({"name": "lab", "version": "1.34.2", "counts": {"ready": ready}}))
+        promenade("serve", "--write", DOCUMENT)
+        assert bool(bootstrapping()) != ready
+
+
+def case_roles_that_cannot_be_rendered():
+    first, worker = pair()
+    write(first, worker)
+    with Serve() as serve:
+        (LAB / "pki/sa.key").rename("sa.key")
+        with ApiServer():
+            serve.says("error: .*sa.key")
+        assert first.role() is None and worker.role()
+        (WORK / "sa.key").rename(LAB / "pki/sa.key")
+        serve.takes(first, worker)
+        assert first.role()["cluster"]["action"] == "join"
+
+
+def case_render():
+    write_for_render()
+    for _ in range(2):
+        has(render(), "warning: 'roles/cp.yaml' bootstraps the cluster.* create the file 'cluster-exists'")
+    assert bootstrapping()
+    with ApiServer(status=403):
+        assert render() == "wrote cluster-exists\nwrote roles/cp.yaml\n"
+    assert render() == "" and not bootstrapping()
+    promenade("serve", "--write", DOCUMENT)
+    assert not bootstrapping()
+    (LAB / "pki").rename("pki")
+    before = tree()
+    has(render(status=1), "restore that directory")
+    assert tree() == before
+    render(WORK / "offline")
+    (WORK / "offline/cluster-exists").touch()
+    assert render(WORK / "offline") == "wrote roles/cp.yaml\n"
