@@ -156,7 +156,7 @@ class Listeners(unittest.TestCase):
         cls.fleet.render("other")
         (cls.fleet.folder / "hosts").write_text(f"{cp1.address} api.example\n{fleet.HUB} api.example\n")
         subprocess.run(cp1.inside("mount", "--bind", cls.fleet.folder / "hosts", "/etc/hosts"), check=True)
-        cp1.role["cluster"].update(endpoint="https://api.example:7443", endpoints=[])
+        cp1.role["cluster"].update(endpoint="https://api.example:7443", endpoints=[], timeouts={"api": 1})
 
     def certificate(self, ca):
         """It has expired, and has none of the server's names."""

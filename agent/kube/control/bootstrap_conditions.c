@@ -15,6 +15,8 @@
 #define CLOCK_APART_S 300
 /* For one request to a server that may not be there. */
 #define LOOK_MS 10000U
+/* For the other members to elect a leader, if this machine was theirs. */
+#define ELECTION_S 15U
 
 /* In the initramfs the agent has set the clock itself. The NTP client of a running OS
  * may have had no answer yet, so there the clock is compared with the Date that the
@@ -61,9 +63,10 @@ static int check_joinable(const struct control_plane *node,
 	json_t *object CLEANUP(json_done) = NULL;
 	int rc;
 
-	/* Without a deadline each endpoint is asked once, so that none hides another. */
-	config.limits =
-		(struct call_limits){.connect_ms = LOOK_MS, .request_ms = LOOK_MS};
+	config.limits.request_ms = LOOK_MS;
+	config.limits.deadline_ms =
+		1000U *
+		(cluster->timeouts.api < ELECTION_S ? cluster->timeouts.api : ELECTION_S);
 	TRY(api_endpoints(cluster, &endpoints, err));
 	TRY(api_new(node->config->env, &config, &api, err));
 	node->config->env->small_packets = true; /* or silence is blamed on the network */
