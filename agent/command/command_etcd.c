@@ -12,6 +12,7 @@
 #include "kube/backup/encryption.h"
 #include "kube/backup/members.h"
 #include "kube/backup/space.h"
+#include "kube/backup/tend.h"
 #include "kube/etcd/etcd_member.h"
 
 #define MIB(bytes) ((unsigned int)(((bytes) + (1U << 20) - 1) >> 20))
@@ -158,13 +159,27 @@ int etcd_have_backup(struct service *service, int64_t age_s, struct err *err)
 	return upload(service, &backup, err);
 }
 
+static int tend(struct service *service, struct err *err)
+{
+	struct strlist changes CLEANUP(strlist_done) = STRLIST_INIT;
+	const int rc = control_plane_tend(
+		&service->node.env, &service->node.role, &changes, err);
+
+	for (size_t i = 0; i < changes.count; i++)
+		service_tell(service, REPORT_SUCCESS, "%s", changes.items[i]);
+	return rc;
+}
+
+/* A repair that fails does not hold up the backup. */
 static int run_watch(
 	struct service *service, const struct options *options UNUSED, struct err *err)
 {
 	struct node *node = &service->node;
 	const int64_t every_s = 3600LL * node->role.cluster.backup.every_hours;
 	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
+	struct err untended = ERR_INIT;
 	struct etcd_status status;
+	int rc;
 
 	TRY(members_open(&node->env, &local, err));
 	if (etcd_status(local.client, local.client_url, &status, err) < 0)
@@ -175,6 +190,7 @@ static int run_watch(
 			"etcd's database has %u %% of its quota, and a full one takes no writes: run 'promenade etcd defragment'%s%s",
 			percent(&local, &status), *status.trouble ? "; it says: " : "",
 			status.trouble);
+	rc = tend(service, &untended);
 	if (members_check_one_cluster(&local, &node->role, err) < 0)
 		service_tell(service, REPORT_WARN, "%s", err->text);
 	/* A recovery needs them, also before the next backup. */
@@ -184,7 +200,9 @@ static int run_watch(
 					  .image = local.image},
 		err));
 	TRY(space_note(&node->env, &local, &status, err));
-	return etcd_have_backup(service, every_s - EARLY_S, err);
+	TRY(etcd_have_backup(service, every_s - EARLY_S, err));
+	*err = untended;
+	return rc;
 }
 
 /* A member that does not answer is left out: it defragments at its next boot, if at all. */

@@ -128,7 +128,8 @@ uint64_t members_learner_id(const struct env *env)
 	struct buf marker CLEANUP(buf_done) = BUF_INIT;
 	char text[32] = "";
 
-	if (fs_read(env->target_fd, JOIN_MARKER_PATH, FS_TEXT_MAX, &marker, NULL) == 0)
+	if (fs_read(env->target_fd, claim_marker(env, CLAIM_JOIN_MARKER).path,
+		    FS_TEXT_MAX, &marker, NULL) == 0)
 		claim_value(&marker, "member", text, sizeof(text));
 	return strtoull(text, NULL, 16);
 }

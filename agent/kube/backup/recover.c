@@ -324,7 +324,8 @@ static int replace_data(const struct control_plane *node, struct err *err)
 	}
 	TRY(bootstrap_record_end(env, err));
 	TRY(fs_remove(env->sys, env->target_fd, PROMOTE_PATH, err));
-	TRY(fs_remove(env->sys, env->target_fd, JOIN_MARKER_PATH, err));
+	TRY(fs_remove(env->sys, env->target_fd, claim_marker(env, CLAIM_JOIN_MARKER).path,
+		err));
 	return aside_replace(env, below(work_of(env).data, "/member").text, err);
 }
 
@@ -425,7 +426,7 @@ static bool is_foreign(const struct env *env)
 {
 	return fs_exists(env->target_fd, MANIFEST_DIR "/etcd.yaml") &&
 	       fs_exists(env->target_fd, etcd_paths(env).member) &&
-	       !fs_exists(env->target_fd, JOIN_MARKER_PATH) &&
+	       !join_record_has_marker(env) &&
 	       !fs_exists(env->target_fd, below(etcd_paths(env).member, ID_FILE).text);
 }
 

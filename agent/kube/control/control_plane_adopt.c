@@ -18,7 +18,7 @@ bool control_plane_is_adoptable(const struct control_plane_config *config)
 	const int fd = config->env->target_fd;
 
 	return config->role->cluster.action == ROLE_CLUSTER_JOIN &&
-	       !join_record_exists(config->env) && !fs_exists(fd, JOIN_MARKER_PATH) &&
+	       !join_record_exists(config->env) && !join_record_has_marker(config->env) &&
 	       fs_exists(fd, etcd_paths(config->env).member) &&
 	       manifest_read(fd, "", COMPONENT_ETCD, &pod, NULL) == 0 &&
 	       strcmp(etcd_pod_flag(pod, "name"), config->role->name) == 0 &&

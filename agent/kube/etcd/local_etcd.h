@@ -13,8 +13,6 @@
 #include "kube/etcd/data_dir.h"
 #include "kube/etcd/etcd_files.h"
 
-#define LOCAL_ETCD_DB CLAIM_MEMBER_DIR "/snap/db"
-
 /* Begins as all zero, and stays where it is. */
 struct local_etcd {
 	json_t *pod;
