@@ -53,10 +53,10 @@ SRC_kube/assets := \
 SRC_kube/images := \
 	image_archive image_program
 SRC_kube/pki := \
-	authorities identity kubeadm_certs kubeconfig kubeconfig_read pki pki_examine \
+	authorities identity kubeadm_certs kubeconfig kubeconfig_read pki pki_examine pki_expiry pki_stored \
 	pki_wanted
 SRC_kube/etcd := \
-	aside claim data_dir etcd etcd_files etcd_json etcd_member local_etcd
+	aside claim data_dir etcd etcd_files etcd_json etcd_lock etcd_member local_etcd
 SRC_kube/node := \
 	join node_csr node_object
 SRC_kube/control := \
@@ -64,6 +64,8 @@ SRC_kube/control := \
 	bootstrap_servers control_plane control_plane_adopt control_plane_files control_plane_join \
 	control_plane_join_etcd control_plane_join_keys control_plane_renew join_record promote self_host \
 	survivors temporary temporary_child
+SRC_kube/running := \
+	processes restart rotation
 SRC_kube/upgrade := \
 	drain merge rules settle turn upgrade upgrade_check upgrade_objects
 SRC_kube/backup := \
@@ -94,8 +96,8 @@ SRC_steps/network := \
 	network network_ifupdown network_os network_os_ifupdown network_os_address network_os_link \
 	network_map network_map_adopt network_map_aside network_map_write network_os_netplan
 SRC_steps/kube := \
-	cluster cluster_control_plane kubelet kubelet_unit leave_step member_address member_guard \
-	member_version node_ip update_source upgrade_steps virtual_address
+	cluster cluster_control_plane expiry_report kubelet kubelet_unit leave_step member_address \
+	member_guard member_version node_ip settings update_source upgrade_steps virtual_address
 SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network \
 	boot_options boot_role
@@ -103,14 +105,15 @@ SRC_serve := \
 	ask ask_explain certificates nodes page pxe rack rack_view screen seal_follow servers site \
 	site_artifacts site_boot site_link site_roles site_trust watch
 SRC_command := \
-	command_check command_etcd command_first_boot command_network command_node command_parts command_promote \
-	command_render command_role command_seal command_self_host command_serve command_settle command_status command_update first_boot_notice main \
-	node service uplink
+	command_certificates command_check command_etcd command_first_boot command_network command_node \
+	command_parts command_promote command_render command_role command_seal command_self_host \
+	command_serve command_settle command_status command_update first_boot_notice main node service \
+	uplink
 FOLDERS := \
 	base formats role pid1 crypto model host host/module host/volume host/probe net net/ipv6 net/wire fetch \
 	fetch/unpack fetch/artifact check check/log check/nic kube/api kube/assets \
-	kube/images kube/pki kube/etcd kube/node kube/control kube/upgrade kube/backup kube/render report steps \
-	steps/edit steps/root steps/install steps/kernel steps/swap steps/containers steps/network \
+	kube/images kube/pki kube/etcd kube/node kube/control kube/running kube/upgrade kube/backup kube/render \
+	report steps steps/edit steps/root steps/install steps/kernel steps/swap steps/containers steps/network \
 	steps/kube boot serve command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.
 OPERATOR := kube/render/% serve/% command/command_render.o command/command_seal.o command/command_serve.o

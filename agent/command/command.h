@@ -75,6 +75,15 @@ int command_update(const struct options *options) MUST_USE;
  * which member. Blocks. */
 int command_etcd(const struct options *options) MUST_USE;
 
+/* Lists the node's certificates; with options->role "renew" it renews them, and blocks. */
+int command_certificates(const struct options *options) MUST_USE;
+
+/* The certificates' part of `etcd watch`: renews those that are due, and reports the earliest expiry. */
+int command_certificates_watch(const struct options *options) MUST_USE;
+
+/* Releases the leader leases of this control plane's components that have exited. Blocks. */
+int command_release_leases(const struct options *options) MUST_USE;
+
 /* Exits with 0 when the API server of this machine is ready. Blocks up to 10 s. */
 int command_ready(const struct options *options) MUST_USE;
 

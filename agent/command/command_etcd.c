@@ -255,16 +255,28 @@ static int run_remove(
 	return 0;
 }
 
+/* The hourly work. The certificates come first, because etcd is asked with one of them; neither
+ * part depends on the success of the other. */
+static int watch_all(const struct options *options)
+{
+	const int certificates = command_certificates_watch(options);
+	const int etcd = service_run(options, "etcd", run_watch);
+
+	return etcd ? etcd : certificates;
+}
+
 int command_etcd(const struct options *options)
 {
 	static const struct {
 		const char *word;
 		int (*run)(struct service *service, const struct options *options,
 			struct err *err);
-	} tasks[] = {{"status", run_status}, {"backup", run_backup}, {"watch", run_watch},
+	} tasks[] = {{"status", run_status}, {"backup", run_backup},
 		{"defragment", run_defragment}, {"remove", run_remove}};
 	struct err err = ERR_INIT;
 
+	if (options->role && strcmp(options->role, "watch") == 0 && !options->key)
+		return watch_all(options);
 	for (size_t i = 0; options->role && i < ARRAY_LEN(tasks); i++)
 		if (strcmp(options->role, tasks[i].word) == 0 &&
 			(tasks[i].run == run_remove) == (options->key != NULL))

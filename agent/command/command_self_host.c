@@ -43,7 +43,7 @@ int command_ready(const struct options *options)
 	struct err err = ERR_INIT;
 
 	if (env_init(&env, &err) < 0 || env_set_target(&env, options->root, &err) < 0 ||
-		self_host_ask_ready(&env, &err) < 0)
+		self_host_ask_ready(&env, COMPONENT_API_SERVER, &err) < 0)
 		return command_fail(&err);
 	return 0;
 }

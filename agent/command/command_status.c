@@ -5,12 +5,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/fs.h"
 #include "base/wait.h"
 #include "command/command.h"
 #include "command/command_parts.h"
 #include "host/env.h"
+#include "kube/pki/pki_expiry.h"
 #include "report/journal.h"
 #include "formats/json.h"
 #include "formats/json_text.h"
@@ -155,16 +157,36 @@ static int draw(const json_t *top, struct buf *out)
 	return timeline_add_svg(&timeline, has_failed, out);
 }
 
+/* Adds the member "certificates" where the machine has any. */
+static int add_expiry(const struct env *env, json_t *top)
+{
+	const int64_t now = (int64_t)time(NULL);
+	char text[PKI_EXPIRY_TEXT_SIZE];
+	const struct pki_expiry *first;
+	struct pki_expiries list;
+
+	pki_expiries_read(env->target_fd, now, &list);
+	first = pki_expiries_first(&list);
+	if (!first)
+		return 0;
+	TRY(json_object_set_new(top, "certificates", pki_expiry_json(first)));
+	return json_object_update_new(json_object_get(top, "certificates"),
+		json_pack("{s:s, s:s}", "state", first->is_urgent ? "warn" : "valid",
+			"message", pki_expiry_describe(first, now, text)));
+}
+
 /* waits has three strings for each line, as wait_list() gives them. */
-static int render(char *journal, const struct strlist *waits,
+static int render(const struct env *env, char *journal, const struct strlist *waits,
 	const struct options *options, struct buf *out)
 {
 	json_t *top CLEANUP(json_done) =
 		json_pack("{s:s, s:[], s:[]}", "boot", "", "steps", "waiting");
 	json_t *waiting = json_object_get(top, "waiting");
+	const json_t *expiry;
 
-	if (!top || add_journal(journal, top) < 0)
+	if (!top || add_journal(journal, top) < 0 || add_expiry(env, top) < 0)
 		return -ENOMEM;
+	expiry = json_object_get(top, "certificates");
 	for (size_t i = 0; i + 2 < waits->count; i += 3)
 		TRY(add_row(waiting, NULL, waits->items[i], waits->items[i + 1],
 			waits->items[i + 2]));
@@ -176,6 +198,9 @@ static int render(char *journal, const struct strlist *waits,
 	}
 	print_rows(json_object_get(top, "steps"), out);
 	print_rows(waiting, out);
+	if (expiry)
+		buf_printf(out, "%10s  %-10s %-8s %s\n", "now", "cluster",
+			json_text_at(expiry, "state"), json_text_at(expiry, "message"));
 	return out->failed ? -ENOMEM : 0;
 }
 
@@ -197,7 +222,7 @@ int command_status(const struct options *options)
 	/* A worker that ends at its start has written none. */
 	if (rc == -ENOENT && waits.count)
 		rc = 0;
-	if (rc == 0 && render(journal.bytes, &waits, options, &out) < 0)
+	if (rc == 0 && render(&env, journal.bytes, &waits, options, &out) < 0)
 		rc = err_errno(&err, ENOMEM, "render the journal");
 	return rc < 0 ? command_fail(&err) : command_print(&out);
 }

@@ -42,6 +42,7 @@ static const struct command commands[] = {
 	{"settle", command_settle, NO_ROLE, {"--root", "--ca"}},
 	{"update", command_update, NO_ROLE, {"--root", "--ca"}},
 	{"etcd", command_etcd, NAME_AND_KEY, {"--root", "--ca"}},
+	{"certificates", command_certificates, MAY_HAVE_ROLE, {"--root", "--ca"}},
 	{"self-host", command_self_host, NAME_AND_KEY, {"--root", "--ca"}},
 	{"ready", command_ready, NO_ROLE, {"--root"}},
 	{"network", command_network, NAME_AND_KEY, {NULL}},

@@ -11,6 +11,7 @@
 #include "host/systemd.h"
 #include "steps/edit/trial.h"
 #include "steps/kube/member_version.h"
+#include "steps/kube/settings.h"
 
 #define DRAIN_MS 10000U
 
@@ -40,6 +41,7 @@ static int open_service(
 	TRY(env_init(&node->env, err));
 	TRY(env_set_target(&node->env, options->root, err));
 	TRY(read_role(node, options, err));
+	TRY(settings_keep(&node->env, &node->role, err));
 	TRY(probe_machine(&node->env, &node->facts, err));
 	TRY(report_new(&node->env, &service->report, err));
 	report_set_facts(service->report, &node->facts, node->role.name);

@@ -92,12 +92,14 @@ static void write_attribute(struct der *der, const struct der_oid *oid, const ch
 }
 
 /* Go's order: the organization comes first. */
-static void write_name(struct der *der, const char *common_name, const char *organization)
+static void write_name(struct der *der, const struct certificate_spec *spec)
 {
 	der_open(der, DER_SEQUENCE);
-	if (organization)
-		write_attribute(der, &oid_organization, organization);
-	write_attribute(der, &oid_common_name, common_name);
+	if (spec->organization)
+		write_attribute(der, &oid_organization, spec->organization);
+	for (size_t i = 0; spec->organizations && i < spec->organizations->count; i++)
+		write_attribute(der, &oid_organization, spec->organizations->items[i]);
+	write_attribute(der, &oid_common_name, spec->common_name);
 	der_close(der);
 }
 
@@ -320,9 +322,9 @@ static int write_certificate(struct der *der, const struct certificate_spec *spe
 	if (parent) /* byte by byte: Go finds a CA by comparing them */
 		der_raw(der, parent->crt.subject_raw.p, parent->crt.subject_raw.len);
 	else
-		write_name(der, spec->common_name, spec->organization);
+		write_name(der, spec);
 	write_validity(der, spec);
-	write_name(der, spec->common_name, spec->organization);
+	write_name(der, spec);
 	write_public_key(der, subject);
 	der_open(der, DER_CONTEXT_CONSTRUCTED | 3);
 	der_open(der, DER_SEQUENCE);
@@ -411,7 +413,8 @@ int certificate_request(const struct key *key, const char *common_name,
 	der_open(&der, DER_SEQUENCE);
 	der_open(&der, DER_SEQUENCE);
 	der_value(&der, DER_INTEGER, "", 1); /* version 0 */
-	write_name(&der, common_name, organization);
+	write_name(&der, &(struct certificate_spec){.common_name = common_name,
+				 .organization = organization});
 	write_public_key(&der, key);
 	der_value(&der, DER_CONTEXT_CONSTRUCTED | 0, "", 0); /* no attributes */
 	der_close(&der);

@@ -23,8 +23,9 @@
 struct certificate_spec {
 	const char *common_name; /* UTF-8, at most CERTIFICATE_NAME_MAX bytes */
 	const char *organization;
-	bool ca;             /* may sign certificates */
-	bool server, client; /* extended key usage; neither for a CA */
+	const struct strlist *organizations; /* further ones */
+	bool ca;                             /* may sign certificates */
+	bool server, client;                 /* extended key usage; neither for a CA */
 	const struct strlist *dns;
 	const struct strlist *addresses; /* IPv4 or IPv6 as text */
 	int64_t not_before; /* of a leaf: never before the issuer's, and 0 is the

@@ -18,6 +18,7 @@ static const char *const kind_names[STEP_KIND_COUNT] = {
 	[STEP_KIND_GROW] = "grow",
 	[STEP_KIND_IDENTITY] = "identity",
 	[STEP_KIND_BOOT_ENTRY] = "boot-entry",
+	[STEP_KIND_SETTINGS] = "settings",
 	[STEP_KIND_LEAVE] = "leave",
 	[STEP_KIND_VERSION] = "version",
 	[STEP_KIND_UPGRADE] = "upgrade",
@@ -335,6 +336,8 @@ static void add_os_steps(const struct facts *facts, const struct role *role,
 
 	if (plan->install.disk)
 		add_new_os(facts, plan);
+	if (cluster->kept_networks[0] || cluster->kept_endpoint[0])
+		add_step(plan, STEP_KIND_SETTINGS, "compared with the running cluster");
 	if (cluster->leave.present || cluster->leaves)
 		add_step(plan, STEP_KIND_LEAVE, "out of the cluster %s",
 			cluster->leave.present ? cluster->leave.ca_cert_hash

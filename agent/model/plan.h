@@ -28,6 +28,7 @@ enum step_kind {
 	STEP_KIND_GROW,    /* these three: once on an OS that was installed */
 	STEP_KIND_IDENTITY,
 	STEP_KIND_BOOT_ENTRY,
+	STEP_KIND_SETTINGS, /* says which settings of the role a member does not apply */
 	STEP_KIND_LEAVE,
 	STEP_KIND_VERSION, /* begins an upgrade, goes back, or says why there is none */
 	STEP_KIND_MODULES, /* os.modules: the running kernel's tree */

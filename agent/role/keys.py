@@ -428,6 +428,9 @@ ROLE = [
         API server. A member whose role names another version is upgraded at its next boot, where the rules allow
         that; else it keeps what it has, kubelet included, and says why (steps version and upgrade in promenade(8))."""),
     Member("cluster", "char kept[512]", "why the machine keeps another version, for people; \"\": it does not"),
+    Member("cluster", "char kept_networks[512]", "which networks of the role the machine does not apply, for people"),
+    Member("cluster", "char kept_endpoint[512]", "the same for the endpoint"),
+    Member("cluster", "char next_host[254]", "of the endpoint that is not applied; \"\": none"),
     Member("cluster", "bool upgrades", "this boot begins an upgrade, or goes on with one"),
     Member("cluster", "bool goes_back", "there is the record of one that is given up"),
     Key("cluster.endpoint", ENDPOINT, "endpoint", """

@@ -229,6 +229,9 @@ struct role_cluster {
 	char *name; /* cluster.name */
 	char *version; /* cluster.version */
 	char kept[512]; /* why the machine keeps another version, for people; "": it does not */
+	char kept_networks[512]; /* which networks of the role the machine does not apply, for people */
+	char kept_endpoint[512]; /* the same for the endpoint */
+	char next_host[254]; /* of the endpoint that is not applied; "": none */
 	bool upgrades; /* this boot begins an upgrade, or goes on with one */
 	bool goes_back; /* there is the record of one that is given up */
 	char *endpoint; /* cluster.endpoint */

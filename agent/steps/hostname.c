@@ -12,6 +12,8 @@
 #include <strings.h>
 
 #include "base/fs.h"
+#include "formats/url.h"
+#include "steps/kube/settings.h"
 #include "steps/kube/kubelet_parts.h"
 #include "steps/ops.h"
 
@@ -282,6 +284,25 @@ static void put_endpoint(
 	for (size_t i = 0; i < count; i++)
 		buf_printf(out, "%s\t%s" ENDPOINT_MARK,
 			cluster->control_planes.items[(first + i) % count], name);
+}
+
+int hostname_control_planes(
+	const struct env *env, const char *endpoint, struct strlist *ret)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	char name[URL_HOST_SIZE], rest[URL_HOST_SIZE + sizeof(ENDPOINT_MARK) + 1];
+
+	if (!url_host(endpoint, name) ||
+		fs_read(env->target_fd, HOSTS, FS_TEXT_MAX, &text, NULL) < 0)
+		return 0;
+	(void)snprintf(rest, sizeof(rest), "\t%s" ENDPOINT_MARK, name);
+	for (const char *line = buf_text(&text); *line; line = next_line(line)) {
+		const int len = (int)strcspn(line, "\t\n");
+
+		if (str_has_prefix(line + len, rest))
+			strlist_printf(ret, "%.*s", len, line);
+	}
+	return ret->failed ? -ENOMEM : 0;
 }
 
 /* Without it glibc gives the first line of a name alone (host.conf(5)). The last such line counts. */

@@ -18,6 +18,7 @@ extern const struct step_ops step_grow_ops;
 extern const struct step_ops step_identity_ops;
 extern const struct step_ops step_boot_entry_ops;
 extern const struct step_ops step_address_ops;
+extern const struct step_ops step_settings_ops;
 extern const struct step_ops step_leave_ops;
 extern const struct step_ops step_version_ops;
 extern const struct step_ops step_upgrade_ops;

@@ -11,6 +11,7 @@ static const struct step_ops *const table[STEP_KIND_COUNT] = {
 	[STEP_KIND_GROW] = &step_grow_ops,
 	[STEP_KIND_IDENTITY] = &step_identity_ops,
 	[STEP_KIND_BOOT_ENTRY] = &step_boot_entry_ops,
+	[STEP_KIND_SETTINGS] = &step_settings_ops,
 	[STEP_KIND_LEAVE] = &step_leave_ops,
 	[STEP_KIND_VERSION] = &step_version_ops,
 	[STEP_KIND_MODULES] = &step_modules_ops,

@@ -344,9 +344,9 @@ static void renew(void **state)
 	ours[ARRAY_LEN(ours) - 1] = NULL;
 	temp_root_open(&root);
 	make(&root, &spec);
-	spec.now = NOW + 335 * DAY - 1;
+	spec.now = NOW + 365 * DAY / 2 - 1;
 	expect(&root, &spec, "", nothing);
-	spec.now = NOW + 335 * DAY;
+	spec.now = NOW + 365 * DAY / 2;
 	expect(&root, &spec, "expires", ours);
 	spec.now = NOW + 365 * DAY - 500;
 	expect(&root, &spec, "expires", leaves);
@@ -402,7 +402,7 @@ static void another_cluster(void **state)
 	spec.authorities = &authorities;
 	examine(&root, &spec, &found);
 	for (size_t i = 0; i < PKI_ENTRIES; i++)
-		assert_non_null(found.reason[i]);
+		assert_true(!found.reason[i] == (i == entry_of("super-admin.conf")));
 	make(&root, &spec);
 	expect(&root, &spec, "", nothing);
 	temp_root_close(&root);

@@ -96,3 +96,19 @@ int discovery_ca(struct env *env, const struct call_config *config,
 	ca = (struct buf)BUF_INIT;
 	return 0;
 }
+
+int discovery_endpoint(struct env *env, const struct call_config *config,
+	char ret[URL_SERVER_SIZE], struct err *err)
+{
+	struct kubeconfig published CLEANUP(kubeconfig_done) = {.server = NULL};
+	struct api *api CLEANUP(api_free) = NULL;
+	json_t *info CLEANUP(json_done) = NULL;
+	const char *content;
+
+	TRY(api_new(env, config, &api, err));
+	TRY(api_get(api, INFO_PATH, &info, err));
+	content = info_text(info, "kubeconfig");
+	TRY(kubeconfig_read(content, strlen(content), INFO_NAME, &published, err));
+	(void)str_copy(ret, URL_SERVER_SIZE, published.server);
+	return 0;
+}

@@ -9,6 +9,7 @@
 #include "base/str.h"
 #include "kube/api/call.h"
 #include "crypto/jws.h"
+#include "formats/url.h"
 #include "host/env.h"
 
 /* The cluster's CA in PEM. config gives endpoints and limits; CA and token in it are not
@@ -20,5 +21,10 @@
 int discovery_ca(struct env *env, const struct call_config *config,
 	const struct jws_token *token, const struct strlist *pins, struct buf *ret,
 	struct err *err) MUST_USE;
+
+/* The endpoint that cluster-info publishes, from a server that config verifies. Blocks as
+ * config's limits say. Errors: E_FORMAT, those of api_get(). */
+int discovery_endpoint(struct env *env, const struct call_config *config,
+	char ret[URL_SERVER_SIZE], struct err *err) MUST_USE;
 
 #endif

@@ -2,16 +2,23 @@
 /* The files that a control plane has on the target, and its Node. */
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/fs.h"
 #include "base/fs_copy.h"
 #include "formats/json.h"
+#include "formats/url.h"
 #include "kube/assets/manifests.h"
 #include "kube/assets/objects.h"
 #include "kube/control/control_plane.h"
+#include "kube/control/join_record.h"
 #include "kube/node/node_object.h"
 
 #define KUBELET_CONFIG "/var/lib/kubelet/config.yaml"
+/* During an upgrade, a certificate that is at most this old counts as renewed. */
+#define JUST_RENEWED_S 3600
+#define HOST_CHARACTERS                                                                  \
+	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.:"
 
 static int write_file(const struct control_plane *node, const char *path, mode_t mode,
 	const struct buf *text, struct err *err)
@@ -43,11 +50,67 @@ static const char *kubelet_client_group(const struct control_plane *node)
 	return PKI_ADMIN_GROUP;
 }
 
-static struct pki_spec spec_of(const struct control_plane *node)
+/* Appends the hosts of a flag that has an address, a name, or URLs with commas between them. */
+static void add_hosts(const json_t *pod, const char *flag, struct strlist *ret)
+{
+	for (const char *at = manifest_flag(pod, flag); *at; at += *at == ',') {
+		const size_t len = strcspn(at, ",");
+		char item[URL_SERVER_SIZE], host[URL_HOST_SIZE];
+
+		(void)snprintf(item, sizeof(item), "%.*s", (int)len, at);
+		at += len;
+		if (!url_host(item, host) && !str_copy(host, sizeof(host), item))
+			continue;
+		if (*host && !host[strspn(host, HOST_CHARACTERS)] &&
+			strcmp(host, "0.0.0.0") != 0 && strcmp(host, "::") != 0)
+			strlist_add(ret, host);
+	}
+}
+
+static void member_done(struct pki_member *member)
+{
+	strlist_done(&member->api_names);
+	strlist_done(&member->etcd_names);
+}
+
+/* Fills ret from the static pods; one that cannot be read adds nothing. Returns ret, or NULL for a
+ * machine that is not a control plane yet. */
+static const struct pki_member *read_member(
+	const struct control_plane_config *config, struct pki_member *ret)
+{
+	const struct role_cluster *cluster = &config->role->cluster;
+	json_t *api CLEANUP(json_done) = NULL, *etcd CLEANUP(json_done) = NULL;
+	struct err ignored = ERR_INIT;
+	const char *port;
+
+	if (!join_record_exists(config->env))
+		return NULL;
+	ret->root_fd = config->env->target_fd;
+	IGNORE_RESULT(
+		manifest_read(ret->root_fd, "", COMPONENT_API_SERVER, &api, &ignored));
+	IGNORE_RESULT(manifest_read(ret->root_fd, "", COMPONENT_ETCD, &etcd, &ignored));
+	port = manifest_flag(api, "secure-port");
+	(void)str_copy(ret->api_port, sizeof(ret->api_port), *port ? port : URL_API_PORT);
+	add_hosts(api, "advertise-address", &ret->api_names);
+	add_hosts(api, "external-hostname", &ret->api_names);
+	if (*cluster->next_host)
+		strlist_add(&ret->api_names, cluster->next_host);
+	add_hosts(etcd, "advertise-client-urls", &ret->etcd_names);
+	add_hosts(etcd, "initial-advertise-peer-urls", &ret->etcd_names);
+	if (config->renews_all || cluster->upgrades)
+		ret->renew_before = config->now + PKI_VALID_S -
+				    (config->renews_all ? 0 : JUST_RENEWED_S);
+	return ret;
+}
+
+/* Borrows from node and member. */
+static struct pki_spec spec_of(
+	const struct control_plane *node, struct pki_member *member)
 {
 	const struct role_cluster *cluster = &node->config->role->cluster;
 
 	return (struct pki_spec){.authorities = &node->authorities,
+		.member = read_member(node->config, member),
 		.keys = pki_key_kind(cluster->keys),
 		.now = node->config->now,
 		.minor = node->params.minor,
@@ -64,19 +127,21 @@ static struct pki_spec spec_of(const struct control_plane *node)
 int control_plane_examine(
 	const struct control_plane *node, struct pki_state *ret, struct err *err)
 {
-	const struct pki_spec spec = spec_of(node);
+	struct pki_member member CLEANUP(member_done) = {.root_fd = -1};
+	const struct pki_spec spec = spec_of(node, &member);
 
 	return pki_examine(&spec, node->config->env->target_fd, ret, err);
 }
 
 int control_plane_write_pki(const struct control_plane *node, struct err *err)
 {
-	const struct pki_spec spec = spec_of(node);
+	struct pki_member member CLEANUP(member_done) = {.root_fd = -1};
+	const struct pki_spec spec = spec_of(node, &member);
 	const struct env *env = node->config->env;
 	struct pki_files files CLEANUP(pki_files_done) = {.count = 0};
 	struct pki_state state;
 
-	TRY(control_plane_examine(node, &state, err));
+	TRY(pki_examine(&spec, env->target_fd, &state, err));
 	TRY(pki_make(&spec, &state, &files, err));
 	for (size_t i = 0; i < files.count; i++) {
 		const struct pki_file *file = &files.items[i];

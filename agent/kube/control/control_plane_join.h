@@ -44,7 +44,13 @@ int control_plane_adopt(
 int control_plane_renew_look(const struct control_plane_config *config,
 	struct strlist *ret_changes, struct err *err) MUST_USE;
 
-/* Makes those anew. Errors: those of control_plane_write_pki(). */
+/* Succeeds when this control plane has what it needs to issue certificates. Reads only. Errors:
+ * E_TRUST with the cause. */
+int control_plane_can_renew(
+	const struct control_plane_config *config, struct err *err) MUST_USE;
+
+/* Makes those anew. On a control plane that runs, it requests the restart of the components that
+ * use them (kube/running/restart.h). Errors: those of control_plane_write_pki(). */
 int control_plane_renew(
 	const struct control_plane_config *config, struct err *err) MUST_USE;
 

@@ -1,27 +1,18 @@
 /* SPDX-License-Identifier: MIT */
-/* Renewing the certificates of a control plane at its next boot. kubeadm renews its own
- * only at an upgrade, and a cluster that has none for a year stops working. */
+/* Renews the certificate files of a control plane, at a boot or for kube/running/rotation.h. */
 #include <errno.h>
 
-#include "base/fs.h"
-#include "kube/control/bootstrap_record.h"
 #include "kube/control/control_plane_join.h"
-
-#define RECORD_MAX 8192U
+#include "kube/running/restart.h"
+#include "kube/etcd/local_etcd.h"
 
 /* Reads the CA's pin and the API server's names that were recorded when this machine
  * became a control plane. 1: there is no record. */
 static int read_record(struct control_plane *node, struct strlist *pins, struct err *err)
 {
-	static const char *const paths[] = {JOIN_RECORD_PATH, BOOTSTRAP_RECORD_PATH};
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = -ENOENT;
 
-	for (size_t i = 0; i < ARRAY_LEN(paths) && rc == -ENOENT; i++)
-		rc = fs_read(
-			node->config->env->target_fd, paths[i], RECORD_MAX, &text, err);
-	if (rc < 0)
-		return rc == -ENOENT ? 1 : rc;
+	TRY(join_record_read(node->config->env, &text, err));
 	if (claim_values(&text, "caCertHash", pins) < 0 ||
 		claim_values(&text, "apiName", &node->api_names) < 0)
 		return err_errno(err, ENOMEM, "read the record of this control plane");
@@ -59,6 +50,38 @@ int control_plane_renew_look(const struct control_plane_config *config,
 	return ret_changes->failed ? err_errno(err, ENOMEM, "check the certificates") : 0;
 }
 
+int control_plane_can_renew(const struct control_plane_config *config, struct err *err)
+{
+	struct control_plane node CLEANUP(control_plane_done) = {.config = config};
+	int rc = load_node(&node, err);
+
+	if (rc <= 0)
+		return rc;
+	return err_set(err, E_TRUST,
+		"this machine cannot renew its certificates, because a CA or its key in '/etc/kubernetes/pki' is missing, expired or not the cluster's: check the clock, and copy missing files from another control plane or from 'pki' in the site directory");
+}
+
+/* etcd loads its certificates at each handshake (cluster.md#reloading-certificates). */
+static int request_restarts(const struct control_plane *node, struct err *err)
+{
+	static const struct {
+		const char *prefix;
+		enum component component;
+	} users[] = {{"pki/apiserver", COMPONENT_API_SERVER},
+		{"pki/front-proxy-client", COMPONENT_API_SERVER},
+		{"controller-manager.conf", COMPONENT_CONTROLLER_MANAGER},
+		{"scheduler.conf", COMPONENT_SCHEDULER}};
+	struct pki_state state;
+
+	TRY(control_plane_examine(node, &state, err));
+	for (size_t i = 0; i < PKI_ENTRIES; i++)
+		for (size_t k = 0; state.reason[i] && k < ARRAY_LEN(users); k++)
+			if (str_has_prefix(pki_entry_name(i), users[k].prefix))
+				TRY(restart_request(
+					node->config->env, users[k].component, err));
+	return 0;
+}
+
 int control_plane_renew(const struct control_plane_config *config, struct err *err)
 {
 	struct control_plane node CLEANUP(control_plane_done) = {.config = config};
@@ -66,5 +89,7 @@ int control_plane_renew(const struct control_plane_config *config, struct err *e
 
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
+	if (local_etcd_may_run(config->env))
+		TRY(request_restarts(&node, err));
 	return control_plane_write_pki(&node, err);
 }

@@ -172,10 +172,9 @@ static int probe(struct server *server, struct err *err)
 	return api_get(client.api, "/readyz", NULL, err);
 }
 
-int self_host_ask_ready(struct env *env, struct err *err)
+int self_host_ask_ready(struct env *env, enum component component, struct err *err)
 {
-	struct server server CLEANUP(server_done) = {
-		env, COMPONENT_API_SERVER, .pod = NULL};
+	struct server server CLEANUP(server_done) = {env, component, .pod = NULL};
 
 	TRY(server_open(&server, err));
 	return probe(&server, err);

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "host/env.h"
 #include "kube/api/api.h"
+#include "kube/assets/manifests.h"
 
 #define SELF_HOST_TIMER "promenade-self-host.timer"
 
@@ -27,9 +28,10 @@ int self_host_restore(const struct env *env, struct err *err) MUST_USE;
 /* The same, and has them share their ports. Errors: those of manifest_read(). */
 int self_host_prepare(const struct env *env, struct err *err) MUST_USE;
 
-/* Succeeds when an API server of this machine, of either kind, is ready. Blocks up to 10 s. Errors:
- * those of api_get() and manifest_read(). */
-int self_host_ask_ready(struct env *env, struct err *err) MUST_USE;
+/* Succeeds when that server of this machine, of either kind, is ready; not for etcd. Blocks up to
+ * 10 s. Errors: those of api_get() and manifest_read(). */
+int self_host_ask_ready(
+	struct env *env, enum component component, struct err *err) MUST_USE;
 
 /* Succeeds when the Node name has no pod of the DaemonSets, as self_host_tend() brings about while an
  * upgrade is on trial. Blocks for a call. Errors: E_NOT_YET, those of api_each(). */

@@ -33,21 +33,25 @@ static int no_memory(struct err *err, const struct pki_row *row)
 	return err_errno(err, ENOMEM, "make '%s'", row->name);
 }
 
-/* A certificate with a new key for a row. */
+/* A certificate for a row. ret->key stays empty if the row keeps its key. */
 static int issue(const struct pki_spec *spec, const struct pki_row *row,
 	const struct pki_wanted *wanted, struct issued_pair *ret, struct err *err)
 {
 	const struct certificate_spec certificate = {
 		.common_name = wanted->common_name,
-		.organization = wanted->organization,
-		.server = row->server,
-		.client = row->client,
+		.organizations = &wanted->organizations,
+		.server = wanted->as_server,
+		.client = wanted->as_client,
 		.dns = &wanted->dns,
 		.addresses = &wanted->addresses,
 		.not_after = spec->now + PKI_VALID_S,
 	};
-	int rc = authority_issue(
-		&spec->authorities->all[row->signer], spec->keys, &certificate, ret, err);
+	const struct authority *ca = &spec->authorities->all[row->signer];
+	const struct certificate_issuer issuer = {
+		ca->certificate_pem.bytes, ca->certificate_pem.len, ca->key};
+	int rc = wanted->key ? certificate_issue(&certificate, wanted->key, &issuer,
+				       &ret->certificate, err)
+			     : authority_issue(ca, spec->keys, &certificate, ret, err);
 
 	return rc < 0 ? err_wrap(err, "make '%s'", row->name) : 0;
 }
@@ -78,7 +82,8 @@ static int make_leaf(const struct pki_spec *spec, const struct pki_row *row,
 	struct issued_pair pair CLEANUP(issued_pair_done) = {0};
 
 	TRY(issue(spec, row, wanted, &pair, err));
-	add_file(files, row->name, ".key", 0600, &pair.key);
+	if (pair.key.len)
+		add_file(files, row->name, ".key", 0600, &pair.key);
 	add_file(files, row->name, ".crt", 0644, &pair.certificate);
 	return 0;
 }
@@ -100,7 +105,7 @@ static int make_kubeconfig(const struct pki_spec *spec, const struct pki_row *ro
 	struct buf text CLEANUP(secret_done) = BUF_INIT;
 
 	TRY(issue(spec, row, wanted, &pair, err));
-	if (kubeconfig_write_user(&cluster, wanted->common_name, &pair, &text) < 0)
+	if (kubeconfig_write_user(&cluster, row->common_name, &pair, &text) < 0)
 		return no_memory(err, row);
 	add_file(files, row->name, "", 0600, &text);
 	return 0;

@@ -6,7 +6,8 @@
  * pki_examine() says which entries are good, and why the others are not; pki_make() makes
  * the files of those others, and the caller writes them. An entry is good when it parses,
  * is issued by this CA for this key, has the names that it must have, and does not expire
- * within PKI_RENEW_S.
+ * within PKI_RENEW_S. On a member of a cluster, a new certificate keeps the names, the subject and
+ * the usages of the one that it replaces.
  */
 #ifndef PROMENADE_KUBE_PKI_PKI_H
 #define PROMENADE_KUBE_PKI_PKI_H
@@ -21,13 +22,26 @@
 #include "kube/pki/authorities.h"
 #include "role/role.h"
 
-#define PKI_RENEW_S (30 * (int64_t)86400)
 /* kubeadm's CertificateValidityPeriod */
 #define PKI_VALID_S (365 * (int64_t)86400)
+/* A certificate begins with its CA (cluster.md#pki), so its own dates do not tell its age. */
+#define PKI_RENEW_S (PKI_VALID_S / 2)
+/* People are warned so long before a certificate expires, and before a CA does. */
+#define PKI_WARN_S (90 * (int64_t)86400)
+#define PKI_CA_WARN_S (365 * (int64_t)86400)
 /* Group of kubeadm's administrators; ClusterRoleBinding kubeadm:cluster-admins. */
 #define PKI_ADMIN_GROUP "kubeadm:cluster-admins"
 
-#define PKI_ENTRIES 16U
+#define PKI_ENTRIES 17U
+
+/* What a node that is already a control plane runs with. */
+struct pki_member {
+	int root_fd; /* of its current files */
+	char api_port[8];
+	struct strlist api_names, etcd_names; /* the hosts in its static pods */
+	/* Certificates that expire before this time are renewed early; 0: none. */
+	int64_t renew_before;
+};
 
 /* What the node's PKI depends on. All borrowed. */
 struct pki_spec {
@@ -47,6 +61,7 @@ struct pki_spec {
 	 * user name is bound (cluster.md#rbac). Clusters of older kubeadms have no such
 	 * binding. / */
 	const char *kubelet_client_group;
+	const struct pki_member *member; /* NULL: the node is not a control plane yet */
 };
 
 /* Why each entry must be made anew; NULL: it is good. Texts are static. */

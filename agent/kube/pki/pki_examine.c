@@ -17,7 +17,8 @@
 #define MISSING "it is missing"
 #define DAMAGED "it does not parse"
 #define OTHER_CA "it is of another CA"
-#define EXPIRES "it expires soon"
+#define EXPIRES "it expires in less than half a year"
+#define EARLY "an upgrade or the operator renews all certificates"
 #define OTHER_NAMES "its names are other ones"
 #define OTHER_KEY "its key is another one"
 #define OTHER_SERVER "it points at another API server"
@@ -56,8 +57,7 @@ static bool has_names(const struct certificate_info *info, const struct pki_row 
 	const struct pki_wanted *wanted)
 {
 	return strcmp(info->common_name, wanted->common_name) == 0 &&
-	       (!wanted->organization ||
-		       strlist_has(&info->organizations, wanted->organization)) &&
+	       has_all(&info->organizations, &wanted->organizations) &&
 	       has_all(&info->dns, &wanted->dns) &&
 	       has_all(&info->addresses, &wanted->addresses) &&
 	       (info->server || !row->server) && (info->client || !row->client);
@@ -65,16 +65,15 @@ static bool has_names(const struct certificate_info *info, const struct pki_row 
 
 /* A certificate that lasts as long as its CA does not count: a new one would end then,
  * too. */
-static bool expires_soon(const struct pki_spec *spec, const struct pki_row *row,
-	const struct certificate_info *info)
+static bool expires_before(const struct pki_spec *spec, const struct pki_row *row,
+	const struct certificate_info *info, int64_t limit)
 {
 	const struct buf *pem = &spec->authorities->all[row->signer].certificate_pem;
 	struct certificate_info ca CLEANUP(certificate_info_done) = {.ca = false};
-	int64_t least = row->kind == PKI_KUBELET_PEM ? KUBELET_LEFT_S : PKI_RENEW_S;
 
 	if (spec->now > info->not_after)
 		return true;
-	if (info->not_after - spec->now > least)
+	if (info->not_after > limit)
 		return false;
 	return certificate_read(pem->bytes, pem->len, "CA", &ca, NULL) < 0 ||
 	       ca.not_after > info->not_after;
@@ -89,14 +88,19 @@ static const char *check_pair(const struct pki_spec *spec, const struct pki_row 
 	const struct certificate_text ca = {pem->bytes, pem->len, "CA"};
 	struct certificate_info info CLEANUP(certificate_info_done) = {.ca = false};
 	struct key *key CLEANUP(key_free) = NULL;
+	const bool is_kubelet = row->kind == PKI_KUBELET_PEM;
 
 	if (certificate_read(text.pem, text.len, text.name, &info, NULL) < 0 ||
 		key_parse(key_text->bytes, key_text->len, text.name, &key, NULL) < 0)
 		return DAMAGED;
 	if (certificate_key_check(&text, key, NULL) < 0)
 		return OTHER_KEY;
-	if (expires_soon(spec, row, &info))
+	if (expires_before(spec, row, &info,
+		    spec->now + (is_kubelet ? KUBELET_LEFT_S : PKI_RENEW_S)))
 		return EXPIRES;
+	if (spec->member && !is_kubelet &&
+		expires_before(spec, row, &info, spec->member->renew_before))
+		return EARLY;
 	if (certificate_check_chain(&text, &ca, spec->now, NULL) < 0)
 		return OTHER_CA;
 	return has_names(&info, row, wanted) ? NULL : OTHER_NAMES;
@@ -160,6 +164,8 @@ static const char *examine_kubeconfig(const struct pki_spec *spec,
 	struct kubeconfig config CLEANUP(kubeconfig_done) = {.server = NULL};
 	const char *reason = read_kubeconfig(spec, row, wanted, root_fd, &config);
 
+	if (row->optional && (!spec->member || !config.certificate_pem.len))
+		return NULL;
 	return reason ? reason
 		      : check_pair(spec, row, wanted, &config.certificate_pem,
 				&config.key_pem);

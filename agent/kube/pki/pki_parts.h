@@ -31,7 +31,8 @@ struct pki_row {
 	bool for_kubelets; /* organization is the spec's kubelet_client_group */
 	bool server, client;
 	enum pki_names names;
-	bool local; /* a kubeconfig that names this node's own API server */
+	bool local;    /* a kubeconfig that names this node's own API server */
+	bool optional; /* renewed on a member that has it, and never created */
 };
 
 /* kubeadm's order. */
@@ -40,8 +41,9 @@ extern const struct pki_row pki_rows[PKI_ENTRIES];
 /* What a row's certificate and kubeconfig must say on one node. */
 struct pki_wanted {
 	char common_name[CERTIFICATE_NAME_MAX + 1];
-	const char *organization; /* borrowed, NULL: none */
-	struct strlist dns, addresses;
+	struct strlist organizations, dns, addresses;
+	bool as_server, as_client;
+	struct key *key;  /* that the certificate keeps; NULL: it gets a new one */
 	char server[320]; /* of a kubeconfig */
 };
 
@@ -52,5 +54,20 @@ int pki_wanted_of(const struct pki_spec *spec, const struct pki_row *row,
 
 /* Frees; takes one that is all zero. */
 void pki_wanted_done(struct pki_wanted *wanted);
+
+/* A row's certificate as it is on the disk. Begins as all zero. */
+struct pki_stored {
+	struct buf certificate, key; /* PEM; key is a secret, and empty for a CA */
+	struct certificate_info info;
+	char server[320]; /* of a kubeconfig */
+};
+
+/* Reads it from beneath root_fd. Returns false if the row has no certificate, or the file is
+ * missing or damaged. Caller pki_stored_done()s in both cases. */
+bool pki_stored_read(
+	int root_fd, const struct pki_row *row, struct pki_stored *ret) MUST_USE;
+
+/* Wipes and frees; takes one that is all zero. */
+void pki_stored_done(struct pki_stored *stored);
 
 #endif

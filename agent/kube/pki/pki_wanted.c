@@ -62,6 +62,12 @@ const struct pki_row pki_rows[PKI_ENTRIES] = {
 		.common_name = "kubernetes-admin",
 		.organization = PKI_ADMIN_GROUP,
 		.client = true},
+	{.name = "super-admin.conf",
+		.kind = PKI_KUBECONFIG,
+		.common_name = "kubernetes-super-admin",
+		.organization = "system:masters",
+		.client = true,
+		.optional = true},
 	{.name = "controller-manager.conf",
 		.kind = PKI_KUBECONFIG,
 		.common_name = "system:kube-controller-manager",
@@ -114,31 +120,18 @@ static void add_name_or_address(struct pki_wanted *wanted, const char *text)
 		add_unique(&wanted->dns, text);
 }
 
-/* The host of https://HOST:PORT, without the brackets of an IPv6 address. */
-static bool host_of(const char *endpoint, char *host, size_t size)
+static void add_names(struct pki_wanted *wanted, const struct strlist *names)
 {
-	const char *at = endpoint + strlen("https://");
-	size_t len;
-
-	if (!str_has_prefix(endpoint, "https://"))
-		return false;
-	if (*at == '[') {
-		at++;
-		len = strcspn(at, "]");
-		if (at[len] != ']')
-			return false;
-	} else {
-		len = strcspn(at, ":/");
-	}
-	return len > 0 && (size_t)snprintf(host, size, "%.*s", (int)len, at) < size;
+	for (size_t i = 0; names && i < names->count; i++)
+		add_name_or_address(wanted, names->items[i]);
 }
 
 static int add_api_names(
 	const struct pki_spec *spec, struct pki_wanted *wanted, struct err *err)
 {
-	char host[254];
+	char host[URL_HOST_SIZE];
 
-	if (!host_of(spec->endpoint, host, sizeof(host)))
+	if (!url_host(spec->endpoint, host))
 		return bad_spec(
 			err, "URL of an API server, https://HOST:PORT", spec->endpoint);
 	if (!add_address(&wanted->addresses, spec->service_address))
@@ -153,8 +146,8 @@ static int add_api_names(
 	add_name_or_address(wanted, host);
 	if (spec->virtual_address)
 		add_name_or_address(wanted, spec->virtual_address);
-	for (size_t i = 0; spec->api_names && i < spec->api_names->count; i++)
-		add_name_or_address(wanted, spec->api_names->items[i]);
+	add_names(wanted, spec->api_names);
+	add_names(wanted, spec->member ? &spec->member->api_names : NULL);
 	return 0;
 }
 
@@ -167,6 +160,7 @@ static int add_etcd_names(
 	add_unique(&wanted->addresses, "::1");
 	add_unique(&wanted->dns, spec->node);
 	add_unique(&wanted->dns, "localhost");
+	add_names(wanted, spec->member ? &spec->member->etcd_names : NULL);
 	return 0;
 }
 
@@ -174,17 +168,71 @@ static int add_etcd_names(
 static bool server_of(
 	const struct pki_spec *spec, const struct pki_row *row, char *ret, size_t size)
 {
+	const char *port = spec->member ? spec->member->api_port : URL_API_PORT;
 	char own[URL_SERVER_SIZE];
 
 	return str_copy(ret, size,
-		row->local ? url_of_server(spec->address, URL_API_PORT, own)
-			   : spec->endpoint);
+		row->local ? url_of_server(spec->address, port, own) : spec->endpoint);
+}
+
+/* True if a local kubeconfig reaches this node's API server by a host name or the loopback
+ * address. The operator has chosen that, and it stays valid when the node's address changes. */
+static bool is_chosen_server(const struct pki_spec *spec, const char *server)
+{
+	char host[URL_HOST_SIZE];
+	struct in_addr address;
+
+	if (strcmp(server, spec->endpoint) == 0 || !url_host(server, host))
+		return false;
+	if (strchr(host, ':'))
+		return strcmp(host, "::1") == 0;
+	return inet_pton(AF_INET, host, &address) != 1 || str_has_prefix(host, "127.");
+}
+
+/* Adds what the member's current certificate says, if this CA has issued it: clients verify its
+ * names, and RBAC bindings refer to its subject. It may have expired. */
+static void keep_current(
+	const struct pki_spec *spec, const struct pki_row *row, struct pki_wanted *wanted)
+{
+	const struct buf *ca = &spec->authorities->all[row->signer].certificate_pem;
+	struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
+	const struct certificate_info *info = &stored.info;
+
+	if ((row->kind != PKI_LEAF && row->kind != PKI_KUBECONFIG) ||
+		!pki_stored_read(spec->member->root_fd, row, &stored) ||
+		certificate_check_chain(
+			&(struct certificate_text){stored.certificate.bytes,
+				stored.certificate.len, row->name},
+			&(struct certificate_text){ca->bytes, ca->len, "CA"},
+			info->not_after < spec->now ? info->not_after : spec->now,
+			NULL) < 0)
+		return;
+	add_names(wanted, &info->dns);
+	add_names(wanted, &info->addresses);
+	if (*info->common_name) {
+		(void)str_copy(wanted->common_name, sizeof(wanted->common_name),
+			info->common_name);
+		strlist_done(&wanted->organizations);
+		for (size_t i = 0; i < info->organizations.count; i++)
+			strlist_add(&wanted->organizations, info->organizations.items[i]);
+	}
+	wanted->as_client |= info->client;
+	wanted->as_server |= info->server;
+	if (row->local && is_chosen_server(spec, stored.server))
+		(void)str_copy(wanted->server, sizeof(wanted->server), stored.server);
+	/* etcd reads both files at each handshake, and they cannot be replaced together. */
+	if (row->kind == PKI_LEAF)
+		IGNORE_RESULT(key_parse(
+			stored.key.bytes, stored.key.len, row->name, &wanted->key, NULL));
 }
 
 int pki_wanted_of(const struct pki_spec *spec, const struct pki_row *row,
 	struct pki_wanted *ret, struct err *err)
 {
-	struct pki_wanted wanted CLEANUP(pki_wanted_done) = {.server = ""};
+	struct pki_wanted wanted CLEANUP(pki_wanted_done) = {
+		.as_server = row->server, .as_client = row->client};
+	const char *organization =
+		row->for_kubelets ? spec->kubelet_client_group : row->organization;
 
 	if ((size_t)snprintf(wanted.common_name, sizeof(wanted.common_name), "%s%s",
 		    row->common_name ? row->common_name : "",
@@ -192,13 +240,15 @@ int pki_wanted_of(const struct pki_spec *spec, const struct pki_row *row,
 		return bad_spec(err, "Node name", spec->node);
 	if (!server_of(spec, row, wanted.server, sizeof(wanted.server)))
 		return bad_spec(err, "URL of an API server", spec->endpoint);
-	wanted.organization =
-		row->for_kubelets ? spec->kubelet_client_group : row->organization;
+	if (organization)
+		strlist_add(&wanted.organizations, organization);
 	if (row->names == PKI_NAMES_API)
 		TRY(add_api_names(spec, &wanted, err));
 	if (row->names == PKI_NAMES_ETCD)
 		TRY(add_etcd_names(spec, &wanted, err));
-	if (wanted.dns.failed || wanted.addresses.failed)
+	if (spec->member)
+		keep_current(spec, row, &wanted);
+	if (wanted.dns.failed || wanted.addresses.failed || wanted.organizations.failed)
 		return err_errno(err, ENOMEM, "make the node's certificates");
 	/* kubeadm sorts names, but not addresses (RemoveDuplicateAltNames). */
 	strlist_sort(&wanted.dns);
@@ -209,6 +259,8 @@ int pki_wanted_of(const struct pki_spec *spec, const struct pki_row *row,
 
 void pki_wanted_done(struct pki_wanted *wanted)
 {
+	key_free(&wanted->key);
+	strlist_done(&wanted->organizations);
 	strlist_done(&wanted->dns);
 	strlist_done(&wanted->addresses);
 }

@@ -20,6 +20,7 @@
 #include "kube/pki/kubeconfig.h"
 #include "crypto/secret.h"
 #include "steps/kube/cluster_parts.h"
+#include "steps/kube/expiry_report.h"
 #include "steps/kube/kubelet_parts.h"
 #include "steps/ops.h"
 
@@ -140,8 +141,12 @@ static int cluster_check(struct step_context *context, const struct step *step,
 		strlist_add(&ret->changes, step->reason);
 		return 0;
 	}
-	if (cluster_is_control_plane(&context->role->cluster))
-		return cluster_control_plane_check(context, ret, err);
+	if (cluster_is_control_plane(&context->role->cluster)) {
+		TRY(cluster_control_plane_check(context, ret, err));
+		if (!ret->changes.count)
+			expiry_warn(context->env, &ret->warnings);
+		return 0;
+	}
 	TRY(make_config(context, &config, address, err));
 	return check_worker(&config, step, ret, err);
 }

@@ -42,6 +42,12 @@ static bool is_only_member(const struct env *env)
 	return only;
 }
 
+/* A recovery leaves one member, and all others join again. */
+bool member_address_is_free(const struct env *env, const struct role *role)
+{
+	return is_only_member(env) || recover_is_due(env, role);
+}
+
 /* True when the role's endpoint is the new address, and the cluster's is still the old one. */
 static bool endpoint_follows(
 	const struct step_context *context, const struct member_address *address)
@@ -102,8 +108,7 @@ static void decide_move(const struct step_context *context, struct member_addres
 	const char *obstacle = NULL;
 	char rejoin[ERR_TEXT_MAX];
 
-	/* A recovery leaves one member, and all others join again. */
-	if (is_only_member(env) || recover_is_due(env, context->role)) {
+	if (member_address_is_free(env, context->role)) {
 		obstacle = find_obstacle(context, ret);
 	} else {
 		IGNORE_RESULT(snprintf(rejoin, sizeof(rejoin),

@@ -20,4 +20,7 @@ struct member_address {
 int member_address_find(const struct step_context *context, struct member_address *ret,
 	struct err *err) MUST_USE;
 
+/* True when no other etcd member depends on this control plane's address. Reads the target. */
+bool member_address_is_free(const struct env *env, const struct role *role) MUST_USE;
+
 #endif

@@ -23,6 +23,7 @@
 #include "steps/kube/cluster_parts.h"
 #include "steps/kube/kubelet_parts.h"
 #include "steps/kube/member_guard.h"
+#include "steps/kube/settings.h"
 
 #define API_SERVER_IMAGE "/kube-apiserver:v"
 
@@ -435,6 +436,7 @@ int version_choose(struct env *env, struct role *role, const struct buf *text,
 	cluster->leaves = leave_is_due(env, role);
 	if (cluster->action == ROLE_CLUSTER_NONE)
 		return 0;
+	TRY(settings_keep(env, role, err));
 	if (cluster->leaves || !find_member(env, role, &member))
 		return choose_for_newcomer(env, role, &member, err);
 	TRY(upgrade_read(env, &last, err));

@@ -1,0 +1,208 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""What a boot renews and keeps on the disk of a control plane, without Kubernetes. test_certificates.py has the rest.
+
+The tests run in a network and a mount namespace. Last line: N passed, N failed, N skipped."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import lab
+from aging import DAY, SIGNERS, Certificates
+from worker import TOP
+
+AGENT = TOP / "build/host/promenade-boot"  # its clock can be set: tests/fake/boot_seams.c
+ENDPOINT = "https://192.0.2.11:6443"
+API_POD = "etc/kubernetes/manifests/kube-apiserver.yaml"
+LOCAL_CONFIGS = ("kubelet.conf", "controller-manager.conf", "scheduler.conf")
+DOCUMENT = """version: "1.34.3"
+endpoint: {endpoint}
+timeouts: {{api: 2, etcd: 2}}
+defaults: {{node: {{swap: keep, pinAddress: false, engine: {{name: none}}, kubelet: {{binary: /usr/bin/kubelet}}}}}}
+machines:
+- {{name: cp1, role: control-plane, bootstrap: true, advertiseAddress: 192.0.2.11, match: {{serial: A1}}}}
+{more}
+"""
+
+
+class Disk(unittest.TestCase):
+    """Each test begins with the disk as a bootstrap leaves it."""
+
+    def setUp(self):
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="renewal."))
+        self.addCleanup(shutil.rmtree, self.folder)
+        self.root, self.out = self.folder / "root", self.folder / "out"
+        self.certificates = Certificates(self.root)
+        self.render()
+        pin = lab.ca_hash(self.out / "pki/ca.crt")
+        for path, text in {
+                "usr/lib/systemd/system/x.target": "", "usr/bin/kubelet": "", "etc/os-release": "ID=debian\n",
+                f"lib/modules/{os.uname().release}/modules.dep": "", "var/lib/etcd/member/wal/0.wal": "",
+                "var/lib/kubelet/config.yaml": (self.out / "review/kubelet-config.yaml").read_text(),
+                "etc/promenade/bootstrap": f"machine=A1\nnode=cp1\naddress=192.0.2.11\ncaCertHash={pin}\n"}.items():
+            (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+            (self.root / path).write_text(text)
+        shutil.copytree(self.out / "review/cp1/etc", self.root / "etc", dirs_exist_ok=True)
+        shutil.copytree(self.out / "pki", self.root / "etc/kubernetes/pki")
+        self.boot()
+
+    def agent(self, *words, day=0, status=0):
+        done = subprocess.run([AGENT, *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              env={**os.environ, "FAULT_EXE": "/bin/true", "BOOT_CLOCK": str(day * DAY)},
+                              text=True, timeout=60, check=False)
+        self.assertEqual(done.returncode, status, done.stdout)
+        self.assertNotIn("PRIVATE KEY", done.stdout)
+        return done.stdout
+
+    def render(self, endpoint=ENDPOINT, more=""):
+        (self.folder / "lab.yaml").write_text(DOCUMENT.format(endpoint=endpoint, more=more))
+        self.agent("render", "--cluster", self.folder / "lab.yaml", "--out", self.out)
+
+    def boot(self, **how):
+        return self.agent("apply", "--root", self.root, self.out / "roles/cp1.yaml", **how)
+
+    def command(self, *words, **how):
+        return self.agent(*words, "--root", self.root, **how)
+
+    def edit(self, path, old, new):
+        text = (self.root / path).read_text()
+        self.assertIn(old, text)
+        (self.root / path).write_text(text.replace(old, new))
+
+    def test_renews_from_half_of_the_life(self):
+        before = self.certificates.all()
+        self.boot(day=182)
+        self.assertEqual(self.certificates.all(), before)
+        self.boot(day=183)
+        self.assertEqual({self.certificates.days_left(name) for name in SIGNERS}, {183 + 365})
+
+    def test_renews_after_the_expiry(self):
+        self.boot(day=500)
+        self.assertEqual({self.certificates.days_left(name) for name in SIGNERS}, {500 + 365})
+        self.assertNotIn("expired", self.command("certificates", day=500))
+
+    def test_keeps_names_subjects_and_keys(self):
+        more = {"pki/apiserver": {"vpn.example.test", "*.example.test", "198.51.100.7"}, "pki/etcd/peer": {"etcd.example.test"}}
+        subjects = {"admin.conf": "/O=system:masters/O=auditors/CN=kubernetes-admin",
+                    "pki/apiserver-kubelet-client": "/O=system:masters/CN=kube-apiserver-kubelet-client"}
+        for seconds in (20 * DAY, -60):
+            for name in (*more, *subjects):
+                self.certificates.sign(name, seconds, more.get(name, ()), subjects.get(name))
+            names = {name: self.certificates.names(name) for name in more}
+            key = self.certificates.key("pki/etcd/peer")
+            self.boot()
+            self.assertEqual({self.certificates.days_left(name) for name in SIGNERS}, {365})
+            self.assertEqual({name: self.certificates.names(name) for name in more}, names)
+            self.assertEqual({name: self.certificates.subject(name) for name in subjects}, subjects)
+            self.assertEqual(self.certificates.key("pki/etcd/peer"), key)
+        self.assertNotIn("state=change", self.boot())
+
+    def test_lost_certificate_gets_the_names_of_the_pods(self):
+        self.edit(API_POD, "    - --allow-privileged", "    - --external-hostname=api.example.test\n    - --allow-privileged")
+        self.edit("etc/kubernetes/manifests/etcd.yaml", "--advertise-client-urls=", "--advertise-client-urls=https://[fd00::5]:2379,")
+        for name in ("apiserver", "etcd/server"):
+            (self.root / f"etc/kubernetes/pki/{name}.crt").unlink()
+        self.boot()
+        self.assertIn("api.example.test", self.certificates.names("pki/apiserver"))
+        self.assertIn("FD00:0:0:0:0:0:0:5", self.certificates.names("pki/etcd/server"))
+
+    def test_renews_the_super_admin_of_kubeadm(self):
+        self.assertFalse((self.root / "etc/kubernetes/super-admin.conf").exists())
+        shutil.copy(self.root / "etc/kubernetes/admin.conf", self.root / "etc/kubernetes/super-admin.conf")
+        self.certificates.sign("super-admin.conf", 9 * DAY, subject="/O=system:masters/CN=kubernetes-super-admin")
+        self.boot()
+        self.assertEqual(self.certificates.days_left("super-admin.conf"), 365)
+        self.assertEqual(self.certificates.subject("super-admin.conf"), "/O=system:masters/CN=kubernetes-super-admin")
+
+    def test_takeover_keeps_the_port(self):
+        self.edit(API_POD, "6443", "8443")
+        for name in (*LOCAL_CONFIGS, "admin.conf"):
+            self.edit(f"etc/kubernetes/{name}", ":6443", ":8443")
+        self.edit("etc/kubernetes/scheduler.conf", "192.0.2.11", "127.0.0.1")
+        shutil.rmtree(self.root / "etc/promenade")
+        self.render("https://192.0.2.11:8443")
+        self.edit("../out/roles/cp1.yaml", "action: bootstrap", "action: join")
+        for day in (0, 200):
+            self.boot(day=day)
+            self.assertEqual([self.certificates.server(name) for name in LOCAL_CONFIGS],
+                             ["https://192.0.2.11:8443", "https://192.0.2.11:8443", "https://127.0.0.1:8443"])
+        self.assertEqual(self.certificates.days_left("scheduler.conf"), 565)
+
+    def assert_warns_first(self, said, text):
+        self.assertRegex(said, f"step=settings state=warn .*{re.escape(text)}")
+        self.assertNotIn("state=begin", said[:said.index("step=settings state=warn")])
+
+    def test_keeps_the_networks(self):
+        names, pod = self.certificates.names("pki/apiserver"), (self.root / API_POD).read_text()
+        for key, value, running in (("serviceCIDR", "10.112.0.0/12", "10.96.0.0/12"), ("podCIDR", "10.32.0.0/12", "10.244.0.0/16"),
+                                    ("dnsDomain", "lab.internal", "cluster.local")):
+            self.render(more=f"networking: {{{key}: {value}}}")
+            self.assert_warns_first(self.boot(), f"networking.{key} stays {running} (not {value})")
+            (self.root / "etc/kubernetes/pki/apiserver.crt").unlink()
+            self.command("certificates", "renew")
+            self.assertEqual(self.certificates.names("pki/apiserver"), names)
+            self.assertEqual((self.root / API_POD).read_text(), pod)
+        self.render()
+        self.assertNotIn("step=settings", self.boot())
+
+    def test_keeps_the_endpoint(self):
+        names = self.certificates.names("pki/apiserver")
+        self.render("https://api.lab.internal:6443", "resolveEndpoint: true")
+        for _ in range(2):
+            self.assert_warns_first(self.boot(), f"the endpoint stays {ENDPOINT}")
+            self.assertEqual(self.certificates.server("admin.conf"), ENDPOINT)
+            self.assertEqual(self.certificates.names("pki/apiserver"), names | {"api.lab.internal"})
+            self.assertNotIn("a control plane", (self.root / "etc/hosts").read_text())
+
+    def test_kept_endpoint_still_resolves(self):
+        self.edit("etc/kubernetes/admin.conf", "192.0.2.11", "old.lab.internal")
+        self.render("https://old.lab.internal:6443", "resolveEndpoint: true")
+        self.boot()
+        for more in ("resolveEndpoint: true", "", ""):
+            self.render("https://new.lab.internal:6443", more)
+            self.assert_warns_first(self.boot(), "the endpoint stays https://old.lab.internal:6443")
+            self.assertIn("192.0.2.11\told.lab.internal\t", (self.root / "etc/hosts").read_text())
+
+    def test_status_shows_the_earliest_expiry(self):
+        self.certificates.sign("scheduler.conf", 200 * DAY + 60)
+        self.assertRegex(self.command("status"), r"valid .*'scheduler.conf' expires on \S+, in 200 day")
+        self.assertRegex(self.command("status", day=120), "warn .*'scheduler.conf' .* in 80 day.*certificates renew")
+        shown = json.loads(self.command("status", "--json", day=201))["certificates"]
+        self.assertEqual((shown["name"], shown["ca"], shown["state"]), ("scheduler.conf", False, "warn"))
+        self.assertIn("expired on", shown["message"])
+
+    def test_warns_a_year_before_a_ca_expires(self):
+        self.assertNotIn("CA certificate", self.boot(day=3280))
+        self.assertRegex(self.boot(day=3290), "state=warn .*the CA certificate 'pki/ca' expires on")
+        self.boot(day=3500)
+        self.assertNotIn("state=change", self.boot(day=3600))  # no certificate can outlive its CA
+        self.assertRegex(self.command("status", day=3600), "warn .*the CA certificate 'pki/ca'")
+
+    def test_says_why_it_cannot_renew(self):
+        (self.root / "etc/kubernetes/pki/etcd/ca.key").unlink()
+        before = self.certificates.all()
+        self.assertIn("a CA or its key", self.command("certificates", "renew", status=1))
+        self.assertRegex(self.command("etcd", "watch", day=300, status=1), "step=certificates state=failed .*a CA or its key")
+        self.assertEqual(self.certificates.all(), before)
+
+
+def main():
+    if "RENEWAL_NAMESPACE" not in os.environ:
+        os.execvpe("unshare", ["unshare", *(["--map-root-user"] if os.geteuid() else []), "--net", "--mount", sys.executable,
+                               *sys.argv], {**os.environ, "RENEWAL_NAMESPACE": "1"})
+    subprocess.run(["sh", "-ec", "ip link set lo up; mount -t tmpfs none /run; mount -t tmpfs none /sys/class;"
+                    "mkdir -p /sys/class/dmi/id /sys/class/net; echo A1 >/sys/class/dmi/id/product_serial"], check=True)
+    result = unittest.main(exit=False, verbosity=2).result
+    failed = len(result.failures) + len(result.errors)
+    print(f"{result.testsRun - failed} passed, {failed} failed, 0 skipped")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
