@@ -65,7 +65,7 @@ SRC_kube/control := \
 	control_plane_join_etcd control_plane_join_keys control_plane_renew join_record promote self_host \
 	survivors temporary temporary_child
 SRC_kube/running := \
-	processes restart rotation
+	leases processes restart rotation
 SRC_kube/upgrade := \
 	drain merge rules settle turn upgrade upgrade_check upgrade_objects
 SRC_kube/backup := \
@@ -105,10 +105,10 @@ SRC_serve := \
 	ask ask_explain certificates nodes page pxe rack rack_view screen seal_follow servers site \
 	site_artifacts site_boot site_link site_roles site_trust watch
 SRC_command := \
-	command_certificates command_check command_etcd command_first_boot command_network command_node \
-	command_parts command_promote command_render command_role command_seal command_self_host \
-	command_serve command_settle command_status command_update first_boot_notice main node service \
-	uplink
+	command_certificates command_check command_etcd command_first_boot command_leases command_network \
+	command_node command_parts command_promote command_render command_role command_seal \
+	command_self_host command_serve command_settle command_status command_update first_boot_notice main \
+	node service uplink
 FOLDERS := \
 	base formats role pid1 crypto model host host/module host/volume host/probe net net/ipv6 net/wire fetch \
 	fetch/unpack fetch/artifact check check/log check/nic kube/api kube/assets \

@@ -208,6 +208,7 @@ class Look:
         for name, node in self.nodes.items():
             asker.note(name, ready_words(node))
         self.look_at_pods(asker)
+        self.look_at_leases(asker)
         if not WORKER.ident and not self.not_ready():
             WORKER.start()  # not earlier: both would be starved
         # A node is Ready before flannel runs, and kubelet would try without pause to start pods that need it.
@@ -236,9 +237,18 @@ class Look:
             status = item.get("status", {})
             waits = [f"{c['name']}: {state['reason']}" for c in status.get("containerStatuses", [])
                      for state in c.get("state", {}).values() if state.get("reason")]
+            waits += [f"(restart {c['restartCount']} after exit status {state.get('exitCode')})"
+                      for c in status.get("containerStatuses", []) for state in c.get("lastState", {}).values()]
             ready = "ready" if condition(item).get("status") == "True" else "not ready"
             asker.note(f"pod {name} on {item['spec'].get('nodeName', 'no node')}",
                        " ".join([str(status.get("phase")), ready, *waits]))
+
+    def look_at_leases(self, asker):
+        """Who leads. A holder that has exited stops all controllers until its lease is released."""
+        leases = self.cluster.kubectl("get", "--raw", "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases")
+        for item in json.loads(leases)["items"]:
+            if item["metadata"]["name"].startswith("kube-"):
+                asker.note(f"lease {item['metadata']['name']}", item["spec"].get("holderIdentity") or "released")
 
     def look_at_service(self, asker):
         """Makes a server, its Service and a client on the worker, once; then what they say."""

@@ -44,6 +44,7 @@ static const struct command commands[] = {
 	{"etcd", command_etcd, NAME_AND_KEY, {"--root", "--ca"}},
 	{"certificates", command_certificates, MAY_HAVE_ROLE, {"--root", "--ca"}},
 	{"self-host", command_self_host, NAME_AND_KEY, {"--root", "--ca"}},
+	{"release-leases", command_release_leases, NO_ROLE, {"--root"}},
 	{"ready", command_ready, NO_ROLE, {"--root"}},
 	{"network", command_network, NAME_AND_KEY, {NULL}},
 };

@@ -11,6 +11,7 @@
 #include "base/fs.h"
 #include "fetch/fetch.h"
 #include "kube/backup/backup.h"
+#include "kube/running/leases.h"
 #include "kube/control/self_host.h"
 #include "steps/edit/trial.h"
 #include "steps/edit/unit_file.h"
@@ -72,6 +73,12 @@ static bool is_self_hosted(const struct role *role)
 	return has_etcd(role) && role->cluster.self_hosted;
 }
 
+/* The timer would not be faster than a shorter lease expires. */
+static bool has_long_leases(const struct role *role)
+{
+	return has_etcd(role) && role->cluster.leases.duration > 60;
+}
+
 /* At the first boot of an image systemd disables what the presets of Fedora, RHEL and others do
  * not name (systemd.preset(5)). */
 static void add_preset(const struct role *role, struct edits *ret)
@@ -86,6 +93,8 @@ static void add_preset(const struct role *role, struct edits *ret)
 		buf_add_str(&text, "enable " BACKUP_TIMER "\n");
 	if (is_self_hosted(role))
 		buf_add_str(&text, "enable " SELF_HOST_TIMER "\n");
+	if (has_long_leases(role))
+		buf_add_str(&text, "enable " LEASES_TIMER "\n");
 	if (node->engine != ROLE_ENGINE_NONE)
 		buf_printf(&text, "enable %s.service\n",
 			node->engine == ROLE_ENGINE_DOCKER ? "docker" : "containerd");
@@ -207,6 +216,35 @@ static const struct unit_text self_host_units[] = {
 		"started at each boot"},
 	{NULL, NULL, NULL}};
 
+/* The command fails for as long as the API server is starting, which is not the unit's fault. */
+static const struct unit_text lease_units[] = {
+	{UNIT_DIR "/promenade-leases.service",
+		"[Unit]\n"
+		"Description=Release the leader leases of components that have exited\n"
+		"Documentation=man:promenade(8)\n"
+		"\n"
+		"[Service]\n"
+		"Type=oneshot\n"
+		"ExecStart=-" AGENT_PATH " release-leases\n"
+		"SyslogLevel=notice\n"
+		"LogLevelMax=notice\n",
+		"releases leader leases"},
+	{UNIT_DIR "/" LEASES_TIMER,
+		"[Unit]\n"
+		"Description=Release the leader leases of components that have exited, twice a minute\n"
+		"\n"
+		"[Timer]\n"
+		"OnActiveSec=30\n"
+		"OnUnitInactiveSec=30\n"
+		"AccuracySec=1\n"
+		"\n"
+		"[Install]\n"
+		"WantedBy=timers.target\n",
+		"twice a minute"},
+	{UNIT_DIR "/timers.target.wants/" LEASES_TIMER, "../" LEASES_TIMER,
+		"started at each boot"},
+	{NULL, NULL, NULL}};
+
 /* Units that are not wanted are removed here, because step leftovers does not know them. */
 static void add_units(const struct env *env, const struct unit_text *units,
 	bool is_wanted, struct edits *ret)
@@ -234,6 +272,7 @@ static int agent_compute(struct step_context *context, struct edits *ret, struct
 	edits_add_file(ret, AGENT_PATH, &bytes, 0755, "the running agent");
 	add_unit(context, ret);
 	add_units(context->env, etcd_units, has_etcd(context->role), ret);
+	add_units(context->env, lease_units, has_long_leases(context->role), ret);
 	add_units(context->env, self_host_units, is_self_hosted(context->role), ret);
 	return 0;
 }

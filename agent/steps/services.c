@@ -13,6 +13,7 @@
 
 #include "base/fs.h"
 #include "kube/backup/backup.h"
+#include "kube/running/leases.h"
 #include "kube/control/self_host.h"
 #include "kube/images/image_archive.h"
 #include "kube/control/promote.h"
@@ -113,6 +114,8 @@ static int list_services(
 		add_running(ret, UPDATE_TIMER, NULL);
 	if (fs_exists(env->target_fd, "/etc/systemd/system/" BACKUP_TIMER))
 		add_service(ret, BACKUP_TIMER, NULL);
+	if (fs_exists(env->target_fd, "/etc/systemd/system/" LEASES_TIMER))
+		add_service(ret, LEASES_TIMER, NULL);
 	if (context->role->cluster.self_hosted)
 		add_service(ret, SELF_HOST_TIMER, NULL);
 	if (context->role->cluster.virtual_address.address)
