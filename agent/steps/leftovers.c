@@ -180,8 +180,10 @@ static int take_back(struct env *env, const struct made *made,
 			thing->path, at.saved);
 	else if (rc == 0 && !thing->shared)
 		strlist_printf(&ret->kept,
-			"the role no longer names '%s', which stays: it was changed since promenade made it; remove it if it is not needed",
-			thing->path);
+			"the role no longer names '%s', which stays: %s", thing->path,
+			strcmp(thing->sha256, "-") == 0
+				? "it replaced something of which promenade has no copy"
+				: "it was changed since promenade made it");
 	return 0;
 }
 
@@ -216,7 +218,8 @@ static int find_leftovers(
 	 * goes when it has the role's, which is the same text then. */
 	if (context->role->cluster.kept[0])
 		role[0] = '-';
-	ret->settled = !made.count || strcmp(made.settled, role) == 0;
+	ret->settled = !made.count || (strcmp(made.settled, role) == 0 &&
+					      !made_needs_migration(context->env, &made));
 	if (ret->settled)
 		return 0;
 	TRY(list_wanted(context, &wanted, err));

@@ -8,6 +8,9 @@
 #include <sys/stat.h>
 
 #include "base/fs.h"
+#include "steps/edit/original.h"
+
+#define V2_PREFIX "v2 "
 
 int made_add(struct made *made, const struct made_thing *thing)
 {
@@ -29,10 +32,12 @@ int made_add(struct made *made, const struct made_thing *thing)
 
 static int parse_line(struct made *made, char *line)
 {
-	struct made_thing thing = {.path = NULL};
+	struct made_thing thing = {.is_v2 = str_has_prefix(line, V2_PREFIX)};
 	char *plus;
 	int at = 0;
 
+	if (thing.is_v2)
+		line += strlen(V2_PREFIX);
 	if (sscanf(line, "%15s %64s %n", thing.step, thing.sha256, &at) != 2)
 		return 0;
 	plus = strchr(thing.step, '+');
@@ -115,6 +120,32 @@ int made_expect_parents(const struct env *env, struct made *made,
 	return 0;
 }
 
+static bool has_original(const struct env *env, const char *path, bool follow)
+{
+	struct original at;
+
+	return original_locate(env, path, follow, &at, NULL) == 0 &&
+	       fs_stat(env->target_fd, at.saved, false, &(struct stat){0}) == 0;
+}
+
+/* Every agent may see a line about an absent file: none deletes anything for it, and those that
+ * know of originals restore the OS's network configuration from it. */
+static bool needs_prefix(const struct env *env, const struct made_thing *thing)
+{
+	return strcmp(thing->sha256, MADE_ABSENT) != 0 &&
+	       (thing->shared || strcmp(thing->sha256, MADE_DIR) == 0 ||
+		       has_original(env, thing->path, false) ||
+		       has_original(env, thing->path, true));
+}
+
+bool made_needs_migration(const struct env *env, const struct made *made)
+{
+	for (size_t i = 0; i < made->count; i++)
+		if (!made->things[i].is_v2 && needs_prefix(env, &made->things[i]))
+			return true;
+	return false;
+}
+
 int made_write(const struct env *env, const struct made *made, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
@@ -122,10 +153,14 @@ int made_write(const struct env *env, const struct made *made, struct err *err)
 
 	if (!made->count)
 		return fs_remove(env->sys, env->target_fd, MADE_PATH, err);
-	for (size_t i = 0; i < made->count; i++)
-		buf_printf(&text, "%s%s %s %s\n", made->things[i].step,
-			made->things[i].shared ? "+" : "", made->things[i].sha256,
-			made->things[i].path);
+	for (size_t i = 0; i < made->count; i++) {
+		const struct made_thing *thing = &made->things[i];
+
+		buf_printf(&text, "%s%s%s %s %s\n",
+			thing->is_v2 || needs_prefix(env, thing) ? V2_PREFIX : "",
+			thing->step, thing->shared ? "+" : "", thing->sha256,
+			thing->path);
+	}
 	if (made->settled[0])
 		buf_printf(&text, "settled %s\n", made->settled);
 	if (text.failed)

@@ -10,6 +10,10 @@
  *	STEP absent PATH    there shall be nothing
  *	STEP dir PATH       a directory: goes when it is empty
  *	settled SHA256      last line: only what the role with this digest names is left
+ *
+ * The first agents that read this record know nothing of originals (steps/edit/original.h): they
+ * delete any file that a line names with its digest. Lines about directories, shared files and
+ * files that replaced one of the OS therefore begin with "v2 ", which makes older agents skip them.
  */
 #ifndef PROMENADE_STEPS_MADE_H
 #define PROMENADE_STEPS_MADE_H
@@ -27,6 +31,7 @@
 struct made_thing {
 	char step[16];
 	bool shared; /* no step lists it at every boot */
+	bool is_v2;  /* its line was read with the prefix "v2 " */
 	char sha256[65];
 	char *path;
 };
@@ -63,6 +68,9 @@ int made_expect(const struct env *env, struct made *made,
  * the target. Errors: -ENOMEM. */
 int made_expect_parents(const struct env *env, struct made *made,
 	const struct made_thing *thing, const char *path) MUST_USE;
+
+/* True when a line was read without the prefix "v2 " and needs it. Reads the target. */
+bool made_needs_migration(const struct env *env, const struct made *made) MUST_USE;
 
 /* Writes the record, durably; an empty one is removed. Errors: errno. */
 int made_write(const struct env *env, const struct made *made, struct err *err) MUST_USE;

@@ -134,9 +134,25 @@ def run(binary, case, work):
     moved = [path for path in after if again.get(path) != after[path]]
     if moved or again.keys() != after.keys():
         bad.append(f"second run touched {moved or again.keys() ^ after.keys()}")
+    bad += check_record(argv, target, pristine)
     by_hand = snapshot(case / "changed").keys()
     bad += take_back(binary, work, pristine, by_hand)
     return first.stdout + "\n" + changes(before, after), bad
+
+
+def check_record(argv, target, pristine):
+    """The first agents delete any file that a line "WORD SHA256 PATH" of the record names, so no file of the OS
+    has such a line. Step leftovers converts a record without prefixes, as their successors wrote it."""
+    record = target / "etc/promenade/made"
+    text = record.read_text() if record.exists() else ""
+    bad = [f"an earlier agent would delete {path}" for path in re.findall(r"(?m)^\S+ [0-9a-f]{64} (/.*)$", text)
+           if path in pristine and "promenade" not in path]
+    if "leftovers" in argv and "v2 " in text:
+        record.write_text(re.sub(r"(?m)^v2 ", "", text))
+        subprocess.run(argv, stdout=subprocess.DEVNULL, timeout=60, check=True)
+        if record.read_text() != text:
+            bad.append("a record without prefixes is not converted:\n" + record.read_text())
+    return bad
 
 
 def identity(seen, path):
