@@ -83,7 +83,7 @@ static int exchange_json(struct api *api, struct call *call, const json_t *body,
 	char where[220];
 
 	if (body) {
-		text = json_dumps(body, JSON_COMPACT);
+		text = api_json_dump(body);
 		if (!text)
 			return err_errno(err, ENOMEM, "write JSON");
 		call->body = text;
@@ -202,7 +202,7 @@ int api_get_version(struct api *api, char version[API_VERSION_SIZE], struct err 
 	json_t *json CLEANUP(json_done) = NULL;
 
 	TRY(caller_run(api->caller, &call, &answer, err));
-	json = json_loadb(buf_text(&answer), answer.len, JSON_REJECT_DUPLICATES, NULL);
+	json = api_json_load(&answer, NULL);
 	(void)str_copy(version, API_VERSION_SIZE, json_text_at(json, "gitVersion"));
 	str_make_printable(version);
 	return 0;

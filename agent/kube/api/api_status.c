@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "crypto/secret.h"
 #include "formats/json.h"
 
 /* Of a server's words; the rest of an err's text is the URL and what to do. */
@@ -14,12 +15,39 @@
 /* Causes that are added to a message that lacks them. */
 #define CAUSES_MAX 4
 
+/* Both have the same length, so that one replaces the other in place. */
+#define NUL_ESCAPED "\\u0000"
+#define NUL_STAND_IN "\xef\xb7\x90\xef\xb7\x91"
+#define NUL_LEN (sizeof(NUL_ESCAPED) - 1)
+
+json_t *api_json_load(const struct buf *body, json_error_t *why)
+{
+	struct buf copy CLEANUP(secret_done) = BUF_INIT;
+
+	if (!strstr(buf_text(body), NUL_ESCAPED) ||
+		secret_add(&copy, body->bytes, body->len) < 0)
+		return json_loadb(buf_text(body), body->len, JSON_REJECT_DUPLICATES, why);
+	/* The character after a backslash is skipped, because it may be an escaped backslash. */
+	for (char *at = copy.bytes; (at = strchr(at, '\\')) && at[1]; at += 2)
+		if (strncmp(at, NUL_ESCAPED, NUL_LEN) == 0)
+			memcpy(at, NUL_STAND_IN, NUL_LEN);
+	return json_loadb(copy.bytes, copy.len, JSON_REJECT_DUPLICATES, why);
+}
+
+char *api_json_dump(const json_t *value)
+{
+	char *text = json_dumps(value, JSON_COMPACT);
+
+	for (char *at = text; at && (at = strstr(at, NUL_STAND_IN));)
+		memcpy(at, NUL_ESCAPED, NUL_LEN);
+	return text;
+}
+
 int api_json_parse(
 	const char *where, const struct buf *body, json_t **ret, struct err *err)
 {
 	json_error_t why;
-	json_t *json CLEANUP(json_done) =
-		json_loadb(buf_text(body), body->len, JSON_REJECT_DUPLICATES, &why);
+	json_t *json CLEANUP(json_done) = api_json_load(body, &why);
 	const char *kind = json_text_at(json, "kind");
 
 	if (!json) {
@@ -137,8 +165,7 @@ int api_status_error(
 	const char *where, long status, const struct buf *body, struct err *err)
 {
 	struct answer_code row = {status, status >= 500 ? E_NOT_YET : E_HTTP, ""};
-	json_t *answer CLEANUP(json_done) =
-		json_loadb(buf_text(body), body->len, JSON_REJECT_DUPLICATES, NULL);
+	json_t *answer CLEANUP(json_done) = api_json_load(body, NULL);
 	struct words words;
 
 	for (size_t i = 0; i < ARRAY_LEN(codes); i++)

@@ -11,6 +11,15 @@
 #include "base/err.h"
 #include "base/str.h"
 
+/* Parses any JSON that an API server has sent; NULL with the reason in why, which may be NULL.
+ * A NUL in a string or key becomes the noncharacters U+FDD0 U+FDD1, so that it never shortens a
+ * C string. Caller json_decref()s. */
+json_t *api_json_load(const struct buf *body, json_error_t *why) MUST_USE;
+
+/* The JSON text of a request, with the NULs that api_json_load() has replaced. Caller frees.
+ * NULL: no memory. */
+char *api_json_dump(const json_t *value) MUST_USE;
+
 /* An answer of status 2xx: a JSON object with apiVersion and kind, and no Status that
  * says Failure. Duplicate keys and more than 2048 levels are refused. where is for
  * messages. Caller json_decref()s. Errors: E_FORMAT. */
