@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "formats/json.h"
 #include "kube/assets/blueprint.h"
@@ -31,6 +32,14 @@ void kubelet_config_restore_fraction(json_t *config)
 			json_object_set_new(config, key, json_real(strtod(text, NULL))));
 }
 
+bool kubelet_config_has_own_resolver(const json_t *config)
+{
+	const char *path = json_string_value(json_object_get(config, "resolvConf"));
+
+	return path && strcmp(path, "/etc/resolv.conf") != 0 &&
+	       strcmp(path, KUBELET_RESOLVED_CONF) != 0;
+}
+
 static int localize(
 	json_t *config, unsigned int minor, const struct kubelet_config_local *local)
 {
@@ -46,9 +55,13 @@ static int localize(
 		TRY(json_object_set_new(config, "failSwapOn", json_false()));
 	/* /etc/resolv.conf names systemd-resolved's address on the host's loopback, where
 	 * CoreDNS in its pod would ask itself. */
-	if (local->systemd_resolved)
-		TRY(json_object_set_new(config, "resolvConf",
-			json_string("/run/systemd/resolve/resolv.conf")));
+	if (local->systemd_resolved && !kubelet_config_has_own_resolver(config))
+		TRY(json_object_set_new(
+			config, "resolvConf", json_string(KUBELET_RESOLVED_CONF)));
+	/* An older ConfigMap has the value of the first control plane. */
+	if (!local->systemd_resolved && !local->links_to_resolved &&
+		strcmp(json_text_at(config, "resolvConf"), KUBELET_RESOLVED_CONF) == 0)
+		IGNORE_RESULT(json_object_del(config, "resolvConf"));
 	return 0;
 }
 

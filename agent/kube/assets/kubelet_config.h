@@ -21,12 +21,16 @@
 int kubelet_config_base(
 	const struct cluster_params *params, json_t **ret, struct err *err) MUST_USE;
 
+/* The upstream name servers of systemd-resolved. The file exists only where that runs. */
+#define KUBELET_RESOLVED_CONF "/run/systemd/resolve/resolv.conf"
+
 /* What differs from machine to machine. Texts are borrowed. */
 struct kubelet_config_local {
 	const char *runtime_endpoint; /* unix:///run/containerd/containerd.sock */
 	bool cgroupfs;                /* the engine's driver is not systemd */
 	bool systemd_resolved;        /* the OS resolves by systemd-resolved */
-	bool swap;                    /* swap stays on: failSwapOn false */
+	bool links_to_resolved; /* /etc/resolv.conf does: it may run without being enabled */
+	bool swap;              /* swap stays on: failSwapOn false */
 };
 
 /* kubeadm's upgrades and resets read from this file which engine a node has: since 1.34,
@@ -61,6 +65,17 @@ enum kubelet_config_rule {
  * KubeletConfiguration, for the reason in err. Errors: errno of reading, -ENOMEM. */
 int kubelet_config_merge(int dirfd, const char *path, enum kubelet_config_rule rule,
 	struct buf *ret, struct err *err) MUST_USE;
+
+/* True when the resolvConf of config is an operator's choice: neither kubelet's default nor
+ * KUBELET_RESOLVED_CONF. */
+bool kubelet_config_has_own_resolver(const json_t *config) MUST_USE;
+
+/* 1 when the file at path beneath dirfd names KUBELET_RESOLVED_CONF on a machine without
+ * systemd-resolved, so that kubelet starts no pod: ret, which was empty, is then its text without
+ * that key. Otherwise 0, also for a file that cannot be read. Errors: -ENOMEM. */
+int kubelet_config_repair(int dirfd, const char *path,
+	const struct kubelet_config_local *local, struct buf *ret,
+	struct err *err) MUST_USE;
 
 /* The reader of YAML makes texts of numbers with a fraction, and kubelet has one such key. */
 void kubelet_config_restore_fraction(json_t *config);

@@ -11,8 +11,6 @@
 #include "kube/assets/kubelet_config.h"
 #include "kube/assets/yaml.h"
 
-#define RESOLVED_CONF "/run/systemd/resolve/resolv.conf"
-
 /* What the role or the engine says (role.md#node). The rest are defaults of kubeadm. */
 static bool is_of_role(const char *key)
 {
@@ -51,7 +49,7 @@ static void drop_stale(json_t *config, const json_t *ours, enum kubelet_config_r
 {
 	const char *resolv = json_string_value(json_object_get(config, "resolvConf"));
 
-	if (resolv && strcmp(resolv, RESOLVED_CONF) == 0 &&
+	if (resolv && strcmp(resolv, KUBELET_RESOLVED_CONF) == 0 &&
 		!json_object_get(ours, "resolvConf"))
 		IGNORE_RESULT(json_object_del(config, "resolvConf"));
 	if (rule == KUBELET_CONFIG_OF_CLUSTER)
@@ -165,6 +163,9 @@ int kubelet_config_merge(int dirfd, const char *path, enum kubelet_config_rule r
 			err, E_FORMAT, "read '%s': it is no KubeletConfiguration", path));
 		return 1;
 	}
+	if (kubelet_config_has_own_resolver(found) &&
+		!kubelet_config_has_own_resolver(ours))
+		IGNORE_RESULT(json_object_del(ours, "resolvConf"));
 	merged = json_deep_copy(found);
 	if (merged)
 		drop_stale(merged, ours, rule);
@@ -172,4 +173,22 @@ int kubelet_config_merge(int dirfd, const char *path, enum kubelet_config_rule r
 		write_checked(buf_text(&text), found, merged, ret) < 0)
 		return err_errno(err, ENOMEM, "merge '%s'", path);
 	return 0;
+}
+
+int kubelet_config_repair(int dirfd, const char *path,
+	const struct kubelet_config_local *local, struct buf *ret, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	json_t *found CLEANUP(json_done) = NULL, *repaired CLEANUP(json_done) = NULL;
+
+	if (local->systemd_resolved || local->links_to_resolved ||
+		fs_read(dirfd, path, FS_TEXT_MAX, &text, NULL) < 0 ||
+		yaml_read(buf_text(&text), text.len, path, &found, NULL) < 0 ||
+		strcmp(json_text_at(found, "resolvConf"), KUBELET_RESOLVED_CONF) != 0)
+		return 0;
+	repaired = json_deep_copy(found);
+	if (json_object_del(repaired, "resolvConf") < 0 ||
+		write_checked(buf_text(&text), found, repaired, ret) < 0)
+		return err_errno(err, ENOMEM, "repair '%s'", path);
+	return 1;
 }

@@ -17,6 +17,5 @@ clusterDomain: ${dnsDomain}
 healthzBindAddress: 127.0.0.1
 healthzPort: 10248
 kind: KubeletConfiguration
-resolvConf: {$if: systemdResolved, $value: /run/systemd/resolve/resolv.conf}
 rotateCertificates: true
 staticPodPath: /etc/kubernetes/manifests
