@@ -7,7 +7,7 @@ SRC_formats := \
 	boot_menu compression cpio daemon_json fstab gpt host_replace json json_text line_undo timeline toml \
 	toml_scan url version
 SRC_role := \
-	cluster_document role role_address role_check role_decode role_keys role_mistake \
+	cluster_document cluster_review role role_address role_check role_decode role_keys role_mistake \
 	role_network role_scalar role_slip role_tree role_value role_value_k8s
 SRC_pid1 := \
 	console init rescue switch_root

@@ -14,6 +14,7 @@
 #include "crypto/secret.h"
 #include "command/command.h"
 #include "command/command_parts.h"
+#include "role/cluster_review.h"
 
 #define KEY_BYTES_MAX (64U * 1024U)
 
@@ -75,6 +76,19 @@ static int make_out(struct work *work, const char *path, struct err *err)
 	return work->out_fd < 0 ? err_errno(err, errno, "open directory '%s'", path) : 0;
 }
 
+/* Where there are CAs there may be a cluster, whose roles must still be rendered. */
+static int review(const struct work *work, struct err *err)
+{
+	struct strlist warnings CLEANUP(strlist_done) = STRLIST_INIT;
+
+	if (work->out_fd < 0 || !fs_exists(work->out_fd, "pki"))
+		TRY(review_cluster_ranges(&work->document, err));
+	TRY(review_cluster(&work->document, NULL, &warnings, err));
+	for (size_t i = 0; i < warnings.count; i++)
+		(void)fprintf(stderr, "promenade: warning: %s\n", warnings.items[i]);
+	return 0;
+}
+
 static int render_cluster(
 	struct work *work, const struct options *options, struct err *err)
 {
@@ -88,6 +102,7 @@ static int render_cluster(
 	if (options->key)
 		TRY(read_signing_key(work, options->key, err));
 	TRY(open_out(work, options->out, err));
+	TRY(review(work, err));
 	input.out_fd = work->out_fd;
 	input.signing_key = work->signing_key;
 	TRY(render_make(&input, &work->files, err));

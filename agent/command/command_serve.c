@@ -13,6 +13,7 @@
 #include "command/command_parts.h"
 #include "command/command_role.h"
 #include "crypto/secret.h"
+#include "role/cluster_review.h"
 #include "serve/page.h"
 #include "serve/watch.h"
 
@@ -44,6 +45,21 @@ static void work_done(struct work *work)
 	env_done(&work->env);
 }
 
+/* site_set_document() has chosen the first control plane by now, and found the link. */
+static int warn(const struct site *site, bool is_dry, struct err *err)
+{
+	struct strlist warnings CLEANUP(strlist_done) = STRLIST_INIT;
+	char address[ADDRESS_TEXT_MAX], subnet[ADDRESS_TEXT_MAX + 4];
+
+	address_format(&site->link.address, address);
+	(void)snprintf(
+		subnet, sizeof(subnet), "%s/%u", address, site->link.address.prefix_len);
+	TRY(review_cluster(&site->document, is_dry ? NULL : subnet, &warnings, err));
+	for (size_t i = 0; i < warnings.count; i++)
+		screen_say(site->screen, "warning: %s", warnings.items[i]);
+	return 0;
+}
+
 static int read_document_as(
 	struct site *site, const char *name, bool is_dry, struct err *err)
 {
@@ -55,12 +71,17 @@ static int read_document_as(
 	if (stat(site->path, &status) == 0)
 		site->changed = status.st_ctim;
 	TRY(command_read_path(name, ROLE_BYTES_MAX, &text, err));
-	if (cluster_document_parse(
-		    buf_text(&text), text.len, &document, &mistakes, err) == 0)
-		return site_set_document(site, &document, is_dry, err);
-	if (name != site->path)
-		command_print_mistakes(name, &mistakes, err);
-	return err->code;
+	if (cluster_document_parse(buf_text(&text), text.len, &document, &mistakes, err) <
+		0) {
+		if (name != site->path)
+			command_print_mistakes(name, &mistakes, err);
+		return err->code;
+	}
+	/* Where there are CAs there may be a cluster, which must still be served. */
+	if (is_dry || site->fd < 0 || !fs_exists(site->fd, "pki"))
+		TRY(review_cluster_ranges(&document, err));
+	TRY(site_set_document(site, &document, is_dry, err));
+	return warn(site, is_dry, err);
 }
 
 /* While the machines are shown, the first mistake is in the error. */

@@ -101,6 +101,7 @@ static int parse(const char *bytes, size_t len, struct cluster_document *ret,
 		(ret->endpoint || !tree_child(ret->tree.root, "endpoint")))
 		role_check_resolvable(tree_child(ret->tree.root, "resolveEndpoint"),
 			ret->endpoint, mistakes);
+	role_check_single_stack(tree_child(ret->tree.root, "networking"), mistakes);
 	role_check_leases(
 		tree_child(ret->tree.root, "leases"), &ret->shared.leases, mistakes);
 	return mistakes->count ? -E_ROLE : 0;

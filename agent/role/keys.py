@@ -475,8 +475,12 @@ ROLE = [
         the node's address (see `node.pinAddress`). Where nothing tells it, a new control plane needs this key. It
         stays the same for the life of the control plane."""),
     Key("cluster.networking", map_with("role_networking"), "networking", "Networks of the cluster."),
-    Key("cluster.networking.podCIDR", CIDR.default("10.244.0.0/16"), "pod_cidr", "Subnet of the pods."),
-    Key("cluster.networking.serviceCIDR", CIDR.default("10.96.0.0/12"), "service_cidr", "Subnet of the Services."),
+    Key("cluster.networking.podCIDR", CIDR.default("10.244.0.0/16"), "pod_cidr", """
+        Subnet of the pods. Each node gets a /24 of it, or with IPv6 a /64. It must be /24 or larger, or with IPv6 from
+        /48 to /64. Dual stack is not supported."""),
+    Key("cluster.networking.serviceCIDR", CIDR.default("10.96.0.0/12"), "service_cidr", """
+        Subnet of the Services: /27 or larger, or with IPv6 from /64 to /123. Before Kubernetes 1.34 the largest is /12,
+        or with IPv6 /108. Dual stack is not supported."""),
     Key("cluster.networking.dnsDomain", DNS_NAME.default("cluster.local"), "dns_domain", "DNS domain of the Services."),
     Key("cluster.images", map_with("role_images"), "images", """
         Container images of the control plane and the add-ons.
@@ -517,7 +521,8 @@ ROLE = [
     Key("cluster.update.atOnce", number(1, 1000).default(1), "at_once", """
         How many workers may have a turn at the same time. A control plane always has it alone."""),
     Key("cluster.update.drainSeconds", number(0, 86400).default(300), "drain_seconds", """
-        How long the pods may take to leave; then the machine stays as it runs. With 0 it reboots without a drain,
+        How long the pods may take to leave; then the machine stays as it runs. Before it evicts any pod, it waits up to
+        the same time for PodDisruptionBudgets to allow all evictions. With 0 it reboots without a drain,
         whatever PodDisruptionBudgets say."""),
     Key("cluster.update.fleetLock", URL, "fleet_lock", """
         A FleetLock server that gives the turns, in the place of `atOnce`. Default: a ConfigMap of the cluster."""),

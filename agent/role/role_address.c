@@ -92,6 +92,8 @@ const char *value_cidr(const char *text)
 	char address[64];
 	uint64_t bits;
 
+	if (strchr(text, ',') && strchr(text, '.') && strchr(text, ':'))
+		return "one subnet (dual stack is not supported)";
 	if (!slash || (size_t)(slash - text) >= sizeof(address))
 		return wanted;
 	memcpy(address, text, (size_t)(slash - text));

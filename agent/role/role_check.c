@@ -393,6 +393,20 @@ void role_check_leases(const struct tree_node *node, const struct role_leases *l
 			"'leases': renewDeadlineSeconds must be greater than 1.2 times retryPeriodSeconds");
 }
 
+void role_check_single_stack(
+	const struct tree_node *networking, struct role_mistakes *mistakes)
+{
+	for (const struct tree_node *node = networking && networking->kind == TREE_MAP
+						    ? networking->first
+						    : NULL;
+		node; node = node->next)
+		if (node->kind == TREE_LIST && node->count > 1 &&
+			str_has_suffix(node->key, "CIDR"))
+			role_mistake_add(mistakes, node->key_place,
+				"'%s': dual stack is not supported, so choose IPv4 or IPv6",
+				role_show(node->key).text);
+}
+
 void role_check_resolvable(const struct tree_node *node, const char *endpoint,
 	struct role_mistakes *mistakes)
 {
@@ -492,6 +506,7 @@ static void check_cluster(const struct checker *checker)
 
 	role_check_leases(
 		find(checker, "cluster.leases"), &cluster->leases, checker->mistakes);
+	role_check_single_stack(find(checker, "cluster.networking"), checker->mistakes);
 	if (says(checker, "node.engine.name", "docker"))
 		forbid(checker, "cluster.archives",
 			"only with containerd: docker does not serve images to kubelet");

@@ -1,0 +1,390 @@
+/* SPDX-License-Identifier: MIT */
+#include "role/cluster_review.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#define IN_CLUSTER_FILE "networking"
+#define IN_ROLE "cluster.networking"
+#define HOST_SIZE 256
+
+/* Consecutive addresses: a subnet, a DHCP range or a single address. */
+struct span {
+	unsigned int bits; /* of an address: 32 or 128; 0: the text is no address */
+	unsigned int prefix;
+	unsigned char first[16], last[16];
+};
+
+/* The pod range or the Service range. */
+struct range {
+	const char *key, *text;
+	struct span span;
+	bool is_reported; /* one overlap with the nodes is enough to report */
+};
+
+struct review {
+	const char *section; /* the path of the map with the ranges */
+	struct range pods, services;
+	struct strlist *warnings;
+};
+
+/* Takes ADDRESS, ADDRESS/PREFIX and FIRST-LAST. */
+static struct span span_of(const char *text)
+{
+	const int family = strchr(text, ':') ? AF_INET6 : AF_INET;
+	const size_t len = strcspn(text, "/-");
+	struct span span = {.bits = family == AF_INET6 ? 128 : 32};
+	char address[64];
+	uint64_t prefix = span.bits;
+
+	(void)snprintf(address, sizeof(address), "%.*s", (int)len, text);
+	if (inet_pton(family, address, span.first) != 1 ||
+		(text[len] == '/' && !str_to_u64(text + len + 1, span.bits, &prefix)))
+		return (struct span){.bits = 0};
+	memcpy(span.last, span.first, sizeof(span.last));
+	if (text[len] == '-' && inet_pton(family, text + len + 1, span.last) != 1)
+		return (struct span){.bits = 0};
+	span.prefix = (unsigned int)prefix;
+	for (unsigned int i = span.prefix; i < span.bits; i++) {
+		span.first[i / 8] &= (unsigned char)~(0x80U >> i % 8);
+		span.last[i / 8] |= (unsigned char)(0x80U >> i % 8);
+	}
+	return span;
+}
+
+static bool overlap(struct span one, struct span other)
+{
+	return one.bits && one.bits == other.bits &&
+	       memcmp(one.first, other.last, sizeof(one.first)) <= 0 &&
+	       memcmp(other.first, one.last, sizeof(one.first)) <= 0;
+}
+
+/* The defaults of kube-controller-manager's --node-cidr-mask-size. */
+static unsigned int node_prefix(struct span pods)
+{
+	return pods.bits == 32 ? 24 : 64;
+}
+
+static struct review review_of(const struct role_networking *networking,
+	const char *section, struct strlist *warnings)
+{
+	const char *pods = networking->pod_cidr ? networking->pod_cidr : "";
+	const char *services = networking->service_cidr ? networking->service_cidr : "";
+
+	return (struct review){section, {"podCIDR", pods, span_of(pods), false},
+		{"serviceCIDR", services, span_of(services), false}, warnings};
+}
+
+static int check_size(const struct review *review, const struct range *range,
+	unsigned int shortest, unsigned int longest, const char *result, struct err *err)
+{
+	const bool is_small = range->span.prefix > longest;
+
+	if (!range->span.bits || (!is_small && range->span.prefix >= shortest))
+		return 0;
+	return err_set(err, E_ROLE, "'%s.%s' %s is too %s: %s; use a /%u or a %s range",
+		review->section, range->key, range->text, is_small ? "small" : "large",
+		result, is_small ? longest : shortest, is_small ? "larger" : "smaller");
+}
+
+/*
+ * The limits in Kubernetes' source:
+ * - pkg/controller/nodeipam: the pod range holds at least one node's subnet, and with IPv6 at most
+ *   2^16 of them (clusterSubnetMaxDiff);
+ * - cmd/kube-apiserver/app/options/validation.go: at most 2^20 Service addresses (maxCIDRBits),
+ *   until the feature gate DisableAllocatorDualWrite became the default in 1.34;
+ * - pkg/registry/core/service/ipallocator: since then at most an IPv6 /64.
+ * The smallest Service range is that of params_finish().
+ */
+static int check_sizes(const struct review *review, const char *version, struct err *err)
+{
+	const struct span pods = review->pods.span, services = review->services.span;
+	const bool has_bitmap = version && strverscmp(version, "1.34") < 0;
+
+	TRY(check_size(review, &review->pods, pods.bits == 32 ? 0 : 48, node_prefix(pods),
+		pods.bits == 32
+			? "kube-controller-manager gives each node a /24, and would exit"
+			: "kube-controller-manager gives each node a /64 out of at most 65536, and would exit",
+		err));
+	TRY(check_size(review, &review->services, 0, services.bits - 5,
+		"it must have at least 32 addresses", err));
+	return check_size(review, &review->services,
+		has_bitmap            ? services.bits - 20
+		: services.bits == 32 ? 0
+				      : 64,
+		services.bits,
+		has_bitmap ? "kube-apiserver before 1.34 would exit"
+			   : "kube-apiserver could not allocate addresses from it",
+		err);
+}
+
+int review_cluster_ranges(const struct cluster_document *document, struct err *err)
+{
+	const struct review review =
+		review_of(&document->shared.networking, IN_CLUSTER_FILE, NULL);
+
+	return document->version ? check_sizes(&review, document->version, err) : 0;
+}
+
+int review_role_ranges(const struct role *role, struct err *err)
+{
+	const struct review review = review_of(&role->cluster.networking, IN_ROLE, NULL);
+
+	return check_sizes(&review, role->cluster.version, err);
+}
+
+static void compare_ranges(const struct review *review)
+{
+	const struct range *pods = &review->pods, *services = &review->services;
+
+	if (overlap(pods->span, services->span))
+		strlist_printf(review->warnings,
+			"'%s.podCIDR' %s overlaps '%s.serviceCIDR' %s: change one of them before the cluster is created",
+			review->section, pods->text, review->section, services->text);
+	if (pods->span.bits != services->span.bits)
+		strlist_printf(review->warnings,
+			"'%s.podCIDR' %s and '%s.serviceCIDR' %s are of different IP families, so pods cannot reach Services: dual stack is not supported; use one family for both",
+			review->section, pods->text, review->section, services->text);
+}
+
+/* text, which may be NULL, names addresses outside the cluster's ranges. what says where it is
+ * from, and machine, which may be NULL, whose it is. */
+static void compare_nodes(
+	struct review *review, const char *text, const char *what, const char *machine)
+{
+	struct range *const ranges[] = {&review->pods, &review->services};
+
+	for (size_t i = 0; text && i < ARRAY_LEN(ranges); i++) {
+		if (ranges[i]->is_reported || !overlap(ranges[i]->span, span_of(text)))
+			continue;
+		ranges[i]->is_reported = true;
+		strlist_printf(review->warnings,
+			"'%s.%s' %s overlaps the nodes' network (%s, %s%s%s), so traffic to these addresses can be misrouted: set '%s.%s' to an unused range before the cluster is created",
+			review->section, ranges[i]->key, ranges[i]->text, text, what,
+			machine ? " of " : "", machine ? machine : "", review->section,
+			ranges[i]->key);
+	}
+}
+
+static void compare_list(
+	struct review *review, const struct strlist *texts, const char *what)
+{
+	for (size_t i = 0; i < texts->count; i++)
+		compare_nodes(review, texts->items[i], what, NULL);
+}
+
+/* The host of https://HOST:PORT, without brackets; "" for NULL. */
+static const char *host_of(const char *url, char ret[HOST_SIZE])
+{
+	const char *host = url ? url + strlen("https://") : "";
+	const bool is_ipv6 = *host == '[';
+
+	(void)snprintf(ret, HOST_SIZE, "%.*s",
+		(int)strcspn(host + is_ipv6, is_ipv6 ? "]" : ":"), host + is_ipv6);
+	return ret;
+}
+
+static void compare_endpoints(
+	struct review *review, const char *endpoint, const struct strlist *others)
+{
+	char host[HOST_SIZE];
+
+	compare_nodes(review, host_of(endpoint, host), "'endpoint'", NULL);
+	for (size_t i = 0; i < others->count; i++)
+		compare_nodes(
+			review, host_of(others->items[i], host), "'endpoints'", NULL);
+}
+
+static const struct tree_node *first_of(const struct tree_node *node)
+{
+	return node ? node->first : NULL;
+}
+
+/* Appends the static addresses of all links in the map `network` of parent. An address may be a
+ * map, with its options below it. */
+static void list_static(const struct tree_node *parent, struct strlist *ret)
+{
+	for (const struct tree_node *kind = first_of(tree_child(parent, "network")); kind;
+		kind = kind->next)
+		for (const struct tree_node *link = kind->first; link; link = link->next)
+			for (const struct tree_node *item =
+					first_of(tree_child(link, "addresses"));
+				item; item = item->next) {
+				const char *text =
+					item->first ? item->first->key : item->text;
+
+				if (text && span_of(text).bits)
+					strlist_add(ret, text);
+			}
+}
+
+static void compare_static(
+	struct review *review, const struct tree_node *parent, const char *machine)
+{
+	struct strlist addresses CLEANUP(strlist_done) = STRLIST_INIT;
+
+	list_static(parent, &addresses);
+	for (size_t i = 0; i < addresses.count; i++)
+		compare_nodes(review, addresses.items[i], "'network'", machine);
+	review->warnings->failed |= addresses.failed;
+}
+
+static const struct tree_node *first_machine(const struct cluster_document *document)
+{
+	return first_of(tree_child(document->tree.root, "machines"));
+}
+
+static void compare_site(
+	struct review *review, const struct cluster_document *document, const char *link)
+{
+	const struct cluster_serve *serve = &document->serve;
+	const struct tree_node *node = first_machine(document);
+
+	for (size_t i = 0; i < document->machine_count; i++, node = node->next) {
+		const struct cluster_machine *machine = &document->machines[i];
+
+		compare_nodes(review, machine->advertise_address, "'advertiseAddress'",
+			machine->name);
+		compare_static(review, node, machine->name);
+	}
+	compare_static(review, tree_child(document->tree.root, "defaults"), "'defaults'");
+	compare_nodes(review, document->shared.virtual_address.address,
+		"'virtualAddress'", NULL);
+	compare_endpoints(review, document->endpoint, &document->endpoints);
+	compare_nodes(review, serve->range, "'serve.dhcp.range'", NULL);
+	compare_nodes(review, serve->router, "'serve.dhcp.router'", NULL);
+	compare_list(review, &serve->relayed, "'serve.dhcp.relayed'");
+	compare_nodes(review, serve->address, "'serve.address'", NULL);
+	compare_nodes(review, link, "the boot server's link", NULL);
+}
+
+/* A leave with a pin may name another cluster. */
+static bool is_member(const struct cluster_machine *machine)
+{
+	return !machine->own.cluster.leave.present ||
+	       machine->own.cluster.leave.ca_cert_hash;
+}
+
+static void check_capacity(const struct review *review, size_t nodes)
+{
+	const struct range *pods = &review->pods;
+	const unsigned int share = node_prefix(pods->span);
+	unsigned int needed = share;
+
+	while (nodes > (size_t)1 << (share - needed))
+		needed--;
+	if (pods->span.prefix > needed && pods->span.prefix <= share)
+		strlist_printf(review->warnings,
+			"'networking.podCIDR' %s has room for %u of the %zu machines, because each node gets a /%u; the others cannot run pods: use a /%u or a larger range before the cluster is created",
+			pods->text, 1U << (share - pods->span.prefix), nodes, share,
+			needed);
+}
+
+/* True when host is an address or the name of the machine at node. */
+static bool is_host_of(const char *host, const struct cluster_machine *machine,
+	const struct tree_node *node)
+{
+	struct strlist addresses CLEANUP(strlist_done) = STRLIST_INIT;
+	const size_t len = strlen(machine->name);
+	bool found = strncasecmp(host, machine->name, len) == 0 &&
+		     (!host[len] || host[len] == '.');
+
+	if (machine->advertise_address)
+		strlist_add(&addresses, machine->advertise_address);
+	list_static(node, &addresses);
+	for (size_t i = 0; i < addresses.count && !found; i++) {
+		*strchrnul(addresses.items[i], '/') = '\0';
+		found = overlap(span_of(host), span_of(addresses.items[i]));
+	}
+	return found;
+}
+
+/* Without 'endpoint', `serve` takes the address of the machine that bootstraps. */
+static void check_endpoint(const struct cluster_document *document, size_t control_planes,
+	struct strlist *ret)
+{
+	const struct tree_node *node = first_machine(document);
+	char host[HOST_SIZE];
+
+	(void)host_of(document->endpoint, host);
+	for (size_t i = 0; i < document->machine_count; i++, node = node->next) {
+		const struct cluster_machine *machine = &document->machines[i];
+
+		if (machine->role != ROLE_NODE_CONTROL_PLANE ||
+			!(document->endpoint ? is_host_of(host, machine, node)
+					     : machine->bootstrap))
+			continue;
+		strlist_printf(ret,
+			"all %zu control planes are behind the address of %s, so the workers lose the API server when that machine is down: set 'endpoint' to %s",
+			control_planes, machine->name,
+			document->shared.virtual_address.address
+				? "the address in 'virtualAddress'"
+				: "a load balancer, to a 'virtualAddress', or to a name with 'resolveEndpoint'");
+		return;
+	}
+}
+
+int review_cluster(const struct cluster_document *document, const char *link,
+	struct strlist *ret, struct err *err)
+{
+	struct review review =
+		review_of(&document->shared.networking, IN_CLUSTER_FILE, ret);
+	const struct cluster_machine *first = document->machines;
+	size_t nodes = 0, control_planes = 0;
+	struct err refusal = ERR_INIT;
+
+	if (!document->version)
+		return 0;
+	for (size_t i = 0; i < document->machine_count; i++) {
+		const struct cluster_machine *machine = &document->machines[i];
+
+		nodes += is_member(machine);
+		control_planes +=
+			is_member(machine) && machine->role == ROLE_NODE_CONTROL_PLANE;
+	}
+	if (review_cluster_ranges(document, &refusal) < 0)
+		strlist_add(ret, refusal.text);
+	check_capacity(&review, nodes);
+	compare_ranges(&review);
+	compare_site(&review, document, link);
+	if (control_planes && first->role == ROLE_NODE_WORKER && is_member(first) &&
+		!tree_child(first_machine(document), "role"))
+		strlist_printf(ret,
+			"%s, the first machine, becomes a worker, because it has no 'role' and another machine is a control plane: give it 'role: control-plane' or 'role: worker'",
+			first->name);
+	if (control_planes && control_planes % 2 == 0)
+		strlist_printf(ret,
+			"%zu control planes are an even number: etcd needs %zu of them for its quorum, and tolerates no more failures than with %zu; give an odd number of machines 'role: control-plane'",
+			control_planes, control_planes / 2 + 1, control_planes - 1);
+	if (control_planes > 1 && !document->resolve_endpoint)
+		check_endpoint(document, control_planes, ret);
+	return ret->failed ? err_errno(err, ENOMEM, "review the cluster file") : 0;
+}
+
+/* The ranges in a role that joins may be defaults, and not those of its cluster. */
+int review_role(const struct role *role, const struct buf *text, struct strlist *ret,
+	struct err *err)
+{
+	const struct role_cluster *cluster = &role->cluster;
+	struct review review = review_of(&cluster->networking, IN_ROLE, ret);
+	struct role_mistakes mistakes = {.count = 0};
+	struct tree tree CLEANUP(tree_done) = {NULL, NULL};
+
+	if (tree_read(buf_text(text), text->len, &(struct tree_format){.noun = "a role"},
+		    &tree, &mistakes) < 0)
+		return err_errno(err, ENOMEM, "review the role");
+	if (cluster->action != ROLE_CLUSTER_BOOTSTRAP &&
+		!tree_child(tree_child(tree.root, "cluster"), "networking"))
+		return 0;
+	compare_ranges(&review);
+	compare_nodes(&review, cluster->advertise_address, "'advertiseAddress'", NULL);
+	compare_static(&review, tree.root, NULL);
+	compare_nodes(
+		&review, cluster->virtual_address.address, "'virtualAddress'", NULL);
+	compare_endpoints(&review, cluster->endpoint, &cluster->endpoints);
+	compare_list(&review, &cluster->control_planes, "'controlPlanes'");
+	return ret->failed ? err_errno(err, ENOMEM, "review the role") : 0;
+}
