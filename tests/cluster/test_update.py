@@ -10,7 +10,10 @@ import json
 import signal
 import subprocess
 import threading
+import time
 import uuid
+
+import yaml
 
 import fleet
 from fleet import KUBELET, until
@@ -19,6 +22,15 @@ NOTE, REBOOTS = "etc/promenade/turn", "reboot the machine yourself"
 MAPS = "/api/v1/namespaces/kube-system/configmaps/"
 LOCK, PODS = MAPS + "promenade-turns", "/api/v1/namespaces/default/pods"
 BUDGETS = "/apis/policy/v1/namespaces/default/poddisruptionbudgets"
+KUBELET_CONFIG = "var/lib/kubelet/config.yaml"
+
+
+def enable_resolved(machine):
+    unit = "usr/lib/systemd/system/systemd-resolved.service"
+    wants = machine.root / "etc/systemd/system/sysinit.target.wants"
+    wants.mkdir(parents=True)
+    (machine.root / unit).write_text("[Service]\n")
+    (wants / "systemd-resolved.service").symlink_to(f"/{unit}")
 
 
 class FleetLock(http.server.BaseHTTPRequestHandler):
@@ -50,6 +62,7 @@ class UpdateCase(fleet.FleetCase):
     def setUpClass(cls):
         cls.fleet = fleet.Fleet(*cls.MACHINES)
         cls.addClassCleanup(cls.fleet.close)
+        enable_resolved(cls.fleet.machines["cp1"])
         for name, machine in cls.fleet.machines.items():
             machine.role["cluster"]["update"] = {"generation": 0}
             machine.role.update(serial=5, report={"url": cls.fleet.provision.serve("/events", "")})
@@ -106,11 +119,11 @@ class UpdateCase(fleet.FleetCase):
         events = map(json.loads, self.fleet.provision.posted)
         return [e for e in events if e["node"]["hostname"] == machine.name and text in e["description"]]
 
-    def pod(self, name, phase="Running", grace=0, **metadata):
+    def pod(self, name, phase="Running", grace=0, node="w1", **metadata):
         until("the namespace has its account", lambda: self.fleet.request(
             "GET", "/api/v1/namespaces/default/serviceaccounts/default")[0] == 200)
         self.fleet.api("POST", PODS, {"metadata": {"name": name, "labels": {"app": name}, **metadata}, "spec": {
-            "nodeName": "w1", "terminationGracePeriodSeconds": grace, "containers": [{"name": "a", "image": "a"}]}})
+            "nodeName": node, "terminationGracePeriodSeconds": grace, "containers": [{"name": "a", "image": "a"}]}})
         self.addCleanup(self.fleet.request, "DELETE", f"{PODS}/{name}?gracePeriodSeconds=0")
         self.fleet.api("PATCH", f"{PODS}/{name}/status", {"status": {
             "phase": phase, "conditions": [{"type": "Ready", "status": "True"}]}})
@@ -167,9 +180,10 @@ class Turns(UpdateCase):
             "GET", system + "?labelSelector=k8s-app%3Dkube-proxy")["items"] if '"w1"' in json.dumps(pod["spec"]["affinity"])])[0]
         api("POST", f"{system}/{proxy}/binding", {"metadata": {"name": proxy}, "target": {"name": "w1"}})
         with self.rolled(w1, drainSeconds=3):
-            self.assertRegex(w1.run("update", status=3), "not drained after 3 s.*pods/db/eviction.*429.*budget keep-db needs 1")
+            self.assertRegex(w1.run("update", status=3),
+                             "not drained after 3 s, and no pod was evicted.*pods/db/eviction.*429.*budget keep-db needs 1")
             self.is_free(w1)
-            self.assertEqual(pods() & {"db", "web"}, {"db"})
+            self.assertEqual(pods() & {"db", "web"}, {"db", "web"})
             api("DELETE", BUDGETS + "/keep-db")
             self.pod("slow", grace=600)
             self.assertIn("pod default/slow has not ended", w1.run("update", status=3))
@@ -177,6 +191,66 @@ class Turns(UpdateCase):
             self.assertIn(REBOOTS, w1.run("update"))
             self.assertTrue(self.is_cordoned(w1))
             self.assertEqual(pods() & {"db", "done", "static", proxy}, {"done", "static", proxy})
+
+    def budget(self, name, app, healthy, **spec):
+        self.fleet.api("POST", BUDGETS, {"metadata": {"name": name}, "spec": {"selector": {"matchLabels": {"app": app}}, **spec}})
+        self.addCleanup(self.fleet.request, "DELETE", f"{BUDGETS}/{name}")
+        until("the budget counts", lambda: self.fleet.api("GET", f"{BUDGETS}/{name}")["status"]["currentHealthy"] == healthy)
+
+    def running(self):
+        return {pod["metadata"]["name"] for pod in self.fleet.api("GET", PODS)["items"]
+                if "deletionTimestamp" not in pod["metadata"]}
+
+    def test_3_budget_allows_one_at_a_time(self):
+        """The pod without a budget stays until the last one with a budget has gone. It has a NUL in its JSON."""
+        self.cp1.run("update")
+        self.pod("app", annotations={"note": "a\0b"})
+        for name in ("db0", "db1"):
+            self.pod(name, labels={"app": "db"})
+        self.budget("one", "db", 2, minAvailable=1)
+        with self.rolled(self.w1, drainSeconds=60):
+            update = self.w1.begin("update")
+            until("the first eviction", lambda: "db0" not in self.running())
+            time.sleep(2.5)
+            self.assertEqual(self.running(), {"app", "db1"})
+            self.pod("db2", labels={"app": "db"}, node="w2")
+            self.assertIn(REBOOTS, self.w1.finish(update))
+            self.assertEqual(self.running(), {"db2"})
+
+    def test_3_blocked_drain_evicts_nothing(self):
+        """Neither for a pod under two budgets, nor for an unready pod whose budget is not met."""
+        self.cp1.run("update")
+        for name in ("app", "db"):
+            self.pod(name)
+        self.budget("first", "db", 1, minAvailable=0)
+        self.budget("second", "db", 1, minAvailable=1)
+        with self.rolled(self.w1, drainSeconds=1):
+            self.assertRegex(self.w1.run("update", status=3), "no pod was evicted.*more than one PodDisruptionBudget")
+            self.fleet.api("DELETE", BUDGETS + "/first")
+            self.fleet.api("PATCH", PODS + "/db/status", {"status": {"conditions": [{"type": "Ready", "status": "False"}]}})
+            until("the budget counts", lambda: not self.fleet.api("GET", BUDGETS + "/second")["status"]["currentHealthy"])
+            self.assertRegex(self.w1.run("update", status=3), "no pod was evicted.*budget second needs 1")
+            self.assertEqual(self.running(), {"app", "db"})
+            self.is_free(self.w1)
+            self.fleet.api("PATCH", BUDGETS + "/second", {"spec": {"unhealthyPodEvictionPolicy": "AlwaysAllow"}})
+            self.roll(self.w1, drainSeconds=30)
+            self.assertIn(REBOOTS, self.w1.run("update"))
+
+    def test_3_resolver_is_each_nodes_own(self):
+        w2, resolved = self.w2, "/run/systemd/resolve/resolv.conf"
+        shared = self.fleet.api("GET", MAPS + "kubelet-config")["data"]["kubelet"]
+        self.assertIn(resolved, self.cp1.read(KUBELET_CONFIG))
+        self.assertNotIn("resolvConf", shared)
+        self.addCleanup(self.fleet.api, "PATCH", MAPS + "kubelet-config", {"data": {"kubelet": shared}})
+        for in_cluster, has_resolved, wanted in (("/etc/own", False, "/etc/own"), ("/etc/own", True, "/etc/own"),
+                                                 ("/etc/resolv.conf", True, resolved), (resolved, False, None)):
+            with self.subTest(in_cluster=in_cluster, has_resolved=has_resolved):
+                self.fleet.api("PATCH", MAPS + "kubelet-config", {"data": {"kubelet": f"{shared}resolvConf: {in_cluster}\n"}})
+                w2.new_disk()
+                if has_resolved:
+                    enable_resolved(w2)
+                w2.boot()
+                self.assertEqual(yaml.safe_load(w2.read(KUBELET_CONFIG)).get("resolvConf"), wanted)
 
     def test_3_change_during_the_drain(self):
         w1, api = self.w1, self.fleet.api

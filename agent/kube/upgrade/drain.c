@@ -13,18 +13,19 @@
 
 struct drain {
 	struct api *api;
-	/* The UIDs of the pods of the first whole list. One that tolerates the cordon may come
+	json_t *pods; /* that must still leave, each with its metadata alone */
+	/* The UIDs of the pods that passed the dry run. One that tolerates the cordon may come
 	 * back under another, and would be evicted for ever. */
-	struct strlist pods;
-	bool is_listed;
-	size_t left;
+	struct strlist uids;
+	bool has_begun;
 	struct err
 		why; /* one of them is left; a refusal says more than a pod that ends */
 };
 
 static void drain_done(struct drain *drain)
 {
-	strlist_done(&drain->pods);
+	json_done(&drain->pods);
+	strlist_done(&drain->uids);
 }
 
 static int try_cordon(struct api *api, const char *path, bool cordons, struct err *err)
@@ -92,48 +93,132 @@ static bool stays(const json_t *pod)
 		       "kubernetes.io/config.mirror");
 }
 
-/* The answer to an eviction that a budget forbids is 429, and names the budget. */
-static int evict(struct api *api, const char *space, const char *name, struct err *err)
+static const char *metadata_text(const json_t *pod, const char *key)
 {
+	return json_text_at(json_object_get(pod, "metadata"), key);
+}
+
+/* The answer to an eviction that a budget forbids is 429, and names the budget. A pod that is
+ * already terminating or gone needs no eviction. */
+static int evict(struct drain *drain, const json_t *pod, bool is_dry_run, struct err *err)
+{
+	const char *space = metadata_text(pod, "namespace"),
+		   *name = metadata_text(pod, "name");
 	json_t *eviction CLEANUP(json_done) =
 		json_pack("{s:s, s:s, s:{s:s, s:s}}", "apiVersion", "policy/v1", "kind",
 			"Eviction", "metadata", "namespace", space, "name", name);
 	char path[400];
+	int rc;
 
+	if (*metadata_text(pod, "deletionTimestamp"))
+		return 0;
 	if (!eviction)
 		return err_errno(err, ENOMEM, "evict a pod");
-	(void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods/%s/eviction",
-		space, name);
-	return api_post(api, path, eviction, NULL, err);
+	(void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods/%s/eviction%s",
+		space, name, is_dry_run ? "?dryRun=All" : "");
+	rc = api_post(drain->api, path, eviction, NULL, err);
+	return rc == -E_NOT_FOUND ? 0 : rc;
 }
 
-static int visit_pod(void *context, const json_t *pod, struct err *err)
+static int collect_pod(void *context, const json_t *pod, struct err *err)
 {
 	struct drain *drain = context;
-	const json_t *metadata = json_object_get(pod, "metadata");
-	const char *space = json_text_at(metadata, "namespace"),
-		   *name = json_text_at(metadata, "name"),
-		   *uid = json_text_at(metadata, "uid");
-	struct err why = ERR_INIT;
+	json_t *metadata = json_object_get(pod, "metadata");
 
-	if (stays(pod) || (drain->is_listed && !strlist_has(&drain->pods, uid)))
+	if (stays(pod) || (drain->has_begun &&
+				  !strlist_has(&drain->uids, metadata_text(pod, "uid"))))
 		return 0;
-	if (!drain->is_listed && strlist_add(&drain->pods, uid) < 0)
+	if (json_array_append_new(drain->pods, json_pack("{s:O}", "metadata", metadata)) <
+		0)
 		return err_errno(err, ENOMEM, "list the node's pods");
-	if (!json_object_get(metadata, "deletionTimestamp") &&
-		evict(drain->api, space, name, &why) < 0)
-		drain->why = why;
-	else if (!drain->left)
-		(void)err_set(
-			&drain->why, E_NOT_YET, "pod %s/%s has not ended", space, name);
-	drain->left++;
 	return 0;
+}
+
+/* Some admission webhooks refuse an eviction and then move the pod themselves, which a dry run
+ * does not trigger. Only the message tells their 429 from a budget's. */
+static bool is_of_webhook(const struct err *refusal)
+{
+	return strstr(refusal->text, "admission webhook") != NULL;
+}
+
+/* Begins the drain if a dry run shows that every pod can be evicted. */
+static int try_begin(struct drain *drain, struct err *err)
+{
+	json_t *pod;
+	size_t i;
+
+	json_array_foreach(drain->pods, i, pod)
+	{
+		struct err why = ERR_INIT;
+
+		if (evict(drain, pod, true, &why) < 0 && !is_of_webhook(&why)) {
+			*err = why;
+			return why.code;
+		}
+	}
+	json_array_foreach(drain->pods, i, pod)
+	{
+		if (strlist_add(&drain->uids, metadata_text(pod, "uid")) < 0)
+			return err_errno(err, ENOMEM, "list the node's pods");
+	}
+	drain->has_begun = true;
+	return 0;
+}
+
+/* A node may not read budgets, but pods under one budget have a namespace and, as a rule, a
+ * label in common. */
+static bool may_share_budget(const struct drain *drain, const json_t *pod)
+{
+	json_t *labels = json_object_get(json_object_get(pod, "metadata"), "labels"),
+	       *other, *value;
+	const char *key;
+	size_t i;
+
+	json_array_foreach(drain->pods, i, other)
+	{
+		if (other == pod || strcmp(metadata_text(other, "namespace"),
+					    metadata_text(pod, "namespace")) != 0)
+			continue;
+		json_object_foreach(
+			json_object_get(json_object_get(other, "metadata"), "labels"),
+			key, value)
+		{
+			if (json_equal(value, json_object_get(labels, key)))
+				return true;
+		}
+	}
+	return false;
+}
+
+/* Dry runs do not use up a budget, so they all pass where it allows one eviction at a time. Pods
+ * that may share a budget therefore go first, and the others stay while a budget refuses one. */
+static void evict_pods(struct drain *drain)
+{
+	const json_t *first = json_array_get(drain->pods, 0);
+	bool is_blocked = false;
+	json_t *pod;
+	size_t i;
+
+	(void)err_set(&drain->why, E_NOT_YET, "pod %s/%s has not ended",
+		metadata_text(first, "namespace"), metadata_text(first, "name"));
+	for (int shares = 1; shares >= 0 && !is_blocked; shares--) {
+		json_array_foreach(drain->pods, i, pod)
+		{
+			struct err why = ERR_INIT;
+
+			if (may_share_budget(drain, pod) != shares ||
+				evict(drain, pod, false, &why) == 0)
+				continue;
+			drain->why = why;
+			is_blocked |= !is_of_webhook(&why);
+		}
+	}
 }
 
 int drain_node(struct env *env, struct api *api, const char *name, unsigned int seconds,
 	struct err *err)
 {
-	struct drain drain CLEANUP(drain_done) = {.api = api};
+	struct drain drain CLEANUP(drain_done) = {.api = api, .pods = json_array()};
 	struct wait wait = {.what = "the node's pods to leave",
 		.since_ms = env->now_ms(),
 		.seen = drain.why.text};
@@ -142,19 +227,27 @@ int drain_node(struct env *env, struct api *api, const char *name, unsigned int 
 	wait.end_ms = wait.since_ms + 1000ULL * seconds;
 	(void)snprintf(path, sizeof(path),
 		"/api/v1/pods?fieldSelector=spec.nodeName%%3D%s", name);
+	/* Before the dry run: some operators relax their budgets when they see the cordon. */
 	TRY(set_cordon(api, name, true, err));
 	for (;;) {
-		drain.left = 0;
-		if (api_each(api, path, visit_pod, &drain, err) < 0)
-			drain.why = *err;
-		else if (drain.left)
-			drain.is_listed = true;
-		else
+		int rc;
+
+		(void)json_array_clear(drain.pods);
+		rc = api_each(api, path, collect_pod, &drain, err);
+		if (rc == 0 && !json_array_size(drain.pods))
 			return check_cordon(api, name, err);
+		if (rc == 0 && !drain.has_begun && (rc = try_begin(&drain, err)) == 0)
+			wait.end_ms = env->now_ms() + 1000ULL * seconds;
+		if (rc == 0)
+			evict_pods(&drain);
+		else
+			drain.why = *err;
 		if (env->now_ms() >= wait.end_ms)
 			return err_set(err, E_TIMEOUT,
-				"the node is not drained after %u s; make room for its pods, or raise cluster.update.drainSeconds: %s",
-				seconds, drain.why.text);
+				"the node is not drained after %u s%s; make room for its pods, or raise cluster.update.drainSeconds: %s",
+				seconds,
+				drain.has_begun ? "" : ", and no pod was evicted",
+				drain.why.text);
 		env_wait(env, PAUSE_MS, &wait);
 	}
 }
