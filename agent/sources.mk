@@ -48,8 +48,8 @@ SRC_check/nic := \
 SRC_kube/api := \
 	api api_kind api_status call client delivery discovery sealed shared_config token
 SRC_kube/assets := \
-	blueprint host_path kubelet_config kubelet_config_merge manifests objects params params_role yaml \
-	yaml_write
+	blueprint host_path kubelet_config kubelet_config_merge manifests objects params params_role \
+	settings settings_apply settings_flagz yaml yaml_write
 SRC_kube/images := \
 	image_archive image_program
 SRC_kube/pki := \
@@ -62,8 +62,9 @@ SRC_kube/node := \
 SRC_kube/control := \
 	bootstrap bootstrap_conditions bootstrap_objects bootstrap_program bootstrap_record \
 	bootstrap_servers control_plane control_plane_adopt control_plane_files control_plane_join \
-	control_plane_join_etcd control_plane_join_keys control_plane_renew join_record promote self_host \
-	survivors temporary temporary_child
+	control_plane_join_encryption control_plane_join_etcd control_plane_join_keys \
+	control_plane_join_settings control_plane_renew join_record promote self_host survivors temporary \
+	temporary_child
 SRC_kube/running := \
 	leases processes restart rotation
 SRC_kube/upgrade := \

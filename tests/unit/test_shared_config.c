@@ -73,11 +73,6 @@ static void refuses(void **state)
 		{"networking: {dnsDomain: lab.local}", E_ROLE, "'lab.local'"},
 		{"kubernetesVersion: v1.33.9", E_ROLE, "1.33.9"},
 		{"etcd: {external: {endpoints: [x]}}", E_UNSUPPORTED, "external"},
-		/* v1beta4, and the versions before it */
-		{"apiServer: {extraArgs: [{name: encryption-provider-config, value: x}]}",
-			E_UNSUPPORTED, "--encryption-provider-config"},
-		{"apiServer: {extraArgs: {service-account-issuer: x}}", E_UNSUPPORTED,
-			"--service-account-issuer"},
 	};
 
 	(void)state;

@@ -87,34 +87,8 @@ static int check_minor(
 		version, params->version);
 }
 
-/* v1beta4 has a list of names and values, the versions before it a map. */
-static bool has_argument(const json_t *arguments, const char *name)
+static int check_etcd(const json_t *config, struct err *err)
 {
-	const json_t *item;
-	size_t i;
-
-	json_array_foreach(arguments, i, item)
-	{
-		if (strcmp(json_text_at(item, "name"), name) == 0)
-			return true;
-	}
-	return json_object_get(arguments, name) != NULL;
-}
-
-/* An API server without these flags could not read what the others have written, or would
- * make tokens that they refuse. */
-static int check_arguments(const json_t *config, struct err *err)
-{
-	static const char *const names[] = {"encryption-provider-config",
-		"service-account-issuer", "service-account-key-file", "etcd-prefix"};
-	const json_t *arguments =
-		json_object_get(json_object_get(config, "apiServer"), "extraArgs");
-
-	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		if (has_argument(arguments, names[i]))
-			return err_set(err, E_UNSUPPORTED,
-				"the cluster's API servers have --%s (ConfigMap kube-system/kubeadm-config), which this agent cannot give to a further one: use 'kubeadm join' after the boot",
-				names[i]);
 	if (json_object_get(json_object_get(config, "etcd"), "external"))
 		return err_set(err, E_UNSUPPORTED,
 			"the cluster's etcd is external (ConfigMap kube-system/kubeadm-config), and this agent can only join an etcd that runs on the control planes: use 'kubeadm join' after the boot");
@@ -151,7 +125,7 @@ int shared_config_adopt(const json_t *config, struct cluster_params *params,
 	TRY(check_network(config, "podSubnet", "podCIDR", params->pod_cidr, err));
 	TRY(check_network(config, "dnsDomain", "dnsDomain", params->dns_domain, err));
 	TRY(check_minor(config, params, err));
-	TRY(check_arguments(config, err));
+	TRY(check_etcd(config, err));
 	if (is_name(name, NAME_CHARACTERS, sizeof(params->cluster_name)))
 		(void)str_copy(params->cluster_name, sizeof(params->cluster_name), name);
 	return add_api_names(config, api_names, err);

@@ -21,8 +21,8 @@ int shared_config_kubelet(
 int shared_config_cluster(struct api *api, json_t **ret, struct err *err) MUST_USE;
 
 /* 0 when a further control plane with the role's settings fits a cluster with this
- * ClusterConfiguration: networks, domain and minor are the same, and its API servers need
- * nothing that this agent cannot give. Puts the cluster's name into params, and appends
+ * ClusterConfiguration: networks, domain and minor are the same, and etcd runs on the
+ * control planes. Puts the cluster's name into params, and appends
  * the further names that the certificates of its API servers have. Pure. Errors: E_ROLE
  * and E_UNSUPPORTED naming what differs and what to do, -ENOMEM. */
 int shared_config_adopt(const json_t *config, struct cluster_params *params,

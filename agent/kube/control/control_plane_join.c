@@ -51,18 +51,6 @@ static int connect_api(struct cp_join *join, struct err *err)
 	return api_new(config->env, &call, &join->api, err);
 }
 
-static int adopt_cluster_config(struct cp_join *join, struct err *err)
-{
-	struct control_plane *node = &join->node;
-	json_t *config CLEANUP(json_done) = NULL;
-	int rc = shared_config_cluster(join->api, &config, err);
-
-	if (rc == 1) /* kubeadm did not make this cluster */
-		return 0;
-	return rc < 0 ? rc
-		      : shared_config_adopt(config, &node->params, &node->api_names, err);
-}
-
 static int write_files(struct cp_join *join, struct err *err)
 {
 	const struct control_plane *node = &join->node;
@@ -88,7 +76,7 @@ static int keep_files(struct cp_join *join, struct err *err)
 }
 
 /* Writes what kubelet finds after the pivot, and the record. A machine that joins anew keeps its
- * static pods, which a person may have edited. */
+ * static pods, which a person may have edited, and only gets the settings that they lack. */
 static int finish_join(struct cp_join *join, struct err *err)
 {
 	struct control_plane *node = &join->node;
@@ -102,9 +90,13 @@ static int finish_join(struct cp_join *join, struct err *err)
 	TRY(params_finish(&node->params, err));
 	TRY(promote_leave(config->env, &promotion, err));
 	if (!anew)
-		TRY(control_plane_write_manifests(node, err));
+		TRY(manifest_make(
+			&node->params, COMPONENT_ETCD, &join->pods[COMPONENT_ETCD], err));
+	TRY(cp_join_write_pods(join, err));
 	TRY(join_record_done(
 		config->env, &join->claim, node->pin, &node->api_names, err));
+	/* With the record, the kubeconfigs follow the port in the API server's static pod. */
+	TRY(control_plane_write_pki(node, err));
 	if (!anew)
 		return 0;
 	TRY(fs_remove(
@@ -120,9 +112,14 @@ static void add_former_peers(struct cp_join *join)
 	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
 	char aside[ASIDE_PATH_SIZE], path[ASIDE_PATH_SIZE + 16], url[URL_SERVER_SIZE];
 	struct etcd_database database;
+	json_t *pod CLEANUP(json_done) = NULL;
+	const char *port = URL_API_PORT;
 
 	if (!aside_newest(env, aside))
 		return;
+	if (manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, NULL) == 0 &&
+		*manifest_flag(pod, "secure-port"))
+		port = manifest_flag(pod, "secure-port");
 	(void)snprintf(path, sizeof(path), "%s/snap/db", aside);
 	if (fs_map(env->target_fd, path, &map, NULL) < 0 ||
 		etcd_database_read(map.bytes, map.len, &database, NULL) < 0)
@@ -130,9 +127,8 @@ static void add_former_peers(struct cp_join *join)
 	for (size_t i = 0; i < database.members.count; i++) {
 		const struct strlist *peers = &database.members.items[i].peer_urls;
 
-		if (peers->count &&
-			!strlist_has(&join->endpoints,
-				url_at_port(peers->items[0], URL_API_PORT, url)))
+		if (peers->count && !strlist_has(&join->endpoints,
+					    url_at_port(peers->items[0], port, url)))
 			strlist_add(&join->endpoints, url);
 	}
 	etcd_members_done(&database.members);
@@ -158,14 +154,11 @@ static int join_cluster(struct cp_join *join, struct err *err)
 	rc = control_plane_check_name(node, join->api, err);
 	if (rc < 0 && err_class(rc) == ERR_CLASS_RETRY)
 		return err_wrap(err,
-			"no API server works; start the other control planes, or use cluster.recover if half of them have lost their data");
+			"no API server works, so this machine cannot join. Start the other control planes. If there are none, or half of all have lost their data, restore the cluster with 'recover' in the cluster file (cluster.recover in a role)");
 	TRY(rc);
-	if (join->record.state == JOIN_ANEW) {
-		TRY(keep_files(join, err));
-	} else {
-		TRY(adopt_cluster_config(join, err));
-		TRY(write_files(join, err));
-	}
+	TRY(cp_join_plan_settings(join, err));
+	TRY(join->record.state == JOIN_ANEW ? keep_files(join, err)
+					    : write_files(join, err));
 	control_plane_say(node, "register the Node");
 	TRY(control_plane_register(node, join->api, err));
 	control_plane_say(node, "join etcd");
@@ -180,6 +173,10 @@ static void cp_join_done(struct cp_join *join)
 	strlist_done(&join->endpoints);
 	strlist_done(&join->etcd_urls);
 	strlist_done(&join->voters);
+	strlist_done(&join->servers);
+	for (size_t i = 0; i < COMPONENT_COUNT; i++)
+		json_done(&join->pods[i]);
+	json_done(&join->paths);
 	control_plane_done(&join->node);
 }
 

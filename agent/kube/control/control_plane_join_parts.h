@@ -3,6 +3,7 @@
 #ifndef PROMENADE_KUBE_CONTROL_CONTROL_PLANE_JOIN_PARTS_H
 #define PROMENADE_KUBE_CONTROL_CONTROL_PLANE_JOIN_PARTS_H
 
+#include "kube/assets/manifests.h"
 #include "kube/control/control_plane_join.h"
 #include "kube/etcd/etcd.h"
 
@@ -14,8 +15,11 @@ struct cp_join {
 	struct api *api;          /* as administrator */
 	struct strlist etcd_urls;
 	struct etcd *etcd;
-	struct strlist voters; /* client URLs, for the promotion */
-	unsigned int recovery; /* id that the cluster must have had; 0: any will do */
+	struct strlist voters;  /* client URLs, for the promotion */
+	unsigned int recovery;  /* id that the cluster must have had; 0: any will do */
+	struct strlist servers; /* URLs of the other API servers */
+	json_t *pods[COMPONENT_COUNT]; /* static pods to write; NULL: unchanged */
+	json_t *paths;                 /* that they need, see settings_apply() */
 };
 
 /* Gets the shared keys that kubeadm has uploaded to the cluster, with a bootstrap token,
@@ -23,6 +27,23 @@ struct cp_join {
  * discovery_ca() and kubeadm_certs_read(); E_NOT_FOUND: they are gone, and how to upload
  * them again. */
 int cp_join_keys_uploaded(struct cp_join *join, struct err *err) MUST_USE;
+
+/* Finds the settings that the other control planes run with, and fills servers, pods, paths and
+ * the cluster's name in the params. Writes nothing. Errors: E_ROLE (the role's networks or version
+ * differ; a file is missing), those of settings_apply(), cp_join_check_encryption() and api_get(). */
+int cp_join_plan_settings(struct cp_join *join, struct err *err) MUST_USE;
+
+/* Writes those pods, and creates their log directories. Errors: errno. */
+int cp_join_write_pods(const struct cp_join *join, struct err *err) MUST_USE;
+
+/* Sends one GET to one API server. Caller buf_done()s ret. Errors: those of caller_run(). */
+int cp_join_ask(const struct cp_join *join, const char *server, const char *path,
+	const char *accept, struct buf *ret, struct err *err) MUST_USE;
+
+/* 0 when an API server with this static pod encrypts and decrypts Secrets as the others do.
+ * Errors: E_ROLE with what to do, those of etcd_post() and fs_read(). */
+int cp_join_check_encryption(
+	const struct cp_join *join, const json_t *pod, struct err *err) MUST_USE;
 
 /* Makes this machine a member of etcd, as a learner. Fills record, voters and the params
  * of the static pod. Errors: see control_plane_join_run(). */

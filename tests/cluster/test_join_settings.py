@@ -1,0 +1,161 @@
+# SPDX-License-Identifier: MIT
+"""A control plane that joins adopts the settings of the others, or is refused before it has changed anything.
+The tests run in order: cp1 gets more settings, and cp2 joins again and again. Needs root."""
+import base64
+import json
+import os
+import unittest
+
+import fleet
+from fleet import until
+
+API_POD = "etc/kubernetes/manifests/kube-apiserver.yaml"
+KEYS, POLICY = "/etc/kubernetes/enc/keys.yaml", "/etc/kubernetes/audit.yaml"
+SYSTEM, SECRETS = "/api/v1/namespaces/kube-system", "/api/v1/namespaces/default/secrets"
+AUDIT = '{"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [{"level": "Metadata", "verbs": ["create"]}]}'
+FLAGS = (f"--encryption-provider-config={KEYS}", f"--audit-policy-file={POLICY}", "--audit-log-path=/var/log/audit/log",
+         "--enable-admission-plugins=AlwaysPullImages", "--oidc-issuer-url=https://192.0.2.1:1", "--oidc-client-id=lab",
+         "--oidc-required-claim=a=b", "--oidc-required-claim=c=d", "--service-account-issuer=https://issuer.test",
+         "--feature-gates=ComponentStatusz=false,APIServingWithRoutine=false", "--runtime-config=batch/v1=false")
+# As a version before 1.34 is.
+SILENT = ("--feature-gates=ComponentFlagz=false",
+          "--disabled-metrics=apiserver_encryption_config_controller_last_config_info")
+IDENTITY = {"identity": {}}
+
+
+def secretbox(name, byte):
+    return {"secretbox": {"keys": [{"name": name, "secret": base64.b64encode(bytes([byte] * 32)).decode()}]}}
+
+
+def keys(*providers):
+    return json.dumps({"apiVersion": "apiserver.config.k8s.io/v1", "kind": "EncryptionConfiguration",
+                       "resources": [{"resources": ["secrets"], "providers": providers}]})
+
+
+RIGHT_KEYS = keys(secretbox("one", 1), IDENTITY)
+
+
+class Settings(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.fleet = fleet.Fleet("cp1", "cp2")
+        cls.addClassCleanup(cls.fleet.close)
+        cls.cp1, cls.cp2 = cls.fleet.machines.values()
+        cls.cp1.pods = cls.cp2.pods = ("etcd", "kube-apiserver")
+        cls.cp1.join()
+        cls.plain = cls.cp1.read(API_POD)
+
+    def run_cp1_with(self, *flags, port=6443):
+        """Restarts its API server with these flags after the default ones."""
+        last = "    - --tls-private-key-file=/etc/kubernetes/pki/apiserver.key\n"
+        pod = self.plain.replace(last, last + "".join(f"    - {flag}\n" for flag in flags))
+        (self.cp1.root / API_POD).write_text(pod.replace("6443", str(port)))
+        self.cp1.stop_pod("kube-apiserver")
+        self.cp1.start_pod("kube-apiserver")
+        if port == 6443:
+            self.cp1.await_api()
+
+    def deliver(self, text):
+        """As the refusal advises."""
+        others = [one for one in self.cp2.role["artifacts"] if one["path"] != KEYS]
+        digest = fleet.sha256(text.encode())
+        self.cp2.role["artifacts"] = [*others, {"url": self.fleet.provision.serve(f"/{digest}", text), "sha256": digest,
+                                                "path": KEYS, "mode": "0600"}]
+        self.cp2.role["node"]["files"] = [{"path": POLICY, "content": AUDIT}]
+
+    def refused(self, *patterns):
+        self.cp2.new_disk()
+        self.fleet.request("DELETE", "/api/v1/nodes/cp2")
+        members = self.cp1.etcdctl("member", "list")
+        said = self.cp2.apply(status=None)
+        for pattern in ("state=failed", *patterns):
+            self.assertRegex(said, pattern)
+        self.assertEqual(self.cp1.etcdctl("member", "list"), members)
+        self.assertEqual(self.fleet.request("GET", "/api/v1/nodes/cp2")[0], 404)
+        self.assertFalse(self.cp2.exists("etc/kubernetes/pki/ca.key") or self.cp2.exists(API_POD))
+
+    def remove_cp2(self):
+        line = next(line for line in self.cp1.etcdctl("member", "list").splitlines() if self.cp2.address in line)
+        until("etcd removes cp2", lambda: self.cp1.etcdctl("member", "remove", line.split(",")[0], check=False))
+        self.cp2.stop()
+
+    def test_1_networks_without_kubeadm_config(self):
+        config = self.fleet.api("GET", f"{SYSTEM}/configmaps/kubeadm-config")
+        self.fleet.api("DELETE", f"{SYSTEM}/configmaps/kubeadm-config")
+        self.addCleanup(self.fleet.api, "POST", f"{SYSTEM}/configmaps",
+                        {"metadata": {"name": "kubeadm-config"}, "data": config["data"]})
+        for key, value, runs in (("serviceCIDR", "10.96.0.0/16", "10.96.0.0/12"), ("podCIDR", "10.9.0.0/16", "10.244.0.0/16"),
+                                 ("dnsDomain", "lab.test", "cluster.local")):
+            with self.cp2.other_role() as role:
+                role["cluster"]["networking"] = {key: value}
+                self.refused(f"is '{runs}'.*networking.{key}: '{value}'")
+
+    def test_2_another_port_and_nothing_else(self):
+        self.run_cp1_with(port=8443)
+        self.cp2.new_disk()
+        with self.cp2.other_role() as role:
+            role["cluster"].update(endpoint="https://192.0.2.11:8443", endpoints=[])
+            self.assertRegex(self.cp2.apply(), r"kube-apiserver adopts the cluster's settings: --secure-port\W*\n")
+        self.assertNotIn("6443", self.cp2.read(API_POD))
+        for name in ("kubelet", "controller-manager", "scheduler"):
+            self.assertRegex(self.cp2.read(f"etc/kubernetes/{name}.conf"), "server: .*:8443")
+
+    def test_3_edited_static_pod(self):
+        for path, text in ((KEYS, RIGHT_KEYS), (POLICY, AUDIT)):
+            (self.cp1.root / path[1:]).parent.mkdir(exist_ok=True)
+            (self.cp1.root / path[1:]).write_text(text)
+        self.run_cp1_with(*FLAGS)
+        self.fleet.api("POST", SECRETS, {"metadata": {"name": "old"}, "stringData": {"word": "first"}})
+        self.refused(f"192.0.2.11:6443 has --audit-policy-file.*'{POLICY}'.*others may fetch a role",
+                     f"also lacks '{KEYS}', for --encryption-provider-config")
+        self.deliver(keys(secretbox("one", 2), IDENTITY))
+        self.refused(f"'{KEYS}'.*another SHA-256")
+        self.deliver(RIGHT_KEYS)
+        self.cp2.join()
+        self.assertEqual(self.fleet.request("GET", f"{SECRETS}/old", at=self.cp2)[1]["data"], {"word": "Zmlyc3Q="})
+        self.assertEqual(self.fleet.request("POST", SECRETS, {"metadata": {"name": "new"}}, at=self.cp2)[0], 201)
+        stored = json.loads(self.cp1.etcdctl("get", "-w", "json", "/registry/secrets/default/new"))["kvs"][0]["value"]
+        self.assertRegex(base64.b64decode(stored), b"^k8s:enc:secretbox:v1:one:")
+        self.assertIn('"name":"new"', self.cp2.read("var/log/audit/log"))
+        self.assertEqual(self.flags_of(self.cp2), self.flags_of(self.cp1))
+
+    def flags_of(self, machine):
+        text = self.fleet.request("GET", "/flagz", at=machine)[1]
+        text = text.replace(os.fspath(machine.root), "").replace(machine.address, "ADDRESS")
+        return [line.translate({ord(delimiter): None for delimiter in ":= "}) for line in text.splitlines()]
+
+    def test_4_joining_anew_keeps_edits_and_catches_up(self):
+        self.remove_cp2()
+        self.cp2.edit(API_POD, "    - --etcd-cafile=", "    - --v=1\n    - --etcd-cafile=")
+        self.run_cp1_with(*FLAGS, "--anonymous-auth=false")
+        self.assertRegex(self.cp2.apply(), r"adopts the cluster's settings: --anonymous-auth\W*\n")
+        self.assertRegex(self.cp2.read(API_POD), "(?s)--v=1.*--anonymous-auth=false")
+
+    def test_5_servers_that_tell_nothing(self):
+        self.run_cp1_with(FLAGS[0], *SILENT)
+        self.refused("secrets/default/new' in etcd needs the provider secretbox with the key one.*apiServer.extraArgs")
+        config = self.fleet.api("GET", f"{SYSTEM}/configmaps/kubeadm-config")["data"]["ClusterConfiguration"]
+        self.fleet.api("PATCH", f"{SYSTEM}/configmaps/kubeadm-config", {"data": {"ClusterConfiguration": config.replace(
+            "apiServer: {}", f"apiServer: {{extraArgs: [{{name: encryption-provider-config, value: {KEYS}}}]}}")}})
+        self.deliver(keys(secretbox("two", 1), IDENTITY))
+        self.refused("needs the provider secretbox with the key one.*exact copy")
+        self.deliver(keys(IDENTITY, secretbox("one", 1)))
+        self.refused("would store new Secrets unencrypted")
+        self.deliver(RIGHT_KEYS)
+        self.fleet.api("POST", f"{SYSTEM}/pods", {
+            "metadata": {"name": "kube-scheduler-cp1", "labels": {"component": "kube-scheduler"},
+                         "annotations": {"kubernetes.io/config.mirror": "1"}},
+            "spec": {"nodeName": "cp1", "containers": [{"name": "a", "image": "a", "command": ["a", "--profiling=false"]}]}})
+        self.cp2.apply()
+        self.assertIn(FLAGS[0], self.cp2.read(API_POD))
+        self.assertIn("--profiling=false", self.cp2.read("etc/kubernetes/manifests/kube-scheduler.yaml"))
+
+    def test_6_no_api_server(self):
+        self.cp1.stop()
+        self.cp2.new_disk()
+        self.cp2.role["cluster"]["timeouts"]["api"] = 1
+        self.assertRegex(self.cp2.apply(status=3), "no API server works.*If there are none.*'recover'")
+
+
+if __name__ == "__main__":
+    unittest.main()
