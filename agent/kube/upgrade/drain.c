@@ -17,6 +17,7 @@ struct drain {
 	/* The UIDs of the pods that passed the dry run. One that tolerates the cordon may come
 	 * back under another, and would be evicted for ever. */
 	struct strlist uids;
+	struct strlist sharing; /* those of them that may share a budget */
 	bool has_begun;
 	struct err
 		why; /* one of them is left; a refusal says more than a pod that ends */
@@ -26,6 +27,7 @@ static void drain_done(struct drain *drain)
 {
 	json_done(&drain->pods);
 	strlist_done(&drain->uids);
+	strlist_done(&drain->sharing);
 }
 
 static int try_cordon(struct api *api, const char *path, bool cordons, struct err *err)
@@ -141,30 +143,6 @@ static bool is_of_webhook(const struct err *refusal)
 	return strstr(refusal->text, "admission webhook") != NULL;
 }
 
-/* Begins the drain if a dry run shows that every pod can be evicted. */
-static int try_begin(struct drain *drain, struct err *err)
-{
-	json_t *pod;
-	size_t i;
-
-	json_array_foreach(drain->pods, i, pod)
-	{
-		struct err why = ERR_INIT;
-
-		if (evict(drain, pod, true, &why) < 0 && !is_of_webhook(&why)) {
-			*err = why;
-			return why.code;
-		}
-	}
-	json_array_foreach(drain->pods, i, pod)
-	{
-		if (strlist_add(&drain->uids, metadata_text(pod, "uid")) < 0)
-			return err_errno(err, ENOMEM, "list the node's pods");
-	}
-	drain->has_begun = true;
-	return 0;
-}
-
 /* A node may not read budgets, but pods under one budget have a namespace and, as a rule, a
  * label in common. */
 static bool may_share_budget(const struct drain *drain, const json_t *pod)
@@ -190,6 +168,34 @@ static bool may_share_budget(const struct drain *drain, const json_t *pod)
 	return false;
 }
 
+/* Begins the drain if a dry run shows that every pod can be evicted. */
+static int try_begin(struct drain *drain, struct err *err)
+{
+	json_t *pod;
+	size_t i;
+
+	json_array_foreach(drain->pods, i, pod)
+	{
+		struct err why = ERR_INIT;
+
+		if (evict(drain, pod, true, &why) < 0 && !is_of_webhook(&why)) {
+			*err = why;
+			return why.code;
+		}
+	}
+	json_array_foreach(drain->pods, i, pod)
+	{
+		const char *uid = metadata_text(pod, "uid");
+
+		if (strlist_add(&drain->uids, uid) < 0 ||
+			(may_share_budget(drain, pod) &&
+				strlist_add(&drain->sharing, uid) < 0))
+			return err_errno(err, ENOMEM, "list the node's pods");
+	}
+	drain->has_begun = true;
+	return 0;
+}
+
 /* Dry runs do not use up a budget, so they all pass where it allows one eviction at a time. Pods
  * that may share a budget therefore go first, and the others stay while a budget refuses one. */
 static void evict_pods(struct drain *drain)
@@ -206,7 +212,8 @@ static void evict_pods(struct drain *drain)
 		{
 			struct err why = ERR_INIT;
 
-			if (may_share_budget(drain, pod) != shares ||
+			if (strlist_has(&drain->sharing, metadata_text(pod, "uid")) !=
+					shares ||
 				evict(drain, pod, false, &why) == 0)
 				continue;
 			drain->why = why;
