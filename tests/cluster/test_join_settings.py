@@ -17,9 +17,7 @@ FLAGS = (f"--encryption-provider-config={KEYS}", f"--audit-policy-file={POLICY}"
          "--enable-admission-plugins=AlwaysPullImages", "--oidc-issuer-url=https://192.0.2.1:1", "--oidc-client-id=lab",
          "--oidc-required-claim=a=b", "--oidc-required-claim=c=d", "--service-account-issuer=https://issuer.test",
          "--feature-gates=ComponentStatusz=false,APIServingWithRoutine=false", "--runtime-config=batch/v1=false")
-# As a version before 1.34 is.
-SILENT = ("--feature-gates=ComponentFlagz=false",
-          "--disabled-metrics=apiserver_encryption_config_controller_last_config_info")
+NO_FLAGZ = "--feature-gates=ComponentFlagz=false"
 IDENTITY = {"identity": {}}
 
 
@@ -53,7 +51,7 @@ class Settings(unittest.TestCase):
         self.cp1.stop_pod("kube-apiserver")
         self.cp1.start_pod("kube-apiserver")
         if port == 6443:
-            self.cp1.await_api()
+            until("cp1 serves", lambda: self.fleet.request("GET", "/api/v1/nodes/cp1", at=self.cp1)[0] == 200)
 
     def deliver(self, text):
         """As the refusal advises."""
@@ -122,7 +120,8 @@ class Settings(unittest.TestCase):
     def flags_of(self, machine):
         text = self.fleet.request("GET", "/flagz", at=machine)[1]
         text = text.replace(os.fspath(machine.root), "").replace(machine.address, "ADDRESS")
-        return [line.translate({ord(delimiter): None for delimiter in ":= "}) for line in text.splitlines()]
+        return [line.translate({ord(delimiter): None for delimiter in ":= "}) for line in text.splitlines()
+                if not line.startswith("watch-cache-sizes")]  # its order is random
 
     def test_4_joining_anew_keeps_edits_and_catches_up(self):
         self.remove_cp2()
@@ -132,7 +131,9 @@ class Settings(unittest.TestCase):
         self.assertRegex(self.cp2.read(API_POD), "(?s)--v=1.*--anonymous-auth=false")
 
     def test_5_servers_that_tell_nothing(self):
-        self.run_cp1_with(FLAGS[0], *SILENT)
+        self.run_cp1_with(FLAGS[0], NO_FLAGZ)
+        self.refused("no mirror pod and no /flagz", "uses encryption at rest .the API server at.*apiServer.extraArgs")
+        self.run_cp1_with(NO_FLAGZ)  # now only etcd shows it
         self.refused("secrets/default/new' in etcd needs the provider secretbox with the key one.*apiServer.extraArgs")
         config = self.fleet.api("GET", f"{SYSTEM}/configmaps/kubeadm-config")["data"]["ClusterConfiguration"]
         self.fleet.api("PATCH", f"{SYSTEM}/configmaps/kubeadm-config", {"data": {"ClusterConfiguration": config.replace(
@@ -142,10 +143,12 @@ class Settings(unittest.TestCase):
         self.deliver(keys(IDENTITY, secretbox("one", 1)))
         self.refused("would store new Secrets unencrypted")
         self.deliver(RIGHT_KEYS)
-        self.fleet.api("POST", f"{SYSTEM}/pods", {
-            "metadata": {"name": "kube-scheduler-cp1", "labels": {"component": "kube-scheduler"},
-                         "annotations": {"kubernetes.io/config.mirror": "1"}},
-            "spec": {"nodeName": "cp1", "containers": [{"name": "a", "image": "a", "command": ["a", "--profiling=false"]}]}})
+        for name in ("etcd", "kube-scheduler"):  # cp1's API server is not ready, so only a mirror pod leads to etcd
+            self.fleet.api("POST", f"{SYSTEM}/pods", {
+                "metadata": {"name": f"{name}-cp1", "labels": {"component": name, "tier": "control-plane"}, "annotations": {
+                    "kubernetes.io/config.mirror": "1",
+                    "kubeadm.kubernetes.io/etcd.advertise-client-urls": "https://192.0.2.11:2379"}},
+                "spec": {"nodeName": "cp1", "containers": [{"name": "a", "image": "a", "args": ["--profiling=false"]}]}})
         self.cp2.apply()
         self.assertIn(FLAGS[0], self.cp2.read(API_POD))
         self.assertIn("--profiling=false", self.cp2.read("etc/kubernetes/manifests/kube-scheduler.yaml"))

@@ -87,8 +87,4 @@ json_t *settings_find(const json_t *list, const char *key, const char *value) MU
 int settings_apply(const struct settings *settings, json_t *pod,
 	struct strlist *ret_adopted, json_t *ret_paths, struct err *err) MUST_USE;
 
-/* Writes the host path behind a path in the pod's container to ret, and returns false if no
- * hostPath volume is mounted there. */
-bool settings_host_path(const json_t *pod, const char *path, struct buf *ret) MUST_USE;
-
 #endif

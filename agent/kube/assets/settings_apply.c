@@ -7,6 +7,7 @@
 
 #include "base/fs.h"
 #include "formats/json.h"
+#include "kube/assets/host_path.h"
 #include "kube/assets/settings.h"
 
 struct edit {
@@ -32,43 +33,6 @@ static bool is_file_flag(const char *name)
 {
 	return str_has_suffix(name, "file") || str_has_suffix(name, "config") ||
 	       str_has_suffix(name, "-authority") || str_has_suffix(name, "-cert-key");
-}
-
-/* The mount that holds path, or NULL. */
-static const json_t *mount_of(const json_t *pod, const char *path, size_t *ret_len)
-{
-	const json_t *mounts = json_object_get(manifest_container(pod), "volumeMounts");
-	const json_t *best = NULL;
-
-	*ret_len = 0;
-	for (size_t i = 0; i < json_array_size(mounts); i++) {
-		const char *at = json_text_at(json_array_get(mounts, i), "mountPath");
-		const size_t len = strlen(at) - str_has_suffix(at, "/");
-
-		if (len > *ret_len && strncmp(path, at, len) == 0 &&
-			(path[len] == '/' || !path[len])) {
-			best = json_array_get(mounts, i);
-			*ret_len = len;
-		}
-	}
-	return best;
-}
-
-bool settings_host_path(const json_t *pod, const char *path, struct buf *ret)
-{
-	size_t len;
-	const json_t *mount = mount_of(pod, path, &len);
-	const json_t *volume =
-		settings_find(json_object_get(json_object_get(pod, "spec"), "volumes"),
-			"name", json_text_at(mount, "name"));
-	const char *top = json_text_at(json_object_get(volume, "hostPath"), "path");
-	const char *sub = json_text_at(mount, "subPath");
-
-	if (*top)
-		buf_printf(ret, "%.*s%s%s%s",
-			(int)(strlen(top) - str_has_suffix(top, "/")), top,
-			*sub ? "/" : "", sub, path + len);
-	return *top;
 }
 
 static int need_path(struct edit *edit, const char *path, const char *by,
@@ -132,6 +96,11 @@ static int mount_file(struct edit *edit, const char *path, bool output)
 	(void)fs_go_up(at);
 	alone = !*at || str_is_beneath("/etc/kubernetes", at) ||
 		str_is_beneath("/var/lib", at);
+	/* The file is in an emptyDir, or its path has a variable. */
+	if (strchr(path, '$') ||
+		settings_find(json_object_get(edit->container, "volumeMounts"),
+			"mountPath", alone ? path : at))
+		return 0;
 	mount = json_pack(
 		"{s:s, s:b}", "mountPath", alone ? path : at, "readOnly", !output);
 	volume = json_pack("{s:s, s:{s:s, s:s}}", "name", "adopted", "hostPath", "path",
@@ -142,21 +111,15 @@ static int mount_file(struct edit *edit, const char *path, bool output)
 static int need_file(
 	struct edit *edit, const char *name, const char *path, const char *from)
 {
-	struct buf host CLEANUP(buf_done) = BUF_INIT;
 	const bool output = is_log_flag(name);
-	char by[96];
-	size_t len;
+	char by[96], host[HOST_PATH_SIZE];
 
-	if (!mount_of(edit->pod, path, &len))
+	if (!host_path_of(edit->pod, path, host))
 		TRY(mount_file(edit, path, output));
-	if (!settings_host_path(edit->pod, path, &host))
-		return 0;
-	if (host.failed)
-		return -ENOMEM;
-	if (output && !fs_go_up(host.bytes))
+	if (!host_path_of(edit->pod, path, host) || (output && !fs_go_up(host)))
 		return 0;
 	(void)snprintf(by, sizeof(by), "--%.90s", name);
-	return need_path(edit, host.bytes, by, from, output);
+	return need_path(edit, host, by, from, output);
 }
 
 /* --tls-sni-cert-key has several: "CERT,KEY:NAMES". */

@@ -14,6 +14,7 @@
 #include "crypto/verify.h"
 #include "formats/json.h"
 #include "formats/url.h"
+#include "kube/assets/host_path.h"
 #include "kube/assets/settings.h"
 #include "kube/assets/yaml.h"
 #include "kube/control/control_plane_join_parts.h"
@@ -28,7 +29,7 @@
 
 struct check {
 	const struct cp_join *join;
-	struct buf path; /* of the configuration on this machine; empty: none */
+	char path[HOST_PATH_SIZE]; /* of the configuration on this machine; "": none */
 	char digest[65];
 	json_t *providers; /* for Secrets; the first one writes */
 	struct strlist urls;
@@ -40,7 +41,6 @@ struct check {
 
 static void check_done(struct check *check)
 {
-	buf_done(&check->path);
 	json_done(&check->providers);
 	etcd_free(&check->etcd);
 	strlist_done(&check->urls);
@@ -64,18 +64,16 @@ static bool covers_secrets(const json_t *entry)
 /* A file that cannot be parsed has no providers. The parser's message might quote a key. */
 static int read_config(struct check *check, const json_t *pod, struct err *err)
 {
-	json_t *flags CLEANUP(json_done) = settings_flags_of(pod);
-	const char *path =
-		json_string_value(json_array_get(json_object_get(flags, FLAG), 0));
+	const char *path = host_path_flag(pod, FLAG);
 	struct buf text CLEANUP(secret_done) = BUF_INIT;
 	json_t *config CLEANUP(json_done) = NULL;
 	const json_t *entries;
 
 	check->providers = json_array();
-	if (!path || !settings_host_path(pod, path, &check->path))
+	if (!path || !host_path_of(pod, path, check->path))
 		return 0;
-	TRY(fs_read(check->join->node.config->env->target_fd, buf_text(&check->path),
-		FS_TEXT_MAX, &text, err));
+	TRY(fs_read(check->join->node.config->env->target_fd, check->path, FS_TEXT_MAX,
+		&text, err));
 	IGNORE_RESULT(yaml_read(buf_text(&text), text.len, path, &config, NULL));
 	entries = json_object_get(config, "resources");
 	for (size_t i = 0; i < json_array_size(entries); i++)
@@ -87,7 +85,7 @@ static int read_config(struct check *check, const json_t *pod, struct err *err)
 
 static int refuse(const struct check *check, const char *evidence, struct err *err)
 {
-	if (!check->path.len)
+	if (!*check->path)
 		return err_set(err, E_ROLE,
 			"the cluster uses encryption at rest (%.200s), but no pod or ConfigMap names the file. Add --" FLAG
 			" to apiServer.extraArgs in ConfigMap kube-system/kubeadm-config, then boot this machine again",
@@ -95,7 +93,7 @@ static int refuse(const struct check *check, const char *evidence, struct err *e
 	return err_set(err, E_ROLE,
 		"this machine's '%.110s' (--" FLAG
 		") does not match the cluster's encryption at rest: %.200s. Deliver an exact copy of the file that the running control planes have loaded, then boot this machine again",
-		check->path.bytes, evidence);
+		check->path, evidence);
 }
 
 /* 1: no server publishes a digest. While keys are rotated, the servers have different ones. */
@@ -233,11 +231,10 @@ int cp_join_check_encryption(
 	const struct cp_join *join, const json_t *pod, struct err *err)
 {
 	struct check check CLEANUP(check_done) = {.join = join};
-	const char *prefix = manifest_flag(pod, "etcd-prefix");
+	const char *prefix = host_path_flag(pod, "etcd-prefix");
 	int rc;
 
 	TRY(read_config(&check, pod, err));
 	rc = compare_digests(&check, err);
-	return rc == 1 ? compare_secrets(&check, *prefix ? prefix : "/registry", err)
-		       : rc;
+	return rc == 1 ? compare_secrets(&check, prefix ? prefix : "/registry", err) : rc;
 }
