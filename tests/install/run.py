@@ -280,7 +280,12 @@ class Step(Site):
                 archive = f"{{url: '{self.servers.base}/tool', sha256: '{self.servers.digest('tool')}'}}"
                 self.role(self.image, keys, join.replace("join", f"bootstrap, archives: [{archive}]") + "\nmatch: {serial: A}")
                 self.check_refused("could make no cluster")
-                self.role(self.image, keys, join)
+                down = join.replace(self.servers.base, self.servers.base.rpartition(":")[0] + ":1")
+                for on in ("other", "node-1"):
+                    recover = f"{{id: 1, 'on': {on}, url: '{self.servers.base}/a.db', sha256: '{'0' * 64}'}}"
+                    self.role(self.image, keys, down.replace("join", f"join, recover: {recover}"))
+                    if on == "other":
+                        self.check_refused("not ready without this machine")
             injected.write_bytes((WORK / "other/credentials" / name).read_bytes())
             self.check_refused("nothing was written: .*E_TRUST")
             injected.write_bytes((WORK / "lab/credentials" / name).read_bytes())

@@ -161,6 +161,14 @@ static int reserve_secret(struct cluster *cluster, const char *what, const char 
 	return delivery_reserve(&delivery, &secret, err);
 }
 
+/* Such a machine needs neither a running cluster nor its old disk. */
+static bool restores_upload(const struct role *role)
+{
+	const struct role_recover *recover = &role->cluster.recover;
+
+	return recover->url && strcmp(recover->on, role->name) == 0;
+}
+
 /*
  * An API server is not ready while etcd lacks its quorum, which the old OS of a control plane may be
  * needed for. A worker also takes one that answers nobody without a credential. The server is verified
@@ -196,7 +204,9 @@ static int check_servers(const struct cluster *cluster, struct err *err)
 		if (rc == 0 || (rc == -E_HTTP && cluster->role->role == ROLE_NODE_WORKER))
 			return 0;
 	}
-	return joins ? err_wrap(err, "the cluster is not ready without this machine") : 0;
+	return joins && !restores_upload(cluster->context->role)
+		       ? err_wrap(err, "the cluster is not ready without this machine")
+		       : 0;
 }
 
 int install_check_cluster(struct step_context *context, struct err *err)
