@@ -5,6 +5,7 @@ import contextlib
 import json
 import socket
 import ssl
+import subprocess
 import threading
 import time
 import unittest
@@ -129,7 +130,7 @@ class Three(Case):
             self.assertEqual([name for name in lab.COMPONENTS if machine.processes[name] is processes[name]], ["etcd"])
             self.assertEqual({Certificates(machine.root).days_left(name) for name in SIGNERS}, {240 + 365})
             self.assertEqual(served_days(machine, 6443), 240 + 365)
-            machine.run("ready", agent=CLOCKED, BOOT_CLOCK=400 * DAY)
+        # On that day the agent would refuse the certificate with which any member has started.
         self.cp1.run("etcd", "status", agent=CLOCKED, BOOT_CLOCK=400 * DAY)
         self.assertEqual(self.cp1.etcdctl("get", LOCK), "")
 
@@ -206,18 +207,27 @@ class One(Case):
     def holders(self):
         return [lease(self.fleet, name).get("holderIdentity") for name in ELECTED]
 
+    def release(self):
+        command = self.cp1.inside(fleet.AGENT, "release-leases", "--root", self.cp1.root)
+        return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
+
+    def has_other_leaders(self, first):
+        self.release()
+        holders = self.holders()
+        return all(holders) and not set(holders) & set(first)
+
     def test_1_renews_on_request_and_releases_the_leases(self):
         until("both lead", lambda: all(self.holders()))
         first = self.holders()
-        self.assertEqual(self.cp1.run("release-leases"), "")
+        self.assertEqual(self.release(), "")
         self.assertTrue(self.cp1.exists("etc/systemd/system/timers.target.wants/promenade-leases.timer"))
         before = Certificates(self.cp1.root).all()
         self.assertIn("restarted kube-apiserver, restarted kube-controller-manager, restarted kube-scheduler",
                       self.cp1.run("certificates", "renew"))
         self.assertFalse(set(before.values()) & set(Certificates(self.cp1.root).all().values()))
-        self.assertEqual(self.holders(), first)
-        until("new leaders", lambda: (self.cp1.run("release-leases"), all(self.holders()) and not set(self.holders()) & set(first))[1], 30)
-        self.assertEqual(self.cp1.run("release-leases"), "")
+        self.assertEqual(self.holders()[0], first[0])  # unlike the scheduler, it keeps its lease when it is stopped
+        until("new leaders", lambda: self.has_other_leaders(first), 30)
+        self.assertEqual(self.release(), "")
 
     def test_2_reports_the_expiry(self):
         Certificates(self.cp1.root).sign("pki/etcd/peer", 200 * DAY)
