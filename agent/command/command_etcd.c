@@ -30,8 +30,18 @@ static unsigned int percent(
 	return (unsigned int)(100 * status->size_bytes / space_quota(local, status));
 }
 
+/* Its revision would mislead an operator who looks for the best survivor. */
+static bool is_elsewhere(const struct local_etcd *local, char *url)
+{
+	char *both[] = {local->urls.items[local->urls.count - 1], url};
+
+	return etcd_check_one_cluster(local->client,
+		       &(struct strlist){.items = both, .count = 2}, NULL) == -E_CONFLICT;
+}
+
 /* False: it does not answer. */
-static bool print_member(const struct local_etcd *local, const struct etcd_member *member)
+static bool print_member(
+	const struct local_etcd *local, const struct etcd_member *member, bool is_split)
 {
 	struct etcd_status status;
 	char name[256];
@@ -43,6 +53,10 @@ static bool print_member(const struct local_etcd *local, const struct etcd_membe
 		status.member_id != member->id) {
 		(void)printf(
 			"%s, does not answer\n", member->learner ? "learner" : "voter");
+		return false;
+	}
+	if (is_split && is_elsewhere(local, member->client_urls.items[0])) {
+		(void)puts("answers for another cluster");
 		return false;
 	}
 	(void)printf("%-8s %-8s %-11" PRIu64 " %u of %u MiB (%u %%), %u in use%s%s\n",
@@ -99,7 +113,7 @@ static int run_status(
 	(void)printf("%-16s %-16s %-8s %-8s %-11s DATABASE\n", "MEMBER", "ID", "IS",
 		"VERSION", "REVISION");
 	for (size_t i = 0; i < members->count; i++)
-		all &= print_member(&local, &members->items[i]);
+		all &= print_member(&local, &members->items[i], is_split);
 	if (!all && !is_split)
 		(void)puts(DOWN_ADVICE);
 	if (listed.count && !is_split && !etcd_members_by_peer(&listed, local.peer_url))
@@ -182,6 +196,12 @@ static int run_watch(
 	int rc;
 
 	TRY(members_open(&node->env, &local, err));
+	/* A recovery needs them, also before the next backup and without a quorum. */
+	TRY(scratch_find_programs(&(struct scratch){.env = &node->env,
+					  .role = &node->role,
+					  .facts = &node->facts,
+					  .image = local.image},
+		err));
 	if (etcd_status(local.client, local.client_url, &status, err) < 0)
 		return err_wrap(err, "this machine's etcd does not answer; " DOWN_ADVICE);
 	if (percent(&local, &status) >= SPACE_WARN_PERCENT ||
@@ -193,12 +213,6 @@ static int run_watch(
 	rc = tend(service, &untended);
 	if (members_check_one_cluster(&local, &node->role, err) < 0)
 		service_tell(service, REPORT_WARN, "%s", err->text);
-	/* A recovery needs them, also before the next backup. */
-	TRY(scratch_find_programs(&(struct scratch){.env = &node->env,
-					  .role = &node->role,
-					  .facts = &node->facts,
-					  .image = local.image},
-		err));
 	TRY(space_note(&node->env, &local, &status, err));
 	TRY(etcd_have_backup(service, every_s - EARLY_S, err));
 	*err = untended;

@@ -118,6 +118,7 @@ class FirstOfTwo(test_etcd.EtcdCase):
         """The survivor has restarted without a quorum. A second cluster can start only while it is off."""
         cp1, cp2 = self.cp1, self.cp2
         self.write("precious")
+        cp2.run("etcd", "watch")  # keeps the programs for a recovery
         del cp1.role["cluster"]["backup"]
         cp1.new_disk("etcd", "kube-apiserver")
         cp2.stop()
@@ -133,6 +134,7 @@ class FirstOfTwo(test_etcd.EtcdCase):
             said = self.show(machine.run("etcd", "status", status=3))
             self.assertRegex(said, "there are two clusters.*has the data to keep")
             self.assertNotIn("etcd remove", said)
+        self.assertRegex(said, r"(?m)^cp1 .* answers for another cluster$")
         self.assertIn("there are two clusters", cp2.run("etcd", "remove", "cp1", status=3))
         self.recover(cp2)
         cp1.stop()
