@@ -108,7 +108,7 @@ class Sole(Identity):
         with cp1.other_role() as role:
             role["cluster"] = self.w1.role["cluster"]
             self.refused(cp1, "says that it is a worker.*cluster.leave")
-            del role["cluster"]
+            role["cluster"] = {"action": "none"}
             self.refused(cp1, "names no cluster.*cluster.leave")
 
     def test_5_files_that_are_missing(self):
@@ -119,6 +119,9 @@ class Sole(Identity):
         away.rename(cp1.root / MEMBER)
         (cp1.root / CA_KEY).unlink()
         self.assertRegex(cp1.apply(), "state=warn .*cannot be renewed: '/etc/kubernetes/pki/ca.key' is missing")
+        with cp1.other_role() as role:
+            role["cluster"].update(advertiseAddress=NEW, endpoint=f"https://{NEW}:6443")
+            self.refused(cp1, "cannot move until the CA keys are back")
         shutil.copy(self.fleet.folder / "out/pki/ca.key", cp1.root / CA_KEY)
         self.assertNotIn("cannot be renewed", cp1.apply())
 
@@ -231,7 +234,7 @@ class Recovery(Identity):
 
     def test_2_blank_disk(self):
         self.cp1.etcdctl("snapshot", "save", self.cp1.folder / "snapshot.db")
-        self.cp1.new_disk("etcd", "etcdutl")
+        self.cp1.new_disk("etcd", "etcdutl", "kube-apiserver")
         shutil.copy(self.cp1.folder / "snapshot.db", self.cp1.root)
         self.recover_at("192.0.2.31", id=2, file="/snapshot.db")
 

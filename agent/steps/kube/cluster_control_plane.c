@@ -222,6 +222,8 @@ int cluster_control_plane_admit(struct step_context *context, struct err *err)
 	TRY(member_guard_role(config.env, config.role, err));
 	if (reclaim_is_due(&config))
 		return 0;
+	if (address.is_stuck)
+		return err_set(err, E_EXISTS, "%s", address.warning);
 	if (address.moves)
 		TRY(check_move(&config, &address, err));
 	if (recover_is_due(config.env, config.role))

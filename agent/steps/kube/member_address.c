@@ -110,6 +110,7 @@ static void decide_move(const struct step_context *context, struct member_addres
 
 	if (member_address_is_free(env, context->role)) {
 		obstacle = find_obstacle(context, ret);
+		ret->is_stuck = obstacle && endpoint_follows(context, ret);
 	} else {
 		IGNORE_RESULT(snprintf(rejoin, sizeof(rejoin),
 			"To move it while the other control planes have a quorum, stop kubelet, move '%.100s' to a backup directory outside of '%.100s', remove '%s', and reboot",

@@ -8,11 +8,12 @@
 
 /* Addresses are "" where they are unknown. */
 struct member_address {
-	char advertised[64];        /* by etcd and the API server after this boot */
-	char recorded[64];          /* that the static pods and certificates have now */
-	char node[64];              /* that the installed OS will have */
-	bool certain;               /* node is so */
-	bool moves;                 /* move_run() is due (kube/backup/move.h) */
+	char advertised[64]; /* by etcd and the API server after this boot */
+	char recorded[64];   /* that the static pods and certificates have now */
+	char node[64];       /* that the installed OS will have */
+	bool certain;        /* node is so */
+	bool moves;          /* move_run() is due (kube/backup/move.h) */
+	bool is_stuck; /* it cannot move, although the role's endpoint does; warning says why */
 	char warning[ERR_TEXT_MAX]; /* what may keep the servers from starting, or "" */
 };
 

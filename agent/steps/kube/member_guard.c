@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "steps/kube/member_guard.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -50,18 +51,20 @@ static int read_keys(const struct env *env, struct authorities *keys, struct err
 	for (size_t i = 0; i < AUTHORITIES_PARTS; i++) {
 		const struct authorities_part *part = &authorities_parts[i];
 		struct buf pem CLEANUP(secret_done) = BUF_INIT;
-		struct err why = ERR_INIT;
 		char path[128];
+		int rc;
 
 		(void)snprintf(path, sizeof(path), "/etc/kubernetes/pki/%s", part->path);
-		if (fs_read(env->target_fd, path, FS_TEXT_MAX, &pem, &why) < 0 ||
-			authorities_part_take(keys, part, pem.bytes, pem.len, &why) < 0)
+		rc = fs_read(env->target_fd, path, FS_TEXT_MAX, &pem, NULL);
+		if (rc < 0 ||
+			authorities_part_take(keys, part, pem.bytes, pem.len, NULL) < 0)
 			return err_set(err, E_EXISTS,
-				"'%s' is %s (%.120s). Copy it from another control plane, from the site's 'pki' directory or from a backup",
+				"'%s' is %s. Copy it from another control plane, from the site's 'pki' directory or from a backup",
 				path,
-				fs_exists(env->target_fd, path) ? "unreadable"
-								: "missing",
-				why.text);
+				rc == -ENOENT ? "missing"
+				: rc < 0
+					? "unreadable"
+					: "unreadable: it is damaged, encrypted or of an unsupported type");
 	}
 	return 0;
 }
