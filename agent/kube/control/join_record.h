@@ -22,7 +22,6 @@
 #include "host/env.h"
 
 #define JOIN_RECORD_PATH "/etc/promenade/control-plane"
-#define JOIN_MARKER_PATH CLAIM_DATA_DIR "/" CLAIM_JOIN_MARKER
 
 enum join_state {
 	JOIN_NEW,        /* no data, no record */

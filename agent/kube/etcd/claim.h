@@ -16,8 +16,6 @@
 #include "host/env.h"
 #include "kube/etcd/data_dir.h"
 
-#define CLAIM_DATA_DIR "/var/lib/etcd"
-#define CLAIM_MEMBER_DIR CLAIM_DATA_DIR "/member"
 /* The agent's folder beside etcd's data, which may be a file system of their own. */
 #define CLAIM_OWN_NAME "promenade"
 /* Beside etcd's data while a control plane joins; stays until its etcd has started. */
