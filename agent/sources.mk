@@ -62,9 +62,8 @@ SRC_kube/node := \
 SRC_kube/control := \
 	bootstrap bootstrap_conditions bootstrap_objects bootstrap_program bootstrap_record \
 	bootstrap_servers control_plane control_plane_adopt control_plane_files control_plane_join \
-	control_plane_join_encryption control_plane_join_etcd control_plane_join_keys \
-	control_plane_join_settings control_plane_renew join_record promote self_host survivors temporary \
-	temporary_child
+	control_plane_join_etcd control_plane_join_keys control_plane_join_settings control_plane_renew \
+	join_record promote self_host survivors temporary temporary_child
 SRC_kube/running := \
 	leases processes restart rotation
 SRC_kube/upgrade := \

@@ -1,11 +1,25 @@
 /* SPDX-License-Identifier: MIT */
-/* Getting the shared keys that kubeadm has uploaded: Secret kube-system/kubeadm-certs. */
+/* The keys that a joining control plane shares with the others: getting those that kubeadm has
+ * uploaded to Secret kube-system/kubeadm-certs, and checking those for encryption at rest. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/fs.h"
+#include "crypto/base64.h"
 #include "crypto/secret.h"
+#include "crypto/verify.h"
 #include "formats/json.h"
+#include "formats/url.h"
 #include "kube/api/delivery.h"
 #include "kube/api/discovery.h"
 #include "kube/api/token.h"
+#include "kube/assets/host_path.h"
+#include "kube/assets/settings.h"
+#include "kube/assets/yaml.h"
 #include "kube/control/control_plane_join_parts.h"
+#include "kube/etcd/etcd_json.h"
+#include "kube/etcd/etcd_member.h"
 #include "kube/pki/kubeadm_certs.h"
 
 #define SECRET_PATH "/api/v1/namespaces/kube-system/secrets/kubeadm-certs"
@@ -92,4 +106,227 @@ int cp_join_keys_uploaded(struct cp_join *join, struct err *err)
 
 	TRY(get_key(&join->node, &download.key, err));
 	return token_run(&use, err);
+}
+
+/*
+ * Checks a joining machine's EncryptionConfiguration. Recent API servers publish the digest of
+ * theirs, which settles the question. Otherwise the file is compared with the Secrets in etcd,
+ * whose values begin with "k8s:enc:PROVIDER:VERSION:NAME:" when they are encrypted.
+ */
+#define FLAG "encryption-provider-config"
+#define DIGEST_METRIC "\napiserver_encryption_config_controller_last_config_info{"
+#define ENCRYPTED "k8s:enc:"
+#define PAGE_ITEMS 64U
+#define PAGES_MAX 64U /* the Secrets of a larger cluster are sampled */
+
+struct check {
+	const struct cp_join *join;
+	char path[HOST_PATH_SIZE]; /* of the configuration on this machine; "": none */
+	char digest[65];
+	json_t *providers; /* for Secrets; the first one writes */
+	struct strlist urls;
+	struct etcd *etcd;
+	struct buf next; /* key at which the next page begins */
+	uint64_t newest; /* revision of the Secret that was written last */
+	bool newest_is_encrypted;
+};
+
+static void check_done(struct check *check)
+{
+	json_done(&check->providers);
+	etcd_free(&check->etcd);
+	strlist_done(&check->urls);
+	buf_done(&check->next);
+}
+
+static bool covers_secrets(const json_t *entry)
+{
+	const json_t *resources = json_object_get(entry, "resources");
+
+	for (size_t i = 0; i < json_array_size(resources); i++) {
+		const char *name = json_string_value(json_array_get(resources, i));
+
+		if (name && (strcmp(name, "secrets") == 0 || strcmp(name, "*.") == 0 ||
+				    strcmp(name, "*.*") == 0))
+			return true;
+	}
+	return false;
+}
+
+/* A file that cannot be parsed has no providers. The parser's message might quote a key. */
+static int read_config(struct check *check, const json_t *pod, struct err *err)
+{
+	const char *path = host_path_flag(pod, FLAG);
+	struct buf text CLEANUP(secret_done) = BUF_INIT;
+	json_t *config CLEANUP(json_done) = NULL;
+	const json_t *entries;
+
+	check->providers = json_array();
+	if (!path || !host_path_of(pod, path, check->path))
+		return 0;
+	TRY(fs_read(check->join->node.config->env->target_fd, check->path, FS_TEXT_MAX,
+		&text, err));
+	IGNORE_RESULT(yaml_read(buf_text(&text), text.len, path, &config, NULL));
+	entries = json_object_get(config, "resources");
+	for (size_t i = 0; i < json_array_size(entries); i++)
+		if (covers_secrets(json_array_get(entries, i)))
+			(void)json_array_extend(check->providers,
+				json_object_get(json_array_get(entries, i), "providers"));
+	return verify_sha256_of(buf_text(&text), text.len, check->digest, err);
+}
+
+static int refuse(const struct check *check, const char *evidence, struct err *err)
+{
+	if (!*check->path)
+		return err_set(err, E_ROLE,
+			"the cluster uses encryption at rest (%.200s), but no pod or ConfigMap names the file. Add --" FLAG
+			" to apiServer.extraArgs in ConfigMap kube-system/kubeadm-config, then boot this machine again",
+			evidence);
+	return err_set(err, E_ROLE,
+		"this machine's '%.110s' (--" FLAG
+		") does not match the cluster's encryption at rest: %.200s. Deliver an exact copy of the file that the running control planes have loaded, then boot this machine again",
+		check->path, evidence);
+}
+
+/* 1: no server publishes a digest. While keys are rotated, the servers have different ones. */
+static int compare_digests(const struct check *check, struct err *err)
+{
+	const struct strlist *servers = &check->join->servers;
+	char evidence[URL_SERVER_SIZE + 64] = "";
+
+	for (size_t i = 0; i < servers->count; i++) {
+		struct buf metrics CLEANUP(buf_done) = BUF_INIT;
+		const char *line;
+
+		TRY(cp_join_ask(check->join, servers->items[i], "/metrics", "text/plain",
+			&metrics, err));
+		line = strstr(buf_text(&metrics), DIGEST_METRIC);
+		if (!line)
+			continue;
+		if (*check->digest && memmem(line, 1 + strcspn(line + 1, "\n"),
+					      check->digest, strlen(check->digest)))
+			return 0;
+		(void)snprintf(evidence, sizeof(evidence), "the API server at %s has %s",
+			servers->items[i],
+			*check->digest ? "a file with another SHA-256" : "it enabled");
+	}
+	return *evidence ? refuse(check, evidence, err) : 1;
+}
+
+/* kind and name are "" for a value that is not encrypted. */
+static bool can_read(const json_t *providers, const char *kind, const char *name)
+{
+	for (size_t i = 0; i < json_array_size(providers); i++) {
+		const json_t *provider = json_object_get(
+			json_array_get(providers, i), *kind ? kind : "identity");
+
+		if (provider && (strcmp(json_text_at(provider, "name"), name) == 0 ||
+					settings_find(json_object_get(provider, "keys"),
+						"name", name)))
+			return true;
+	}
+	return !*kind && !json_array_size(providers);
+}
+
+static int check_secret(struct check *check, const json_t *item, struct err *err)
+{
+	struct buf value CLEANUP(secret_done) = BUF_INIT;
+	const char *key = json_text_at(item, "key"), *coded = json_text_at(item, "value");
+	char kind[16] = "", name[256] = "", evidence[500];
+	uint64_t revision = 0;
+
+	buf_done(&check->next);
+	if (base64_decode(key, strlen(key), &check->next) < 0 ||
+		base64_decode(coded, strnlen(coded, 400), &value) < 0)
+		return err_set(err, E_FORMAT, "etcd's list of Secrets is not in base64");
+	if (sscanf(buf_text(&value), ENCRYPTED "%15[a-z]:v%*[0-9]:%255[^:]", kind,
+		    name) != 2)
+		*kind = '\0';
+	if (etcd_json_u64(item, "mod_revision", &revision) && revision > check->newest) {
+		check->newest = revision;
+		check->newest_is_encrypted = *kind;
+	}
+	if (can_read(check->providers, kind, name))
+		return buf_add(&check->next, "", 1) < 0
+			       ? err_errno(err, ENOMEM, "list the Secrets")
+			       : 0;
+	(void)snprintf(evidence, sizeof(evidence),
+		"'%.100s' in etcd needs the provider %s%s%s", buf_text(&check->next),
+		*kind ? kind : "identity", *kind ? " with the key " : "", name);
+	return refuse(check, evidence, err);
+}
+
+/* A serializable read needs no quorum. */
+static int read_page(struct check *check, const char *end, json_t **ret, struct err *err)
+{
+	struct buf from CLEANUP(buf_done) = BUF_INIT, to CLEANUP(buf_done) = BUF_INIT;
+	int rc = -E_TOO_BIG;
+
+	base64_add(&from, check->next.bytes, check->next.len);
+	base64_add(&to, end, strlen(end));
+	for (int items = PAGE_ITEMS; items && rc == -E_TOO_BIG; items /= 4)
+		rc = etcd_post(check->etcd, NULL, "/v3/kv/range",
+			json_pack("{s:s, s:s, s:i, s:b}", "key", from.bytes, "range_end",
+				to.bytes, "limit", items, "serializable", 1),
+			ret, err);
+	return rc < 0 ? err_wrap(err, "check how Secrets are stored") : 0;
+}
+
+/* etcd is where its pods say, or beside the API servers. */
+static int connect_etcd(struct check *check, struct err *err)
+{
+	const struct cp_join *join = check->join;
+	struct call_config call = control_plane_etcd_client(&join->node, &check->urls);
+	json_t *pods CLEANUP(json_done) = NULL;
+	char url[URL_SERVER_SIZE];
+
+	for (size_t i = 0; i < join->servers.count; i++)
+		strlist_add(&check->urls,
+			url_at_port(join->servers.items[i], URL_ETCD_PORT, url));
+	TRY(api_get(join->api,
+		"/api/v1/namespaces/kube-system/pods?labelSelector=component%3Detcd",
+		&pods, err));
+	if (member_urls_of_pods(pods, &check->urls) < 0)
+		return err_errno(err, ENOMEM, "list the URLs");
+	call.limits.deadline_ms = join->node.config->role->cluster.timeouts.etcd * 1000U;
+	return etcd_new(join->node.config->env, &call, &check->etcd, err);
+}
+
+static int compare_secrets(struct check *check, const char *prefix, struct err *err)
+{
+	char end[300];
+	bool more = true;
+
+	(void)snprintf(end, sizeof(end), "%s%.280s%ssecrets0", *prefix == '/' ? "" : "/",
+		prefix, str_has_suffix(prefix, "/") ? "" : "/");
+	buf_printf(&check->next, "%.*s/", (int)strlen(end) - 1, end);
+	TRY(connect_etcd(check, err));
+	for (unsigned int i = 0; more && i < PAGES_MAX; i++) {
+		json_t *page CLEANUP(json_done) = NULL;
+		const json_t *items;
+
+		TRY(read_page(check, end, &page, err));
+		items = json_object_get(page, "kvs");
+		for (size_t k = 0; k < json_array_size(items); k++)
+			TRY(check_secret(check, json_array_get(items, k), err));
+		more = json_is_true(json_object_get(page, "more"));
+	}
+	if (check->newest_is_encrypted &&
+		json_object_get(json_array_get(check->providers, 0), "identity"))
+		return refuse(check,
+			"its first provider is identity, which would store new Secrets unencrypted",
+			err);
+	return 0;
+}
+
+int cp_join_check_encryption(
+	const struct cp_join *join, const json_t *pod, struct err *err)
+{
+	struct check check CLEANUP(check_done) = {.join = join};
+	const char *prefix = host_path_flag(pod, "etcd-prefix");
+	int rc;
+
+	TRY(read_config(&check, pod, err));
+	rc = compare_digests(&check, err);
+	return rc == 1 ? compare_secrets(&check, prefix ? prefix : "/registry", err) : rc;
 }
