@@ -47,7 +47,6 @@ static const struct {
 	{"existing", offsetof(struct cluster_params, initial_cluster_existing)},
 	{"externalCA", offsetof(struct cluster_params, external_ca)},
 	{"cgroupfs", offsetof(struct cluster_params, cgroupfs)},
-	{"systemdResolved", offsetof(struct cluster_params, systemd_resolved)},
 	{"etcPkiCaTrust", offsetof(struct cluster_params, ca_dirs.etc_pki_ca_trust)},
 	{"etcPkiTlsCerts", offsetof(struct cluster_params, ca_dirs.etc_pki_tls_certs)},
 	{"etcCaCertificates",

@@ -108,7 +108,6 @@ static const struct {
 	SWITCH("signingCA", external_ca, false),
 	SWITCH("cgroupfs", cgroupfs, true),
 	SWITCH("cgroupSystemd", cgroupfs, false),
-	SWITCH("systemdResolved", systemd_resolved, true),
 	SWITCH("etcPkiCaTrust", ca_dirs.etc_pki_ca_trust, true),
 	SWITCH("etcPkiTlsCerts", ca_dirs.etc_pki_tls_certs, true),
 	SWITCH("etcCaCertificates", ca_dirs.etc_ca_certificates, true),

@@ -65,7 +65,6 @@ struct cluster_params {
 	bool initial_cluster_existing; /* joins a cluster that is there */
 	bool external_ca;              /* ca.key is not on this node */
 	bool cgroupfs;                 /* the engine's cgroup driver; default systemd */
-	bool systemd_resolved;         /* the node resolves by it */
 	struct cluster_ca_dirs ca_dirs;
 	unsigned int probe_factor; /* probes are slower by this; 0 or 1: as kubeadm's */
 	/* Seconds; 0: the components' defaults. */
@@ -91,7 +90,7 @@ int params_init(
 	struct cluster_params *params, const char *version, struct err *err) MUST_USE;
 
 /* Fills params from a role's section cluster and its name. The caller adds what only the
- * machine knows (ca_dirs, systemd_resolved, advertise_address unless the role has it),
+ * machine knows (ca_dirs, advertise_address unless the role has it),
  * and then calls params_finish(). Errors: those of params_init(). */
 int params_from_role(
 	const struct role *role, struct cluster_params *ret, struct err *err) MUST_USE;

@@ -66,7 +66,6 @@ int control_plane_params(struct control_plane *node, struct err *err)
 	TRY(params_from_role(config->role, params, err));
 	(void)str_copy(params->advertise_address, sizeof(params->advertise_address),
 		config->address);
-	params->systemd_resolved = config->local.systemd_resolved;
 	params->ca_dirs = (struct cluster_ca_dirs){
 		.etc_pki_ca_trust = target_has(config, "/etc/pki/ca-trust"),
 		.etc_pki_tls_certs = target_has(config, "/etc/pki/tls/certs"),

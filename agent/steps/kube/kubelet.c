@@ -17,6 +17,7 @@
 #include "kube/node/node_object.h"
 #include "steps/edit/original.h"
 #include "steps/kube/kubelet_parts.h"
+#include "steps/network/network_map.h"
 #include "steps/ops.h"
 
 #define STAMP_PATH "/var/lib/promenade/kubelet-image"
@@ -36,6 +37,15 @@ static const struct engine engines[] = {
 		"Wants=cri-docker.socket\nAfter=docker.service cri-docker.socket\n"},
 };
 
+static bool links_to_resolved(const struct env *env)
+{
+	char target[256];
+
+	return fs_read_link(env->target_fd, "/etc/resolv.conf", target, sizeof(target)) >=
+		       0 &&
+	       strstr(target, "/systemd/resolv");
+}
+
 struct kubelet_config_local kubelet_local(const struct step_context *context)
 {
 	const struct role_node *node = &context->role->node;
@@ -45,6 +55,7 @@ struct kubelet_config_local kubelet_local(const struct step_context *context)
 		.cgroupfs = !node->systemd_cgroup,
 		.systemd_resolved = probe_unit_enabled(
 			context->env->target_fd, "systemd-resolved.service"),
+		.links_to_resolved = links_to_resolved(context->env),
 		.swap = node->swap == ROLE_SWAP_KEEP};
 }
 
@@ -72,6 +83,25 @@ static int add_config(struct step_context *context, struct edits *edits, const c
 	if (edits_add_file(edits, path, &text, 0644, about) == 0)
 		edits_find(edits, path)->whole = rc != 0;
 	return 0;
+}
+
+/* A member may have copied another node's resolvConf from the cluster. This needs no API server.
+ * A file that the role itself provides is left alone. */
+static int repair_config(struct step_context *context, struct edits *edits,
+	const char *path, struct err *err)
+{
+	const struct kubelet_config_local local = kubelet_local(context);
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	int rc;
+
+	if (map_is_of_role(context->role, path))
+		return 0;
+	rc = kubelet_config_repair(context->env->target_fd, path, &local, &text, err);
+	if (rc > 0 &&
+		edits_add_file(edits, path, &text, 0644,
+			"no resolvConf: this node does not run systemd-resolved") < 0)
+		return err_errno(err, ENOMEM, "write kubelet's configuration");
+	return rc < 0 ? rc : 0;
 }
 
 static bool map_has(const struct role_map *map, const char *key)
@@ -190,6 +220,8 @@ static int kubelet_compute(
 	 * (steps/kube/cluster.c). */
 	if (context->role->cluster.action == ROLE_CLUSTER_NONE)
 		TRY(add_config(context, ret, config_path, err));
+	else
+		TRY(repair_config(context, ret, config_path, err));
 	if (edits_add_dir(ret, "/etc/kubernetes/manifests", "static pods") < 0)
 		return err_errno(err, ENOMEM, "write kubelet's configuration");
 	return add_flags(context, ret, err);
