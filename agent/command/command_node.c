@@ -13,7 +13,7 @@
 #include "command/node.h"
 #include "crypto/certificate.h"
 #include "kube/assets/params.h"
-#include "role/cluster_document.h"
+#include "role/cluster_review.h"
 #include "steps/run.h"
 
 static int apply(struct node *node, const struct options *options, struct err *err)
@@ -127,7 +127,9 @@ int command_validate(const struct options *options)
 	if (is_cluster_document(options->role))
 		return command_validate_cluster(options);
 	if (env_init(&node.env, &err) < 0 || node_read_role(&node, options, &err) < 0 ||
-		params_check_role(&node.role, &err) < 0)
+		params_check_role(&node.role, &err) < 0 ||
+		review_role_ranges(&node.role, &err) < 0 ||
+		review_role(&node.role, &node.role_text, &gaps, &err) < 0)
 		return command_fail(&err);
 	(void)printf("%s: role '%s' is good%s\n", options->role, node.role.name,
 		role_root_is_named(&node.role.os.root) || node.role.os.install.present

@@ -10,6 +10,7 @@
 
 #include "formats/json.h"
 #include "kube/control/bootstrap_parts.h"
+#include "role/cluster_review.h"
 
 int bootstrap_look(const struct control_plane_config *config, enum bootstrap_state *ret,
 	struct err *err)
@@ -41,6 +42,7 @@ static int make_cluster(struct bootstrap *bootstrap, struct err *err)
 	const struct env *env = node->config->env;
 	uint64_t cluster_id;
 
+	TRY(review_role_ranges(node->config->role, err));
 	TRY(bootstrap_check_clock(node->config, err));
 	control_plane_say(node, "take the cluster's CA");
 	TRY(get_keys(node, err));
