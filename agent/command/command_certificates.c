@@ -35,7 +35,7 @@ static int rotate(struct service *service, bool is_forced, struct strlist *chang
 	claim_value(&record, "address", address, sizeof(address));
 	rc = control_plane_can_renew(&config, err);
 	/* With an external CA there is nothing to say until a certificate is about to expire. */
-	if (rc < 0 && !is_forced && !expiry_is_urgent(&node->env))
+	if (rc == -E_TRUST && !is_forced && !expiry_is_urgent(&node->env))
 		return 0;
 	return rc < 0 ? rc : rotation_run(&config, changes, warnings, err);
 }

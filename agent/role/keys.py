@@ -431,6 +431,9 @@ ROLE = [
     Member("cluster", "char kept_networks[512]", "which networks of the role the machine does not apply, for people"),
     Member("cluster", "char kept_endpoint[512]", "the same for the endpoint"),
     Member("cluster", "char next_host[254]", "of the endpoint that is not applied; \"\": none"),
+    Member("cluster", "char next_address[48]", "likewise the virtual address, which is held beside the running one"),
+    Member("cluster", "bool resolves_next", "control_planes are the addresses of next_host"),
+    Member("cluster", "bool resolves_next_only", "and not those of endpoint"),
     Member("cluster", "bool upgrades", "this boot begins an upgrade, or goes on with one"),
     Member("cluster", "bool goes_back", "there is the record of one that is given up"),
     Key("cluster.endpoint", ENDPOINT, "endpoint", """

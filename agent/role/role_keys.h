@@ -232,6 +232,9 @@ struct role_cluster {
 	char kept_networks[512]; /* which networks of the role the machine does not apply, for people */
 	char kept_endpoint[512]; /* the same for the endpoint */
 	char next_host[254]; /* of the endpoint that is not applied; "": none */
+	char next_address[48]; /* likewise the virtual address, which is held beside the running one */
+	bool resolves_next; /* control_planes are the addresses of next_host */
+	bool resolves_next_only; /* and not those of endpoint */
 	bool upgrades; /* this boot begins an upgrade, or goes on with one */
 	bool goes_back; /* there is the record of one that is given up */
 	char *endpoint; /* cluster.endpoint */

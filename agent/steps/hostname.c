@@ -281,9 +281,15 @@ static void put_endpoint(
 	}
 	if (count && out->len && out->bytes[out->len - 1] != '\n')
 		buf_add_str(out, "\n");
-	for (size_t i = 0; i < count; i++)
-		buf_printf(out, "%s\t%s" ENDPOINT_MARK,
-			cluster->control_planes.items[(first + i) % count], name);
+	for (size_t i = 0; i < count; i++) {
+		const char *address = cluster->control_planes.items[(first + i) % count];
+
+		if (!cluster->resolves_next_only)
+			buf_printf(out, "%s\t%s" ENDPOINT_MARK, address, name);
+		if (cluster->resolves_next && strcmp(cluster->next_host, name) != 0)
+			buf_printf(
+				out, "%s\t%s" ENDPOINT_MARK, address, cluster->next_host);
+	}
 }
 
 int hostname_control_planes(

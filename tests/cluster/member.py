@@ -177,7 +177,6 @@ def control_plane():
     machine.takes(NEXT)
     machine.write(API_SERVER, f"image: registry.k8s.io/kube-apiserver:v{FAR}\n")
     machine.takes(FAR)
-    expect(machine.get(FAR)[1], f"certificates of Kubernetes {FAR} are not renewed")
 
 
 @case

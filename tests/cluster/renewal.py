@@ -3,6 +3,7 @@
 """What a boot renews and keeps on the disk of a control plane, without Kubernetes. test_certificates.py has the rest.
 
 The tests run in a network and a mount namespace. Last line: N passed, N failed, N skipped."""
+import base64
 import json
 import os
 import pathlib
@@ -15,7 +16,7 @@ import unittest
 
 import lab
 from aging import DAY, SIGNERS, Certificates
-from worker import TOP
+from worker import TOP, openssl
 
 AGENT = TOP / "build/host/promenade-boot"  # its clock can be set: tests/fake/boot_seams.c
 ENDPOINT = "https://192.0.2.11:6443"
@@ -158,7 +159,58 @@ class Disk(unittest.TestCase):
             self.assert_warns_first(self.boot(), f"the endpoint stays {ENDPOINT}")
             self.assertEqual(self.certificates.server("admin.conf"), ENDPOINT)
             self.assertEqual(self.certificates.names("pki/apiserver"), names | {"api.lab.internal"})
-            self.assertNotIn("a control plane", (self.root / "etc/hosts").read_text())
+            self.assertEqual(re.findall(r"(.*)\t# promenade: a control", (self.root / "etc/hosts").read_text()),
+                             ["192.0.2.11\tapi.lab.internal"])
+
+    def test_kept_endpoint_keeps_its_virtual_address(self):
+        self.edit("etc/kubernetes/admin.conf", "192.0.2.11", "192.0.2.100")
+        self.render("https://192.0.2.100:6443", "virtualAddress: {address: 192.0.2.100, routerId: 7}")
+        self.boot()
+        for more, held in (("virtualAddress: {address: 192.0.2.101}", ["192.0.2.100", "192.0.2.101"]), ("", ["192.0.2.100"])):
+            self.render("https://192.0.2.101:6443", more)
+            self.assert_warns_first(self.boot(), "the endpoint stays https://192.0.2.100:6443")
+            config = (self.root / "etc/keepalived/promenade.conf").read_text()
+            self.assertEqual(re.findall(r"192\S+", config), held)
+            self.assertIn("virtual_router_id 7\n", config)
+            self.assertTrue((self.root / "etc/systemd/system/promenade-address.service").exists())
+
+    def test_loopback_is_no_endpoint(self):
+        self.edit("etc/kubernetes/admin.conf", "192.0.2.11", "127.0.0.1")
+        self.assertNotIn("step=settings", self.boot())
+
+    def test_renews_with_a_role_of_an_unknown_version(self):
+        self.edit("../out/roles/cp1.yaml", "1.34.3", "1.99.0")
+        self.assertIn("keeps 1.34.3", self.boot())
+        self.command("certificates", "renew", day=10)
+        self.assertEqual(self.certificates.days_left("admin.conf"), 375)
+        self.edit(API_POD, "v1.34.3", "v1.99.0")
+        self.boot(day=200)
+        self.assertEqual(self.certificates.days_left("admin.conf"), 565)
+
+    def test_warns_without_a_timer(self):
+        self.edit("../out/roles/cp1.yaml", "swap: keep", "swap: keep\n  installAgent: false")
+        self.assertRegex(self.boot(), "state=warn .*only a netboot renews")
+
+    def test_extended_ca_reaches_credentials_and_keeps_names(self):
+        self.certificates.sign("pki/apiserver", -60, ["vpn.example.test"])
+        pem = openssl("x509", "-in", self.out / "pki/ca.crt", "-key", self.out / "pki/ca.key", "-days", 5000)
+        for folder in (self.out, self.root / "etc/kubernetes"):
+            (folder / "pki/ca.crt").write_text(pem)
+        self.render()
+        self.assertIn(base64.b64encode(pem.encode()).decode(), (self.out / "credentials/cp1.json").read_text())
+        self.boot()
+        self.assertIn("vpn.example.test", self.certificates.names("pki/apiserver"))
+        self.assertIn(base64.b64encode(pem.encode()).decode(), (self.root / "etc/kubernetes/scheduler.conf").read_text())
+        self.assertEqual(self.certificates.days_left("pki/apiserver"), 365)
+
+    def test_site_admin_keeps_its_edits(self):
+        self.edit("../out/admin.conf", "    server:", "    proxy-url: socks5://localhost:1080\n    server:")
+        self.agent("render", "--cluster", self.folder / "lab.yaml", "--out", self.out, day=200)
+        site = Certificates(self.root)
+        site.top = self.out
+        self.assertEqual(site.days_left("admin.conf"), 565)
+        self.assertEqual(site.show("admin.conf", "-pubkey"), openssl("pkey", "-pubout", text=site.key("admin.conf")))
+        self.assertIn("proxy-url: socks5://localhost:1080\n", (self.out / "admin.conf").read_text())
 
     def test_kept_endpoint_still_resolves(self):
         self.edit("etc/kubernetes/admin.conf", "192.0.2.11", "old.lab.internal")

@@ -95,6 +95,8 @@ static const struct pki_member *read_member(
 	add_hosts(api, "external-hostname", &ret->api_names);
 	if (*cluster->next_host)
 		strlist_add(&ret->api_names, cluster->next_host);
+	if (*cluster->next_address)
+		strlist_add(&ret->api_names, cluster->next_address);
 	add_hosts(etcd, "advertise-client-urls", &ret->etcd_names);
 	add_hosts(etcd, "initial-advertise-peer-urls", &ret->etcd_names);
 	if (config->renews_all || cluster->upgrades)

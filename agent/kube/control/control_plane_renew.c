@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Renews the certificate files of a control plane, at a boot or for kube/running/rotation.h. */
 #include <errno.h>
+#include <stdio.h>
 
 #include "kube/control/control_plane_join.h"
 #include "kube/running/restart.h"
@@ -19,6 +20,27 @@ static int read_record(struct control_plane *node, struct strlist *pins, struct 
 	return 0;
 }
 
+/* The role may name a version that this agent does not know, and the cluster may even run it. The
+ * version decides only the layout of a kubeconfig here. */
+static int read_params(struct control_plane *node, struct err *err)
+{
+	const struct control_plane_config *given = node->config;
+	struct control_plane_config config = *given;
+	struct role role = *given->role; /* borrows */
+	char newest[16];
+	int rc;
+
+	(void)snprintf(newest, sizeof(newest), "1.%u.0", PARAMS_MINOR_MAX);
+	if (!role.cluster.version ||
+		params_init(&node->params, role.cluster.version, NULL) < 0)
+		role.cluster.version = newest;
+	config.role = &role;
+	node->config = &config;
+	rc = control_plane_params(node, err);
+	node->config = given;
+	return rc;
+}
+
 /* Fills node with the shared keys and the settings. 1: nothing can be renewed, because
  * the address, the right time, the record or the CA's key is missing. */
 static int load_node(struct control_plane *node, struct err *err)
@@ -30,7 +52,7 @@ static int load_node(struct control_plane *node, struct err *err)
 		return 1;
 	TRY(read_record(node, &pins, err));
 	TRY(control_plane_keys_found(node, &pins));
-	return control_plane_params(node, err);
+	return read_params(node, err);
 }
 
 int control_plane_renew_look(const struct control_plane_config *config,

@@ -70,7 +70,7 @@ static const char *advice(const struct pki_expiry *expiry)
 	if (!expiry->is_urgent)
 		return "";
 	if (expiry->is_ca)
-		return ": the cluster stops working then, and Promenade does not renew a CA; see \"Certificates\" in operating-a-cluster.md";
+		return ": the cluster stops working then, so extend the CA as \"Certificates\" in serve.md describes";
 	if (expiry->is_kubelet)
 		return ": kubelet has not rotated it ('journalctl -u kubelet'); once it has expired, a netboot replaces it";
 	return ": run 'promenade certificates renew' on this control plane, or netboot it";

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "crypto/certificate_issuer.h"
 #include "formats/url.h"
 #include "kube/pki/pki_parts.h"
 
@@ -200,12 +201,7 @@ static void keep_current(
 
 	if ((row->kind != PKI_LEAF && row->kind != PKI_KUBECONFIG) ||
 		!pki_stored_read(spec->member->root_fd, row, &stored) ||
-		certificate_check_chain(
-			&(struct certificate_text){stored.certificate.bytes,
-				stored.certificate.len, row->name},
-			&(struct certificate_text){ca->bytes, ca->len, "CA"},
-			info->not_after < spec->now ? info->not_after : spec->now,
-			NULL) < 0)
+		!certificate_is_issued_by(&stored.certificate, ca))
 		return;
 	add_names(wanted, &info->dns);
 	add_names(wanted, &info->addresses);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "crypto/base64.h"
 #include "crypto/secret.h"
 #include "formats/json.h"
 #include "kube/pki/kubeadm_certs.h"
@@ -45,8 +46,7 @@ static const char *why_useless(const struct render *render, const struct buf *pe
 }
 
 /* *ret: the file must be made, because it is missing or renewing is asked for. One that
- * is useless stays with a remark, because the machine may have fetched it already;
- * common_name NULL: this is not checked. */
+ * is useless stays with a remark, because the machine may have fetched it already. */
 static int is_wanted(
 	const struct render *render, const char *path, const char *common_name, bool *ret)
 {
@@ -57,9 +57,9 @@ static int is_wanted(
 
 	TRY(render_read(render, path, &pem));
 	*ret = !pem.len || render->input->renew;
-	why = *ret || !common_name ? NULL
-				   : why_useless(render, &pem, common_name,
-					     render->input->refresh ? half_s : 0);
+	why = *ret ? NULL
+		   : why_useless(render, &pem, common_name,
+			     render->input->refresh ? half_s : 0);
 	if (why && render->input->refresh)
 		*ret = true;
 	else if (why)
@@ -107,15 +107,17 @@ static int add_control_plane(struct render *render, const char *path)
 	json_t *secret CLEANUP(json_done) = NULL;
 	struct buf bytes CLEANUP(secret_done) = BUF_INIT;
 	char *text CLEANUP(secret_text_free) = NULL;
-	bool wanted;
+	struct buf old CLEANUP(secret_done) = BUF_INIT;
 
-	TRY(is_wanted(render, path, NULL, &wanted));
-	if (!wanted && !render->input->refresh) /* the same CAs give the same bytes */
-		return 0;
 	TRY(kubeadm_certs_write(&render->authorities, &secret, render->err));
 	text = json_dumps(secret, JSON_INDENT(2));
 	bytes.failed = !text || secret_add_str(&bytes, text) < 0 ||
 		       secret_add_str(&bytes, "\n") < 0;
+	TRY(render_read(render, path, &old));
+	/* The same CAs give the same bytes. */
+	if (!render->input->renew && !render->input->refresh && !bytes.failed &&
+		strcmp(buf_text(&old), buf_text(&bytes)) == 0)
+		return 0;
 	return render_add(render, path, 0600, &bytes);
 }
 
@@ -125,6 +127,25 @@ static bool is_admin_stale(const struct render *render, const struct kubeconfig 
 	return !config->server ||
 	       strcmp(config->server, render->input->document->endpoint) != 0 ||
 	       why_useless(render, &config->certificate_pem, ADMIN_NAME, 0);
+}
+
+/* Replaces the base64 form of a PEM text. False: text does not have it. */
+static bool replace_data(struct buf *text, const struct buf *from, const struct buf *to)
+{
+	struct buf coded CLEANUP(secret_done) = BUF_INIT,
+			 changed CLEANUP(secret_done) = BUF_INIT;
+	const char *at = from->len && base64_add(&coded, from->bytes, from->len) == 0
+				 ? strstr(buf_text(text), coded.bytes)
+				 : NULL;
+
+	if (!at || secret_add(&changed, text->bytes, (size_t)(at - text->bytes)) < 0 ||
+		base64_add(&changed, to->bytes, to->len) < 0 ||
+		secret_add_str(&changed, at + coded.len) < 0)
+		return false;
+	secret_done(text);
+	*text = changed;
+	changed = (struct buf)BUF_INIT;
+	return true;
 }
 
 static int add_admin(struct render *render)
@@ -137,6 +158,7 @@ static int add_admin(struct render *render)
 	struct buf old CLEANUP(secret_done) = BUF_INIT,
 		       text CLEANUP(secret_done) = BUF_INIT;
 	struct kubeconfig config CLEANUP(kubeconfig_done) = {.document = NULL};
+	bool keeps_edits = false;
 
 	TRY(render_read(render, EXPIRY_ADMIN, &old));
 	IGNORE_RESULT(kubeconfig_read(buf_text(&old), old.len, EXPIRY_ADMIN, &config,
@@ -146,9 +168,15 @@ static int add_admin(struct render *render)
 		if (!config.server ||
 			!expiry_read(input->out_fd, EXPIRY_ADMIN, input->now).is_due)
 			return 0;
-		cluster.server = config.server; /* it may be the operator's tunnel */
+		cluster.server = config.server;
+		keeps_edits = true; /* such as the operator's tunnel or proxy */
 	}
 	TRY(issue_client(render, ADMIN_NAME, PKI_ADMIN_GROUP, PKI_VALID_S, &pair));
+	if (keeps_edits &&
+		replace_data(&old, &config.certificate_pem, &pair.certificate) &&
+		replace_data(&old, &config.key_pem, &pair.key) &&
+		replace_data(&old, &config.ca_pem, ca))
+		return render_add(render, EXPIRY_ADMIN, 0600, &old);
 	text.failed = kubeconfig_write_user(&cluster, ADMIN_NAME, &pair, &text) < 0;
 	return render_add(render, EXPIRY_ADMIN, 0600, &text);
 }

@@ -120,16 +120,10 @@ static int find_change(
 static int check_renewals(const struct control_plane_config *config,
 	struct step_report *ret, struct err *err)
 {
-	const char *version = config->role->cluster.version;
-	struct cluster_params params;
-
-	if (params_init(&params, version, NULL) == 0)
-		return control_plane_renew_look(config, &ret->changes, err);
-	/* 'kubeadm upgrade' may be ahead of the agent, which is no reason to hold. */
-	strlist_printf(&ret->warnings,
-		"the certificates of Kubernetes %s are not renewed: this agent knows 1.%u to 1.%u; boot a newer one",
-		version, PARAMS_MINOR_MIN, PARAMS_MINOR_MAX);
-	return 0;
+	if (!config->role->node.install_agent)
+		strlist_add(&ret->warnings,
+			"node.installAgent is off, so only a netboot renews this control plane's certificates: netboot it at least every six months, or remove that key");
+	return control_plane_renew_look(config, &ret->changes, err);
 }
 
 /* Without its database the machine cannot ask whether it is still a member. An etcd that has
@@ -274,10 +268,7 @@ static int join_anew(const struct control_plane_config *config, struct err *err)
 /* The certificates come first: the other members are asked with one of them. */
 static int tend_member(const struct control_plane_config *config, struct err *err)
 {
-	struct cluster_params params;
-
-	if (params_init(&params, config->role->cluster.version, NULL) == 0)
-		TRY(control_plane_renew(config, err));
+	TRY(control_plane_renew(config, err));
 	if (members_is_stale(config->env))
 		return join_anew(config, err);
 	return space_is_wasted(config->env) ? space_defragment_idle(config, err) : 0;

@@ -150,11 +150,43 @@ static int keep_route(struct role_cluster *cluster, struct role_cluster *running
 		TRY(strlist_add(&cluster->endpoints, wanted.endpoint));
 	cluster->endpoint = running->endpoint;
 	running->endpoint = wanted.endpoint;
-	if (!wanted.control_planes.count || !running->control_planes.count) {
+	/* kube-proxy may get the new name before this machine follows. */
+	cluster->resolves_next = wanted.control_planes.count > 0;
+	cluster->resolves_next_only =
+		cluster->resolves_next && !running->control_planes.count;
+	if (!wanted.control_planes.count) {
 		cluster->control_planes = running->control_planes;
 		running->control_planes = wanted.control_planes;
 	}
 	return 0;
+}
+
+/* The endpoint that stays may be the virtual address, or a name of it. */
+static int keep_virtual_address(
+	const struct env *env, const json_t *api_server, struct role_cluster *cluster)
+{
+	struct role_virtual_address *wanted = &cluster->virtual_address;
+	char address[sizeof(cluster->next_address)];
+
+	if (!virtual_address_read(env, address, &wanted->router_id))
+		return 0;
+	if (wanted->address && strcmp(wanted->address, address) != 0)
+		(void)str_copy(cluster->next_address, sizeof(cluster->next_address),
+			wanted->address);
+	if (!cluster->advertise_address)
+		TRY(replace_text(&cluster->advertise_address,
+			manifest_flag(api_server, "advertise-address")));
+	return replace_text(&wanted->address, address);
+}
+
+/* A person may have pointed admin.conf at this machine's own server. */
+static bool is_loopback(const char *url)
+{
+	char host[URL_HOST_SIZE];
+
+	return url_host(url, host) &&
+	       (str_has_prefix(host, "127.") || strcmp(host, "::1") == 0 ||
+		       strcmp(host, "localhost") == 0);
 }
 
 /* A control plane's own components do not use the endpoint, so only a worker must follow a cluster
@@ -224,8 +256,11 @@ int settings_keep(struct env *env, struct role *role, struct err *err)
 	if (is_control_plane && (has_config || join_record_exists(env)))
 		rc = keep_networks(env, api_server, cluster);
 	if (rc == 0 && has_config && strcmp(config.server, cluster->endpoint) != 0 &&
+		!(is_control_plane && is_loopback(config.server)) &&
 		!moves_with_member(env, role, api_server, config.server))
 		rc = keep_endpoint(env, &config, cluster, err);
+	if (rc == 0 && is_control_plane && *cluster->next_host)
+		rc = keep_virtual_address(env, api_server, cluster);
 	return rc == -ENOMEM ? err_errno(err, ENOMEM, "keep the cluster's settings") : rc;
 }
 

@@ -21,4 +21,8 @@ int settings_keep(struct env *env, struct role *role, struct err *err) MUST_USE;
 int hostname_control_planes(
 	const struct env *env, const char *endpoint, struct strlist *ret) MUST_USE;
 
+/* Of step address: reads the address and the router ID that it has written. False: there are none. */
+bool virtual_address_read(
+	const struct env *env, char address[48], unsigned int *router_id) MUST_USE;
+
 #endif

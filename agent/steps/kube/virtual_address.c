@@ -3,12 +3,14 @@
  * Step address: cluster.virtualAddress, by the distribution's keepalived (VRRP, RFC 5798). It runs in a
  * unit of its own, beside whatever the OS's keepalived.service does.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"
 #include "kube/api/client.h"
 #include "steps/edit/unit_file.h"
 #include "steps/kube/cluster_parts.h"
+#include "steps/kube/settings.h"
 #include "steps/ops.h"
 
 #define PROGRAM "/usr/sbin/keepalived"
@@ -64,8 +66,27 @@ static const char config_text[] = "# Written by promenade, for cluster.virtualAd
 				  "  }\n"
 				  "  virtual_ipaddress {\n"
 				  "    %s%s\n"
-				  "  }\n"
-				  "}\n";
+				  "  }\n";
+
+/* Not advertised, so that the control planes agree while only some of them have it. */
+static const char next_text[] = "  virtual_ipaddress_excluded {\n"
+				"    %s%s\n"
+				"  }\n";
+
+bool virtual_address_read(
+	const struct env *env, char address[48], unsigned int *router_id)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	const char *id, *block;
+
+	if (fs_read(env->target_fd, VIRTUAL_ADDRESS_CONFIG, FS_TEXT_MAX, &text, NULL) < 0)
+		return false;
+	id = strstr(buf_text(&text), "virtual_router_id");
+	block = strstr(buf_text(&text), "virtual_ipaddress {");
+	return id && block &&
+	       sscanf(block, "virtual_ipaddress { %47[0-9a-fA-F.:]", address) == 1 &&
+	       sscanf(id, "virtual_router_id %3u", router_id) == 1;
+}
 
 static int compute(
 	struct step_context *context, struct edits *ret, struct err *err UNUSED)
@@ -77,6 +98,10 @@ static int compute(
 	/* A deprecated IPv6 address is not chosen as the source of the machine's own connections. */
 	buf_printf(&config, config_text, cluster->virtual_address.router_id, address,
 		strchr(address, ':') ? " preferred_lft 0" : "");
+	if (*cluster->next_address)
+		buf_printf(&config, next_text, cluster->next_address,
+			strchr(cluster->next_address, ':') ? " preferred_lft 0" : "");
+	buf_add_str(&config, "}\n");
 	buf_printf(&unit, unit_text, cluster->advertise_address);
 	edits_add_file(ret, VIRTUAL_ADDRESS_CONFIG, &config, 0644, address);
 	edits_add_file(
