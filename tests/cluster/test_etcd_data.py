@@ -201,3 +201,20 @@ class Listeners(unittest.TestCase):
     def test_another_cluster_does_not_count(self):
         with self.listener(7443, "other/pki/ca"), self.listener(2380, "other/pki/etcd/ca"):
             self.assertIn("start etcd and kube-apiserver", self.cp1.apply(status=None))
+
+
+class Rejoin(test_etcd.EtcdCase):
+    MACHINES = ("cp1", "cp2", "cp3")
+
+    def test_keeps_the_directory_of_its_pod(self):
+        """The default directory still has the data from before a restore. The operator follows the advice for lost data."""
+        cp3 = self.cp3
+        cp3.stop()
+        cp3.edit(POD, "      path: /var/lib/etcd\n", "      path: /var/lib/etcd-restored\n")
+        stale = (cp3.root / "var/lib/etcd/member/snap/db").read_bytes()
+        self.assertIn("/etc/promenade/control-plane", cp3.apply(status=1))
+        (cp3.root / "etc/promenade/control-plane").unlink()
+        self.come_back(cp3)
+        self.assertEqual(self.voters(cp3), ["cp1", "cp2", "cp3"])
+        self.assertTrue(cp3.exists("var/lib/etcd-restored/member/snap/db"))
+        self.assertEqual((cp3.root / "var/lib/etcd/member/snap/db").read_bytes(), stale)

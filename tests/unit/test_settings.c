@@ -147,6 +147,32 @@ static void kubeadm_config_survives_an_upgrade(void **state)
 	expect(upgraded, "'env':[{'name':'HTTPS_PROXY','value':'proxy'}]", true);
 }
 
+static void running_default_beats_stale_sources(void **state)
+{
+	struct joiner joiner CLEANUP(joiner_done) = joiner_of(34, COMPONENT_API_SERVER);
+
+	(void)state;
+	add(&joiner, NULL, "extraArgs: {authorization-mode: AlwaysAllow}");
+	add(&joiner, &first, POD("command: [x, '--authorization-mode=Node,RBAC']", ""));
+	add(&joiner, &idle, POD("command: [x, --authorization-mode=AlwaysAllow]", ""));
+	assert_int_equal(apply(&joiner), 0);
+	assert_true(json_equal(joiner.pod, joiner.settings.standard));
+	expect(joiner.settings.overruled, "'authorization-mode':'pod four'", true);
+}
+
+static void other_certificates_directory(void **state)
+{
+	struct joiner joiner CLEANUP(joiner_done) = joiner_of(34, COMPONENT_API_SERVER);
+
+	(void)state;
+	add(&joiner, &first,
+		POD("command: [x, --client-ca-file=/etc/kubernetes/ssl/ca.crt], volumeMounts: [{name: k8s-certs, mountPath: /etc/kubernetes/ssl}]",
+			"{name: k8s-certs, hostPath: {path: /etc/kubernetes/ssl}}"));
+	assert_int_equal(apply(&joiner), 0);
+	assert_true(json_equal(joiner.pod, joiner.settings.standard));
+	assert_int_equal(json_array_size(joiner.paths), 0);
+}
+
 static void self_hosted_pod(void **state)
 {
 	struct joiner joiner CLEANUP(joiner_done) = joiner_of(34, COMPONENT_API_SERVER);
@@ -238,6 +264,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(unedited_pods_change_nothing),
 		cmocka_unit_test(kubeadm_config_survives_an_upgrade),
+		cmocka_unit_test(running_default_beats_stale_sources),
+		cmocka_unit_test(other_certificates_directory),
 		cmocka_unit_test(self_hosted_pod),
 		cmocka_unit_test(running_control_planes_must_agree),
 		cmocka_unit_test(pod_ranges_are_not_allocated),

@@ -9,6 +9,7 @@
 #include "formats/json.h"
 
 #define ALLOCATE "allocate-node-cidrs"
+#define CERTIFICATES "k8s-certs"
 
 /* Flags that belong to one machine, to its role, or to one Kubernetes version. */
 static const char *const own_flags[] = {"advertise-address", "authentication-kubeconfig",
@@ -36,8 +37,9 @@ static bool matches(const char *const *patterns, const char *name)
 int settings_init(struct settings *ret, const struct cluster_params *params,
 	enum component component, struct err *err)
 {
-	*ret = (struct settings){NULL, json_object(), json_object(), json_object()};
-	if (!ret->flags || !ret->mounts || !ret->env)
+	*ret = (struct settings){
+		NULL, json_object(), json_object(), json_object(), json_object()};
+	if (!ret->flags || !ret->overruled || !ret->mounts || !ret->env)
 		return err_errno(err, ENOMEM, "collect the cluster's settings");
 	return manifest_make(params, component, &ret->standard, err);
 }
@@ -46,6 +48,7 @@ void settings_done(struct settings *settings)
 {
 	json_done(&settings->standard);
 	json_done(&settings->flags);
+	json_done(&settings->overruled);
 	json_done(&settings->mounts);
 	json_done(&settings->env);
 }
@@ -79,6 +82,15 @@ static bool is_own(const char *name, const char *value)
 	return matches(own_flags, name);
 }
 
+/* A running control plane has the default value, so one from a source that may be stale is dropped. */
+static int overrule(struct settings *settings, const char *name, const char *from)
+{
+	if ((*from || !json_object_get(settings->overruled, name)) &&
+		json_object_set_new(settings->overruled, name, json_string(from)) < 0)
+		return -ENOMEM;
+	return 0;
+}
+
 int settings_add_flag(struct settings *settings, const char *name, json_t *values,
 	const struct settings_source *source)
 {
@@ -88,10 +100,19 @@ int settings_add_flag(struct settings *settings, const char *name, json_t *value
 
 	if (!standard || !values)
 		return -ENOMEM;
-	if (is_own(name, last_of(values)) || (known && rank > source->rank) ||
-		(json_equal(values, json_object_get(standard, name)) &&
-			!settings_is_network(name)))
+	if (is_own(name, last_of(values)) || (known && rank > source->rank))
 		return 0;
+	if (json_equal(values, json_object_get(standard, name)) &&
+		!settings_is_network(name)) {
+		if (source->rank < SETTINGS_STATIC_POD || rank >= SETTINGS_STATIC_POD)
+			return 0;
+		TRY(overrule(settings, name, json_text_at(known, "from")));
+		(void)json_object_del(settings->flags, name);
+		return 0;
+	}
+	if (source->rank < SETTINGS_STATIC_POD &&
+		json_object_get(settings->overruled, name))
+		return overrule(settings, name, source->name);
 	if (!known || rank < source->rank)
 		return json_object_set_new(settings->flags, name,
 			       json_pack("{s:O, s:i, s:s}", "values", values, "rank",
@@ -216,6 +237,28 @@ static int add_env(struct settings *settings, const json_t *list,
 	return 0;
 }
 
+/* kubeadm's certificatesDir is where the pod mounts CERTIFICATES. */
+static int relocate_flags(json_t *flags, const json_t *mounts)
+{
+	const char *pki =
+		json_text_at(settings_find(mounts, "name", CERTIFICATES), "mountPath");
+	const char *name;
+	json_t *values;
+
+	json_object_foreach(flags, name, values)
+	{
+		for (size_t i = 0; *pki && i < json_array_size(values); i++) {
+			const char *value = json_string_value(json_array_get(values, i));
+
+			if (str_is_beneath(value, pki) &&
+				json_array_set_new(
+					values, i, settings_relocate(value, pki)) < 0)
+				return -ENOMEM;
+		}
+	}
+	return 0;
+}
+
 int settings_add_pod(struct settings *settings, const json_t *pod,
 	const struct settings_source *source)
 {
@@ -228,10 +271,13 @@ int settings_add_pod(struct settings *settings, const json_t *pod,
 	if (*manifest_flag(settings->standard, ALLOCATE) &&
 		!json_object_get(flags, ALLOCATE))
 		TRY(append_value(flags, ALLOCATE, strlen(ALLOCATE), "false"));
+	TRY(relocate_flags(flags, mounts));
 	TRY(add_flags(settings, flags, source));
 	for (size_t i = 0; i < json_array_size(mounts); i++) {
 		json_t *mount = json_array_get(mounts, i);
 
+		if (strcmp(json_text_at(mount, "name"), CERTIFICATES) == 0)
+			continue;
 		TRY(add_mount(settings, mount,
 			settings_find(volumes, "name", json_text_at(mount, "name")),
 			source));

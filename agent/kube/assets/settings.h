@@ -32,8 +32,11 @@ struct settings_source {
 struct settings {
 	json_t *standard; /* the default static pod */
 	json_t *flags;    /* name: {values, rank, from, rival} */
-	json_t *mounts;   /* mount path: {mount, volume, from} */
-	json_t *env;      /* name: {item, from} */
+	/* name: the source whose value is not adopted, or "", for each flag that a running control
+	 * plane has with the default pod's value. */
+	json_t *overruled;
+	json_t *mounts; /* mount path: {mount, volume, from} */
+	json_t *env;    /* name: {item, from} */
 };
 
 /* Caller settings_done()s, also after a failure. Errors: those of manifest_make(). */
@@ -60,6 +63,10 @@ int settings_add_kubeadm(struct settings *settings, const json_t *section) MUST_
  * in the table of settings_flagz.c are considered. Errors: -ENOMEM. */
 int settings_add_flagz(struct settings *settings, const json_t *flagz,
 	const struct settings_source *source) MUST_USE;
+
+/* A flag's value as it is on this machine, where pki is the directory that has the other server's
+ * certificates. NULL without memory. Caller json_decref()s. */
+json_t *settings_relocate(const char *value, const char *pki) MUST_USE;
 
 /* True for the flags of that table on which API servers must agree. */
 bool settings_is_shared(const char *name) MUST_USE;

@@ -106,7 +106,7 @@ bool settings_is_shared(const char *name)
 
 /* The server's certificates may be elsewhere than ours will be: kubeadm has certificatesDir, and
  * a server outside a container may have its whole tree beneath another root. */
-static json_t *relocate(const char *value, const char *pki)
+json_t *settings_relocate(const char *value, const char *pki)
 {
 	const size_t root =
 		str_has_suffix(pki, PKI_DIR) ? strlen(pki) - strlen(PKI_DIR) : 0;
@@ -124,7 +124,8 @@ static json_t *values_of(const struct known_flag *flag, char *text, const char *
 	json_t *values CLEANUP(json_done) = json_array();
 
 	for (char *item; (item = strsep(&text, flag->kind == REPEATED ? "," : ""));)
-		if (*item && json_array_append_new(values, relocate(item, pki)) < 0)
+		if (*item &&
+			json_array_append_new(values, settings_relocate(item, pki)) < 0)
 			return NULL;
 	return json_incref(values);
 }

@@ -337,6 +337,9 @@ static int write_pods(const struct control_plane *node,
 	const struct etcd_paths paths = etcd_paths(env);
 
 	TRY(fs_make_private(env->sys, env->target_fd, MANIFEST_DIR, err));
+	log_event(LOG_LEVEL_WARN, "cluster", "warn",
+		"the static pods are written from the role. If the cluster's API servers had other settings, such as for audit, OIDC or admission, add them to '" MANIFEST_DIR
+		"/kube-apiserver.yaml' again");
 	/* etcd's comes last: a repeated recovery writes them only while that one is missing. */
 	for (int i = COMPONENT_COUNT; i-- > 0;) {
 		json_t *pod CLEANUP(json_done) = NULL;
@@ -430,6 +433,24 @@ static bool is_foreign(const struct env *env)
 	       !fs_exists(env->target_fd, below(etcd_paths(env).member, ID_FILE).text);
 }
 
+/* Without a static pod nothing tells which of several data directories etcd has used last. */
+static int check_source(const struct control_plane_config *config, struct err *err)
+{
+	const struct role_recover *recover = &config->role->cluster.recover;
+	struct strlist found CLEANUP(strlist_done) = STRLIST_INIT;
+	json_t *pod CLEANUP(json_done) = NULL;
+
+	if (!is_on(config->role) || recover->file || recover->url ||
+		etcd_pod_read(config->env, &pod, &(struct err)ERR_INIT) != 1 ||
+		fs_glob(config->env->target_fd, "/var/lib/*etcd*/member", &found) < 0 ||
+		found.count < 2)
+		return 0;
+	return err_set(err, E_ROLE,
+		"etcd's static pod is missing, and both '%.100s' and '%.100s' have etcd data: put the pod back into '" MANIFEST_DIR
+		"', or name the right directory in cluster.recover.file",
+		found.items[0], found.items[1]);
+}
+
 int recover_run(const struct control_plane_config *config, struct err *err)
 {
 	const struct env *env = config->env;
@@ -439,6 +460,7 @@ int recover_run(const struct control_plane_config *config, struct err *err)
 	if (!recover_is_due(env, config->role) || local_etcd_may_run(config->env))
 		return 0;
 	TRY(etcd_paths_check(env, err));
+	TRY(check_source(config, err));
 	rc = claim_check_owner(env, join_record_path(env), &claim, err);
 	if (rc == 1 && is_foreign(env))
 		return err_set(err, E_EXISTS,

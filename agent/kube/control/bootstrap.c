@@ -7,9 +7,12 @@
 #include "kube/control/bootstrap.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "formats/json.h"
+#include "kube/assets/manifests.h"
 #include "kube/control/bootstrap_parts.h"
+#include "kube/etcd/data_dir.h"
 #include "role/cluster_review.h"
 
 int bootstrap_look(const struct control_plane_config *config, enum bootstrap_state *ret,
@@ -36,6 +39,19 @@ static int write_files(const struct control_plane *node, struct err *err)
 	return control_plane_write_kubelet_config(node, config, err);
 }
 
+/* A bootstrap uses the default directory, which may hold data from before a restore into another. */
+static int check_data_dir(const struct env *env, struct err *err)
+{
+	const struct etcd_paths paths = etcd_paths(env);
+
+	if (strcmp(paths.data, ETCD_DEFAULT_DATA_DIR) == 0)
+		return 0;
+	return err_set(err, E_EXISTS,
+		"this machine has been a control plane, with etcd's data in '%.150s'. Start the other control planes, or restore a backup with cluster.recover. To create a new cluster instead, move '" MANIFEST_DIR
+		"/etcd.yaml' to a backup directory",
+		paths.data);
+}
+
 static int make_cluster(struct bootstrap *bootstrap, struct err *err)
 {
 	struct control_plane *node = &bootstrap->node;
@@ -49,6 +65,7 @@ static int make_cluster(struct bootstrap *bootstrap, struct err *err)
 	/* The keys go to the disk at once: a one-time URL does not give them twice. */
 	TRY(write_files(node, err));
 	TRY(bootstrap_check_alone(bootstrap, err));
+	TRY(check_data_dir(env, err));
 	TRY(bootstrap_record_begin(env, &bootstrap->claim, err));
 	control_plane_say(node, "start etcd and kube-apiserver");
 	TRY(bootstrap_fill(bootstrap, err));

@@ -17,7 +17,8 @@ bool control_plane_is_adoptable(const struct control_plane_config *config)
 	json_t *pod CLEANUP(json_done) = NULL;
 	const int fd = config->env->target_fd;
 
-	return config->role->cluster.action == ROLE_CLUSTER_JOIN &&
+	return (config->role->cluster.action == ROLE_CLUSTER_JOIN ||
+		       config->role->cluster.recover.id) &&
 	       !join_record_exists(config->env) && !join_record_has_marker(config->env) &&
 	       fs_exists(fd, etcd_paths(config->env).member) &&
 	       manifest_read(fd, "", COMPONENT_ETCD, &pod, NULL) == 0 &&

@@ -19,6 +19,7 @@
 #include "kube/control/control_plane_join_parts.h"
 #include "kube/control/promote.h"
 #include "kube/etcd/aside.h"
+#include "kube/etcd/data_dir.h"
 #include "kube/etcd/etcd_files.h"
 
 int control_plane_join_look(
@@ -92,6 +93,11 @@ static int finish_join(struct cp_join *join, struct err *err)
 	if (!anew)
 		TRY(manifest_make(
 			&node->params, COMPONENT_ETCD, &join->pods[COMPONENT_ETCD], err));
+	/* The join has prepared the directory of the previous pod. The default one may hold data from
+	 * before a restore. */
+	if (!anew && etcd_pod_set_data(join->pods[COMPONENT_ETCD],
+			     etcd_paths(config->env).data) < 0)
+		return err_errno(err, ENOMEM, "write etcd's static pod");
 	TRY(cp_join_write_pods(join, err));
 	TRY(join_record_done(
 		config->env, &join->claim, node->pin, &node->api_names, err));

@@ -184,7 +184,7 @@ static int refuse(const struct check *check, const char *evidence, struct err *e
 			evidence);
 	return err_set(err, E_ROLE,
 		"this machine's '%.110s' (--" FLAG
-		") does not match the cluster's encryption at rest: %.200s. Deliver an exact copy of the file that the running control planes have loaded, then boot this machine again",
+		") does not match the cluster's encryption at rest: %.150s. Back this file up first, and add any key that only it has to the running control planes. Then deliver an exact copy of their file, and boot again",
 		check->path, evidence);
 }
 

@@ -350,6 +350,20 @@ static int check_role(struct survey *survey, struct err *err)
 	return check_service_address(survey->join, err);
 }
 
+static void warn_of_overruled(const struct settings *settings)
+{
+	const char *name;
+	json_t *from;
+
+	json_object_foreach(settings->overruled, name, from)
+	{
+		if (*json_string_value(from) && !json_object_get(settings->flags, name))
+			log_event(LOG_LEVEL_WARN, "cluster", "warn",
+				"--%s of %s is not adopted, because the running control planes have the default value",
+				name, json_string_value(from));
+	}
+}
+
 static int make_pod(struct survey *survey, enum component component,
 	struct strlist *notes, struct err *err)
 {
@@ -365,6 +379,7 @@ static int make_pod(struct survey *survey, enum component component,
 		before = json_deep_copy(pod);
 	TRY(rc == -ENOENT ? manifest_make(&join->node.params, component, &pod, err) : rc);
 	TRY(settings_apply(&survey->of[component], pod, &adopted, join->paths, err));
+	warn_of_overruled(&survey->of[component]);
 	if (adopted.count && buf_add_list(&list, &adopted, " ") == 0)
 		strlist_printf(notes, "%s adopts the cluster's settings: %s",
 			component_name(component), list.bytes);

@@ -12,7 +12,6 @@
 #include "kube/assets/manifests.h"
 #include "kube/backup/leave.h"
 #include "kube/backup/members.h"
-#include "kube/backup/recover.h"
 #include "kube/control/join_record.h"
 #include "kube/etcd/aside.h"
 #include "kube/etcd/data_dir.h"
@@ -105,13 +104,13 @@ static int check_takeover(const struct env *env, const struct role *role, struct
 	TRY(check_pin(env, role, err));
 	if (manifest_read(env->target_fd, "", COMPONENT_ETCD, &pod, err) < 0)
 		return err_wrap(err, "cannot take over this control plane");
-	if (strcmp(manifest_flag(pod, "name"), role->name) != 0)
-		return claim_refuse_name(manifest_flag(pod, "name"), role->name, err);
+	if (strcmp(etcd_pod_flag(pod, "name"), role->name) != 0)
+		return claim_refuse_name(etcd_pod_flag(pod, "name"), role->name, err);
 	if (read_keys(env, &keys, err) < 0 ||
 		authorities_check(&keys, (int64_t)time(NULL), err) < 0)
 		return err_wrap(err,
 			"cannot take over this control plane without usable CA keys");
-	if (role->cluster.action == ROLE_CLUSTER_BOOTSTRAP && !recover_is_due(env, role))
+	if (role->cluster.action == ROLE_CLUSTER_BOOTSTRAP && !role->cluster.recover.id)
 		return err_set(err, E_EXISTS,
 			"this machine is a control plane already, but the agent has no record of it, and its role would bootstrap a new cluster. To take it over with its data, give it a role with 'action: join' and the pin of its CA in caCertHashes");
 	return 0;
