@@ -358,6 +358,21 @@ static bool is_given_up(const struct role_install *install, const struct fact_di
 					   strcmp(install->destroy, disk->given_up) == 0);
 }
 
+/* True for a disk that another mainboard has installed, and that is kept until its root is mounted.
+ * Only its control plane record can tell whether it is this machine's. */
+static bool is_inherited(const struct facts *facts, const struct role_install *install,
+	const struct fact_disk *disk, char ret_hash[INSTALL_HASH_SIZE])
+{
+	struct contents contents CLEANUP(contents_done) = {.shared = NULL};
+	const struct mark mark = read_mark(facts, disk);
+
+	return install->inherits && !mark.is_own &&
+	       mark.generation >= install->generation && !find_obstacle(disk) &&
+	       read_contents(facts, disk, &contents, NULL) == 0 && !contents.shared &&
+	       !is_given_up(install, disk, &contents) &&
+	       str_copy(ret_hash, INSTALL_HASH_SIZE, contents.hash);
+}
+
 /* How much speaks for a disk. No blank one is taken beside one that was installed before, or
  * a machine would install itself onto each of its disks in turn. */
 enum rank {
@@ -434,9 +449,12 @@ const struct fact_disk *install_find_own(const struct facts *facts,
 {
 	struct best best = find_best(facts, install);
 	struct mark mark = {.is_own = false};
+	char hash[INSTALL_HASH_SIZE];
 
-	if (best.disk && !best.rival)
+	if (best.disk && !best.rival) {
 		mark = read_mark(facts, best.disk);
+		mark.is_own |= is_inherited(facts, install, best.disk, hash);
+	}
 	*ret_root = mark.root % INSTALL_TWIN;
 	return mark.is_own ? best.disk : NULL;
 }
@@ -540,7 +558,9 @@ static int judge(const struct facts *facts, const struct role *role,
 	const struct mark mark = read_mark(facts, choice->disk);
 	const char *why = find_obstacle(choice->disk), *given = role->os.install.destroy;
 
-	choice->generation = mark.is_own ? mark.generation : 0;
+	choice->is_inherited =
+		is_inherited(facts, &role->os.install, choice->disk, choice->hash);
+	choice->generation = mark.is_own || choice->is_inherited ? mark.generation : 0;
 	if (choice->generation >= role->os.install.generation)
 		return 0;
 	if (why)

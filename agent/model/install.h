@@ -33,9 +33,12 @@ enum install_action {
 struct install_choice {
 	const struct fact_disk *disk; /* one of the facts */
 	enum install_action action;
-	unsigned int generation;      /* that the disk has; 0: none of this machine's */
-	char hash[INSTALL_HASH_SIZE]; /* of the list of what is on it; "" for KEEP */
-	char name[160];               /* for people: "disk S4EV (447 GiB, /dev/sda)" */
+	unsigned int generation; /* that the disk has; 0: none of this machine's */
+	/* KEEP of another mainboard's disk: steps/kube/member_guard.h decides before any write. */
+	bool is_inherited;
+	char hash
+		[INSTALL_HASH_SIZE]; /* of the list of what is on it; "" for KEEP of its own */
+	char name[160];              /* for people: "disk S4EV (447 GiB, /dev/sda)" */
 };
 
 /* True when the role names the disk, false when it has a rule for it. */
@@ -51,7 +54,7 @@ int install_choose(const struct facts *facts, const struct role *role,
 void install_list(const struct facts *facts, const struct role_install *install,
 	bool with_blank, struct strlist *ret);
 
-/* The disk that this machine has installed, in whatever generation, with the number of the
+/* The disk that this machine has installed, in whatever generation, or inherits, with the number of the
  * partition that is its root unless os.root says otherwise. NULL when there is none, or several. */
 const struct fact_disk *install_find_own(const struct facts *facts,
 	const struct role_install *install, unsigned int *ret_root) MUST_USE;

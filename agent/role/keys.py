@@ -297,6 +297,7 @@ ROLE = [
     Key("os.install.destroy", DISK_HASH, "destroy", """
         Gives up all that is on a disk that is not blank. The machine shows a list of it, and this hash of the list.
         The hash counts for that machine alone, and only while the list is the same."""),
+    Member("os.install", "bool inherits", "the role is that of one control plane, whose disk may outlive its mainboard"),
     Key("os.install.growToGiB", GIB, "grow_to_gib", """
         The last partition grows to at most this size. Default: to the end of the disk."""),
     Key("os.install.sshKeys", list_of(SSH_KEY, 64), "ssh_keys", """

@@ -41,6 +41,9 @@ int role_parse(const char *bytes, size_t len, struct role *ret,
 	rc = parse(bytes, len, &role, mistakes);
 	if (rc < 0)
 		return role_mistakes_report(mistakes, "role", rc, err);
+	role.os.install.inherits = role.match.present &&
+				   role.cluster.action != ROLE_CLUSTER_NONE &&
+				   role.cluster.role == ROLE_NODE_CONTROL_PLANE;
 	/* The default means the same when it is written out. */
 	if (role.checks.kernel_newer_than &&
 		strcmp(role.checks.kernel_newer_than, ROLE_KERNEL_NEWER_THAN) == 0) {

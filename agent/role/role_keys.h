@@ -65,6 +65,7 @@ struct role_install {
 	unsigned int min_gib; /* os.install.disk.minGiB */
 	unsigned int max_gib; /* os.install.disk.maxGiB */
 	char *destroy; /* os.install.destroy */
+	bool inherits; /* the role is that of one control plane, whose disk may outlive its mainboard */
 	unsigned int grow_to_gib; /* os.install.growToGiB */
 	struct strlist ssh_keys; /* os.install.sshKeys */
 	char *user_data; /* os.install.userData */

@@ -663,6 +663,36 @@ class Boots(Site):
         self.assertNotEqual(self.read("etc/machine-id"), identity)
         self.assertEqual(self.machine.disks[1].sectors_written(), written[1])
 
+    def test_a_control_plane_keeps_its_disk_with_a_new_mainboard(self):
+        image, board = disks.make_image(WORK / "made", 32), "4c4c4544-0042-3510-8052-000000000002"
+        pin = "sha256:" + "ab" * 32
+        plane = (f"match: {{uuid: {board}}}\nnode: {{engine: {{name: none}}, installAgent: false}}\n"
+                 f"cluster: {{action: join, role: control-plane, version: 1.34.3, endpoint: 'https://192.0.2.11:6443', "
+                 f"advertiseAddress: 192.0.2.11, caCertHashes: ['{pin}']}}")
+        self.use(self.new_disk(64))
+        self.role(image, self.NAMED)
+        self.boot()
+        identity = self.read("etc/machine-id")
+        pathlib.Path(self.machine.path("dmi"), "product_uuid").write_text(f"{board}\n", "ascii")
+        self.role(image, self.NAMED, plane)
+        written, boot = self.disk.sectors_written(), self.machine.boot()
+        self.assertTrue(boot.await_text("does not hold control plane 'node-1'"), boot.console)
+        boot.cut()
+        self.assertEqual(self.disk.sectors_written(), written)
+        destroy = self.advice(boot.console)
+        with self.disk.mounted() as root:
+            (root / "var/lib/etcd/member").mkdir(parents=True)
+            (root / "etc/promenade/control-plane").write_text(
+                f"machine=4c4c4544-0042-3510-8052-b4c04f4a3132\nnode=node-1\naddress=192.0.2.11\ncaCertHash={pin}\n")
+        for _ in range(2):
+            self.assertNotIn("state=failed", self.boot())
+            self.assertIn(f"machine={board}\n", self.read("etc/promenade/control-plane"))
+            self.assertEqual(self.read("etc/machine-id"), identity)
+        self.role(image, self.NAMED + destroy, plane)
+        boot = self.machine.boot()
+        self.assertTrue(boot.await_text("state=approved"), boot.console)
+        boot.cut()
+
     def test_the_hash_from_the_events_destroys(self):
         image = zstd(disks.make_image(WORK / "made", 310, "xfs"))
         self.use(self.new_disk(700))

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/fs.h"
+#include "base/log.h"
 #include "crypto/secret.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
@@ -135,10 +136,30 @@ int member_guard_role(struct env *env, const struct role *role, struct err *err)
 		       : 0;
 }
 
+/* A disk that another mainboard has installed is used only by the control plane that it holds. */
+static int check_inherited(const struct step_context *context, struct err *err)
+{
+	const struct install_choice *disk = &context->plan->install;
+	struct err why = ERR_INIT;
+
+	if (!disk->is_inherited)
+		return 0;
+	if (join_record_exists(context->env) &&
+		!leave_is_due(context->env, context->role)) {
+		if (member_guard_role(context->env, context->role, &why) == 0)
+			return 0;
+		log_event(LOG_LEVEL_WARN, "cluster", "warn", "%s", why.text);
+	}
+	return err_set(err, E_INSTALL,
+		"%s was installed by another machine or mainboard, and does not hold control plane '%.63s' of this cluster. To keep its OS, replace os.install with os.root. If nothing on it is needed, set os.install.destroy: '%s'",
+		disk->name, context->role->name, disk->hash);
+}
+
 int member_guard(struct step_context *context, struct err *err)
 {
 	struct env *env = context->env;
 
+	TRY(check_inherited(context, err));
 	if (!wants_control_plane(context->role) || leave_is_due(env, context->role))
 		return member_guard_role(env, context->role, err);
 	/* The refused machine still enters its OS, so step cluster must first keep etcd from starting
