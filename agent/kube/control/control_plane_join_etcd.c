@@ -117,23 +117,34 @@ static void ask_all_for_etcd(struct cp_join *join)
 	join->api = kept;
 }
 
+/* The API server beside a member, at the port that one of the known endpoints has for that host. */
+static void find_api_url(
+	const struct cp_join *join, const char *member, char ret[URL_SERVER_SIZE])
+{
+	for (size_t i = 0; i < join->endpoints.count; i++)
+		if (str_has_prefix(
+			    join->endpoints.items[i], url_at_port(member, "", ret)) &&
+			str_copy(ret, URL_SERVER_SIZE, join->endpoints.items[i]))
+			return;
+	(void)url_at_port(member, URL_API_PORT, ret);
+}
+
 int cp_join_find_recovered(struct cp_join *join, struct err *err)
 {
 	/* With large packets a silent server would be reported as a fault of the network. */
 	join->node.config->env->small_packets = true;
 	ask_all_for_etcd(join);
 	for (size_t i = 0; i < join->etcd_urls.count; i++) {
-		char url[300];
+		char url[300], api[URL_SERVER_SIZE];
 
 		(void)str_copy(url, sizeof(url), join->etcd_urls.items[i]);
 		if (!has_recovered(join, url))
 			continue;
+		find_api_url(join, url, api);
 		strlist_done(&join->etcd_urls);
 		strlist_done(&join->endpoints);
 		if (strlist_add(&join->etcd_urls, url) < 0 ||
-			strlist_add(&join->endpoints,
-				url_at_port(url, URL_API_PORT,
-					(char[URL_SERVER_SIZE]){0})) < 0)
+			strlist_add(&join->endpoints, api) < 0)
 			return err_errno(err, ENOMEM, "list the URLs");
 		return 0;
 	}
