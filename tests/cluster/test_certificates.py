@@ -126,7 +126,7 @@ class Three(Case):
                 said = self.on_all(lambda machine, day=day: hourly(machine, day))
                 self.assertEqual(["renewed 10 certificate" in one for one in said], [day == 240] * 3, said)
                 self.assertNotRegex("".join(said), "state=(warn|failed)")
-        for machine, processes in zip(self.planes, before):
+        for machine, processes in zip(self.planes, before, strict=True):
             self.assertEqual([name for name in lab.COMPONENTS if machine.processes[name] is processes[name]], ["etcd"])
             self.assertEqual({Certificates(machine.root).days_left(name) for name in SIGNERS}, {240 + 365})
             self.assertEqual(served_days(machine, 6443), 240 + 365)

@@ -108,7 +108,7 @@ static int check_ours(const struct artifact_place *place,
 	if (names.count == 0)
 		return 0;
 	return err_set(err, EEXIST,
-		"'%s' is there and was not unpacked by this agent (it holds '%.80s'); choose a directory of its own, or remove this one",
+		"'%s' is there and was not unpacked by this agent (it holds '%.80s'); choose a directory of its own, or move this one elsewhere",
 		place->artifact->path, names.items[0]);
 }
 

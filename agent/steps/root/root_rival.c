@@ -204,7 +204,7 @@ static int check_arrays(struct env *env, const struct facts *facts,
 				strcmp(part->type, "linux_raid_member") == 0 &&
 				is_held_by(env, facts, part, named->label, root))
 				return err_set(err, E_ROOT,
-					"%s may only look like the root: an array that was not started has its name, too; take out or wipe the one that is not this machine's (%s: %s)",
+					"%s may only look like the root: an array that was not started has its name, too; take out the one that is not this machine's (%s: %s)",
 					device, part->path, part->why);
 		}
 	return 0;
@@ -240,7 +240,7 @@ int root_check_rival(struct env *env, const struct facts *facts, const struct ro
 			continue;
 		if (closed)
 			rc = err_set(err, E_ROOT,
-				"%s may only look like the root: the /boot beside %s (%s) starts an OS that is not opened here; name the true one in os.root by partuuid, or by disk and partition; else take the other out for one boot, and wipe it if this comes again",
+				"%s may only look like the root: the /boot beside %s (%s) starts an OS that is not opened here; name the true one in os.root by partuuid, or by disk and partition; else take the other out for one boot, and leave it out if this comes again",
 				device, storage_member_name(closed->type), closed->path);
 		else
 			rc = err_set(err, E_ROOT,
