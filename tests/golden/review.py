@@ -51,9 +51,9 @@ class Review(unittest.TestCase):
         self.assertTrue(cases)
         answers = [self.run_on(text, AGENT, "validate", "lab.yaml") for _, text, _ in cases]
         if "--update" in sys.argv:
-            CASES.write_text("\n".join(f"{name}{text}--\n{said}" for (name, text, _), said in zip(cases, answers)))
+            CASES.write_text("\n".join(f"{name}{text}--\n{said}" for (name, text, _), said in zip(cases, answers, strict=True)))
             return
-        for (name, _, expected), said in zip(cases, answers):
+        for (name, _, expected), said in zip(cases, answers, strict=True):
             with self.subTest(name):
                 self.assertEqual(said.strip(), expected.strip())
 

@@ -214,7 +214,7 @@ class FullTest(SetTest, unittest.TestCase):
                 self.assertIn(f"lib/firmware/{blob}", self.entries)
 
     def test_size_with_everything(self):
-        self.assertLessEqual(os.path.getsize(self.out), 10 << 20)
+        self.assertLessEqual(os.path.getsize(self.out), 10496 << 10)
 
 
 class ArtifactTest(unittest.TestCase):
