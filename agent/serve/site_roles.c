@@ -265,8 +265,12 @@ static int complete_role(
 	TRY(complete_os(site, role, err));
 	if (!params || strcmp(json_text_at(cluster, "action"), "none") == 0)
 		return 0;
-	if (site->first.joins &&
-		json_object_set_new(cluster, "action", json_string("join")) < 0)
+	if (site->has_cluster &&
+		strcmp(json_text_at(cluster, "action"), "bootstrap") == 0 &&
+		!render_role_can_join(role))
+		screen_say_once(site->screen, RENDER_STILL_BOOTSTRAPS, site->first.name);
+	else if (site->first.joins &&
+		 json_object_set_new(cluster, "action", json_string("join")) < 0)
 		return err_errno(err, ENOMEM, "complete a role");
 	if (!site->document.endpoint && !site->document.endpoints.count)
 		warn_of_new_disk(site);

@@ -353,15 +353,15 @@ static int bring_up_to_date(struct watch *watch, struct err *err)
 
 	if (!watch->keeps_folder)
 		return has_new_document(watch) ? take_document(watch, err) : 0;
+	/* A signal waits until the bootstrap role is withdrawn. */
+	if (!site->has_cluster && site->document.version &&
+		(watch->nodes.has_answered || cluster_record_exists(site->fd)))
+		return site_record_cluster(site, err);
 	(void)sigprocmask(SIG_UNBLOCK, &watch->ending, NULL);
-	if (has_new_document(watch)) {
+	if (has_new_document(watch))
 		rc = take_document(watch, err);
-	} else if (!site->has_cluster && site->document.version &&
-		   (watch->nodes.has_answered || cluster_record_exists(site->fd))) {
-		rc = site_record_cluster(site, err);
-	} else {
+	else
 		rc = certificates_renew(&watch->certificates, site, &watch->rack, err);
-	}
 	(void)sigprocmask(SIG_BLOCK, &watch->ending, NULL);
 	return rc;
 }

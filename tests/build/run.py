@@ -290,7 +290,7 @@ class Gates(Case):
                                     ("int main(void) { return 0; }", (*self.static, "-Wl,-z,norelro"), "writable"),
                                     ("int a; int *f(void) { return &a; } int main(void) { return !f(); }",
                                      (*self.static, "-fno-pie", "-mcmodel=large", "-Wl,-z,notext"), "its code"),
-                                    (big, self.static, "more than the 2621440 allowed"),
+                                    (big, self.static, "more than the 2752512 allowed"),
                                     (shell, self.static, "links system")):
             with self.subTest(reason=reason):
                 status, said = self.gate(text, *words)

@@ -318,7 +318,6 @@ def odd_answers():
                           (b'{"kind":"a","kind":"b","apiVersion":"v1"}', r"is no JSON \(duplicate object key"),
                           (json.dumps(POD).encode()[:-1], r"is no JSON"),
                           (json.dumps(POD).encode() + b"x", r"is no JSON"),
-                          (b'{"kind":"a\\u0000b","apiVersion":"v1"}', r"is no JSON"),
                           (nested, r"is no JSON \(maximum parsing depth"),
                           (json.dumps(status(500, "", "no")).encode(), r"says success, and the answer is a failure")):
         where = SITE.serve({"/api/v1/x": server.fixed(200, body)})

@@ -230,6 +230,10 @@ class Join(unittest.TestCase):
         pem, asked = worker.read(FILES[3]), len(self.provision.asked)
         other = f"https://localhost:{self.cluster.port}"
         worker.good("credential", self.provision.url("/gone"), endpoint=other)
+        self.assertIn(f"server: {self.cluster.endpoint}", worker.read(FILES[1]))  # the cluster still has this one
+        conf = worker.root / FILES[1]
+        conf.write_text(conf.read_text().replace(self.cluster.endpoint, "https://127.0.0.1:1"))
+        worker.good("credential", self.provision.url("/gone"), endpoint=other)
         self.assertIn(f"server: {other}", worker.read(FILES[1]))
         self.assertEqual((worker.read(FILES[3]), len(self.provision.asked)), (pem, asked))
 

@@ -291,7 +291,8 @@ class OursTest(WorkerTest):
             node=self.NODE))
         done = subprocess.run([AGENT, "render", "--cluster", self.folder / "cluster.yaml", "--out", out],
                               capture_output=True, text=True, check=False)
-        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("cp1.yaml' still bootstraps", done.stderr)
         self.assertEqual({path: path.read_bytes() for path in (out / "pki").rglob("*.*")}, before)
         self.provision.serve(f"/{name}.pem", (out / f"credentials/{name}.pem").read_text())
         role = yaml.safe_load((out / f"roles/{name}.yaml").read_text())

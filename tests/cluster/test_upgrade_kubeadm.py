@@ -148,7 +148,8 @@ class Kubeadm(UpgradeCase):
         self.assertEqual(found, [])
         flags = [set(re.findall(r'--[^ "]+', (top / "var/lib/kubelet/kubeadm-flags.env").read_text()))
                  for top in (self.cp1.root, root)]
-        self.assertEqual(*flags)
+        # Unlike kubeadm's, a Node that is registered again gets its taint back.
+        self.assertEqual(flags[0], flags[1] | {"--register-with-taints=node-role.kubernetes.io/control-plane:NoSchedule"})
 
     def test_3_kubeadm_goes_on_from_there(self):
         cp1, version = self.cp1, f"v{self.fleet.new.version}"

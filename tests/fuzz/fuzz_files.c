@@ -186,7 +186,7 @@ static void try_journal(struct env *env)
 
 	if (wait_list(env->run_fd, 0, &waits) == 0 &&
 		read_journal(env, "/", &text, &err) == 0)
-		demand(render(text.bytes, &waits,
+		demand(render(env, text.bytes, &waits,
 			       &(struct options){.json = env->random_seed,
 				       .svg = text.len % 3 == 0},
 			       &out) == 0);

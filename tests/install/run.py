@@ -666,7 +666,7 @@ class Boots(Site):
     def test_a_control_plane_keeps_its_disk_with_a_new_mainboard(self):
         image, board = disks.make_image(WORK / "made", 32), "4c4c4544-0042-3510-8052-000000000002"
         pin = "sha256:" + "ab" * 32
-        plane = (f"match: {{uuid: {board}}}\nnode: {{engine: {{name: none}}, installAgent: false}}\n"
+        plane = (f"match: {{uuid: {board}}}\nnode: {{engine: {{name: none}}}}\n"
                  f"cluster: {{action: join, role: control-plane, version: 1.34.3, endpoint: 'https://192.0.2.11:6443', "
                  f"advertiseAddress: 192.0.2.11, caCertHashes: ['{pin}']}}")
         self.use(self.new_disk(64))

@@ -38,7 +38,9 @@ char *api_json_dump(const json_t *value)
 {
 	char *text = json_dumps(value, JSON_COMPACT);
 
-	for (char *at = text; at && (at = strstr(at, NUL_STAND_IN));)
+	if (!text)
+		return NULL;
+	for (char *at = text; (at = strstr(at, NUL_STAND_IN));)
 		memcpy(at, NUL_ESCAPED, NUL_LEN);
 	return text;
 }

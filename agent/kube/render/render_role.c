@@ -187,6 +187,12 @@ static int put_times(const struct render *render, int64_t made, json_t *role)
 	return json_object_set_new(role, "notAfter", json_string(text));
 }
 
+bool render_role_can_join(const json_t *role)
+{
+	return !json_is_false(
+		json_object_get(json_object_get(role, "node"), "installAgent"));
+}
+
 static int fill_role(const struct render *render, const struct cluster_machine *machine,
 	const struct tree_node *node, json_t *role)
 {
@@ -211,7 +217,12 @@ static int fill_role(const struct render *render, const struct cluster_machine *
 			"image");
 	cluster = json_object();
 	TRY(json_object_set_new(role, "cluster", cluster));
-	return fill_cluster(render, machine, node, cluster);
+	TRY(fill_cluster(render, machine, node, cluster));
+	if (!machine->bootstrap || !render->cluster_exists ||
+		render_role_can_join(role) || leaves_this(render, machine))
+		return 0;
+	strlist_printf(&render->files->remarks, RENDER_STILL_BOOTSTRAPS, machine->name);
+	return json_object_set_new(cluster, "action", json_string("bootstrap"));
 }
 
 /* The message gives the line of the machine in the document: the role with its own lines
