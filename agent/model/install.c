@@ -558,8 +558,8 @@ static int judge(const struct facts *facts, const struct role *role,
 	const struct mark mark = read_mark(facts, choice->disk);
 	const char *why = find_obstacle(choice->disk), *given = role->os.install.destroy;
 
-	choice->is_inherited =
-		is_inherited(facts, &role->os.install, choice->disk, choice->hash);
+	choice->is_inherited = is_inherited(
+		facts, &role->os.install, choice->disk, choice->inherited_hash);
 	choice->generation = mark.is_own || choice->is_inherited ? mark.generation : 0;
 	if (choice->generation >= role->os.install.generation)
 		return 0;

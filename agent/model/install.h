@@ -36,9 +36,9 @@ struct install_choice {
 	unsigned int generation; /* that the disk has; 0: none of this machine's */
 	/* KEEP of another mainboard's disk: steps/kube/member_guard.h decides before any write. */
 	bool is_inherited;
-	char hash
-		[INSTALL_HASH_SIZE]; /* of the list of what is on it; "" for KEEP of its own */
-	char name[160];              /* for people: "disk S4EV (447 GiB, /dev/sda)" */
+	char inherited_hash[INSTALL_HASH_SIZE]; /* that would give it up */
+	char hash[INSTALL_HASH_SIZE]; /* of the list of what is on it; "" for KEEP */
+	char name[160];               /* for people: "disk S4EV (447 GiB, /dev/sda)" */
 };
 
 /* True when the role names the disk, false when it has a rule for it. */

@@ -152,7 +152,7 @@ static int check_inherited(const struct step_context *context, struct err *err)
 	}
 	return err_set(err, E_INSTALL,
 		"%s was installed by another machine or mainboard, and does not hold control plane '%.63s' of this cluster. To keep its OS, replace os.install with os.root. If nothing on it is needed, set os.install.destroy: '%s'",
-		disk->name, context->role->name, disk->hash);
+		disk->name, context->role->name, disk->inherited_hash);
 }
 
 int member_guard(struct step_context *context, struct err *err)
