@@ -247,7 +247,7 @@ static int run_defragment(
 	TRY(etcd_status(local.client, urls.items[urls.count - 1], &status, err));
 	if (percent(&local, &status) >= SPACE_WARN_PERCENT)
 		service_tell(service, REPORT_WARN,
-			"etcd's database still has %u %% of its quota: delete Kubernetes objects that you no longer need and run this again, or raise --quota-backend-bytes in etcd's static pod on each control plane",
+			"etcd's database still has %u %% of its quota: run 'promenade etcd backup', delete Kubernetes objects that you no longer need and run this command again, or raise --quota-backend-bytes in etcd's static pod on each control plane",
 			percent(&local, &status));
 	else
 		service_tell(service, REPORT_SUCCESS,

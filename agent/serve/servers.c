@@ -407,7 +407,7 @@ int servers_install(const struct site *site, const char *more, char *ret, size_t
 	if (fs_read(site->env->run_fd, path, FS_TEXT_MAX, &old, NULL) == 0 &&
 		!strstr(buf_text(&old), mark))
 		return err_set(err, E_EXISTS,
-			"'%s' is for another document of this name: rename this one, or remove that unit",
+			"'%s' is for another document of this name: rename this one, or move that unit to a backup directory",
 			path);
 	site_expand(template_serve_service, holes, &unit);
 	if (unit.failed)

@@ -368,7 +368,7 @@ static void warn_of_networks(const struct leave *leave, struct strlist *warnings
 	for (size_t i = 0; i < paths.count; i++)
 		if (!own || !str_has_suffix(paths.items[i], own))
 			strlist_printf(warnings,
-				"'%s' stays: remove it if it is of the earlier cluster's network",
+				"'%s' stays: move it to a backup directory if it belongs to the earlier cluster's network",
 				paths.items[i]);
 }
 

@@ -110,7 +110,7 @@ static int read_notes(const struct env *env, struct notes *notes, struct err *er
 	if (!notes->member || !notes->timeout_s || !notes->voters.urls.count)
 		return err_set(err, E_FORMAT,
 			"'" PROMOTE_PATH
-			"' names no member, timeout or endpoint: remove it, and promote the member with 'etcdctl member promote'");
+			"' names no member, timeout or endpoint: rename it, and promote the member with 'etcdctl member promote'");
 	return 0;
 }
 

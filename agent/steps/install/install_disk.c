@@ -173,7 +173,7 @@ static int check_twins(const struct install_disk *disk, struct err *err)
 					&disk->gpt, other->partitions[p].number, &part) &&
 				strcasecmp(part.uuid, other->partitions[p].partuuid) == 0)
 				return err_set(err, E_INSTALL,
-					"%s (serial '%s') was made from the same image, and an OS on %s could not tell the two apart; install onto that disk, take it out, or, if nothing on it is needed, run `wipefs -a --backup` on it and its partitions",
+					"%s (serial '%s') was made from the same image, and an OS on %s could not tell the two apart; install onto that disk, take it out, or back up what you need and run `wipefs -a --backup` on it and its partitions",
 					other->path, other->serial, disk->choice->name);
 	}
 	return 0;

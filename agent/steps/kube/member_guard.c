@@ -151,7 +151,7 @@ static int check_inherited(const struct step_context *context, struct err *err)
 		log_event(LOG_LEVEL_WARN, "cluster", "warn", "%s", why.text);
 	}
 	return err_set(err, E_INSTALL,
-		"%s was installed by another machine or mainboard, and does not hold control plane '%.63s' of this cluster. To keep its OS, replace os.install with os.root. If nothing on it is needed, set os.install.destroy: '%s'",
+		"%s was installed by another machine or mainboard, and does not hold control plane '%.63s' of this cluster. To keep its OS, replace os.install with os.root. To install over it, back up what you need and set os.install.destroy: '%s'",
 		disk->name, context->role->name, disk->inherited_hash);
 }
 
