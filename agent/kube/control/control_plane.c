@@ -2,6 +2,7 @@
 /* The keys that all control planes share, and the settings of this machine. */
 #include "kube/control/control_plane.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -77,19 +78,28 @@ int control_plane_params(struct control_plane *node, struct err *err)
 	return params_finish(params, err);
 }
 
-static int read_keys(const struct control_plane_config *config, struct authorities *found)
+int control_plane_load_keys(
+	const struct env *env, struct authorities *ret, struct err *err)
 {
 	for (size_t i = 0; i < AUTHORITIES_PARTS; i++) {
 		const struct authorities_part *part = &authorities_parts[i];
 		struct buf pem CLEANUP(secret_done) = BUF_INIT;
 		char path[128];
+		int rc;
 
 		(void)snprintf(path, sizeof(path), PKI_DIR "/%s", part->path);
-		TRY(fs_read(
-			config->env->target_fd, path, CREDENTIAL_BYTES_MAX, &pem, NULL));
-		TRY(authorities_part_take(found, part, pem.bytes, pem.len, NULL));
+		rc = fs_read(env->target_fd, path, CREDENTIAL_BYTES_MAX, &pem, NULL);
+		if (rc < 0 ||
+			authorities_part_take(ret, part, pem.bytes, pem.len, NULL) < 0)
+			return err_set(err, E_EXISTS,
+				"'%s' is %s. Copy it from another control plane, from the site's 'pki' directory or from a backup",
+				path,
+				rc == -ENOENT ? "missing"
+				: rc < 0
+					? "unreadable"
+					: "unreadable: it is damaged, encrypted or of an unsupported type");
 	}
-	return authorities_check(found, config->now, NULL);
+	return 0;
 }
 
 int control_plane_keys_found(struct control_plane *node, const struct strlist *pins)
@@ -97,7 +107,9 @@ int control_plane_keys_found(struct control_plane *node, const struct strlist *p
 	struct authorities found CLEANUP(authorities_done) = {0};
 	struct certificate_text ca = {.name = "pki/ca.crt"};
 
-	if (!pins->count || read_keys(node->config, &found) < 0)
+	if (!pins->count ||
+		control_plane_load_keys(node->config->env, &found, NULL) < 0 ||
+		authorities_check(&found, node->config->now, NULL) < 0)
 		return 1;
 	ca.pem = found.ca.certificate_pem.bytes;
 	ca.len = found.ca.certificate_pem.len;

@@ -119,6 +119,11 @@ int control_plane_register(
 /* Wipes and frees; takes one that is all zero. */
 void control_plane_done(struct control_plane *node);
 
+/* Reads the CAs and their keys from the target, without checking their validity. Caller
+ * authorities_done()s ret, also on failure. Errors: E_EXISTS, naming the file and where to get it. */
+int control_plane_load_keys(
+	const struct env *env, struct authorities *ret, struct err *err) MUST_USE;
+
 /* Reads the credential of a control plane; from is for messages, now in seconds since the epoch. Caller
  * authorities_done()s ret. Errors: E_FORMAT, and those of kubeadm_certs_read(). */
 int control_plane_read_keys(const struct buf *text, const char *from, int64_t now,

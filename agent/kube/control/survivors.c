@@ -83,16 +83,13 @@ static int add_endpoint(struct probes *probes, const char *url)
 {
 	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
 	const char *colon = strrchr(url, ':');
-	char host[FETCH_HOST_SIZE], port[8] = "443", *name = host;
+	char name[URL_HOST_SIZE], port[8] = "443";
 	struct addrinfo *addresses;
 	int rc = 0;
 
-	fetch_url_host(url, host);
-	if (host[0] == '[')
-		*strchrnul(++name, ']') = '\0';
 	if (colon && !strchr(colon, ']'))
 		(void)sscanf(colon, ":%5[0-9]", port);
-	if (getaddrinfo(name, NULL, &hints, &addresses) != 0)
+	if (!url_host(url, name) || getaddrinfo(name, NULL, &hints, &addresses) != 0)
 		return 0;
 	for (const struct addrinfo *at = addresses; at && rc == 0; at = at->ai_next)
 		rc = add_address(probes, at, name, port);

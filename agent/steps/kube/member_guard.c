@@ -1,18 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 #include "steps/kube/member_guard.h"
 
-#include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/fs.h"
 #include "base/log.h"
-#include "crypto/secret.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
 #include "kube/backup/leave.h"
 #include "kube/backup/members.h"
+#include "kube/control/control_plane.h"
 #include "kube/control/join_record.h"
 #include "kube/etcd/aside.h"
 #include "kube/etcd/data_dir.h"
@@ -46,34 +44,11 @@ static int check_demotion(const struct env *env, const struct role *role, struct
 		is_worker ? "says that it is a worker" : "names no cluster");
 }
 
-static int read_keys(const struct env *env, struct authorities *keys, struct err *err)
-{
-	for (size_t i = 0; i < AUTHORITIES_PARTS; i++) {
-		const struct authorities_part *part = &authorities_parts[i];
-		struct buf pem CLEANUP(secret_done) = BUF_INIT;
-		char path[128];
-		int rc;
-
-		(void)snprintf(path, sizeof(path), "/etc/kubernetes/pki/%s", part->path);
-		rc = fs_read(env->target_fd, path, FS_TEXT_MAX, &pem, NULL);
-		if (rc < 0 ||
-			authorities_part_take(keys, part, pem.bytes, pem.len, NULL) < 0)
-			return err_set(err, E_EXISTS,
-				"'%s' is %s. Copy it from another control plane, from the site's 'pki' directory or from a backup",
-				path,
-				rc == -ENOENT ? "missing"
-				: rc < 0
-					? "unreadable"
-					: "unreadable: it is damaged, encrypted or of an unsupported type");
-	}
-	return 0;
-}
-
 int member_check_keys(const struct env *env, struct err *err)
 {
 	struct authorities keys CLEANUP(authorities_done) = {0};
 
-	return read_keys(env, &keys, err);
+	return control_plane_load_keys(env, &keys, err);
 }
 
 static int check_pin(const struct env *env, const struct role *role, struct err *err)
@@ -82,7 +57,7 @@ static int check_pin(const struct env *env, const struct role *role, struct err 
 	struct buf pem CLEANUP(buf_done) = BUF_INIT;
 	struct err why = ERR_INIT;
 
-	/* read_keys() reports a file that cannot be read. */
+	/* control_plane_load_keys() reports a file that cannot be read. */
 	if (!role->cluster.ca_cert_hashes.count ||
 		fs_read(env->target_fd, IDENTITY_CA_PATH, FS_TEXT_MAX, &pem, &why) < 0 ||
 		certificate_read(buf_text(&pem), pem.len, "ca.crt", &info, &why) < 0 ||
@@ -107,7 +82,7 @@ static int check_takeover(const struct env *env, const struct role *role, struct
 		return err_wrap(err, "cannot take over this control plane");
 	if (strcmp(etcd_pod_flag(pod, "name"), role->name) != 0)
 		return claim_refuse_name(etcd_pod_flag(pod, "name"), role->name, err);
-	if (read_keys(env, &keys, err) < 0 ||
+	if (control_plane_load_keys(env, &keys, err) < 0 ||
 		authorities_check(&keys, (int64_t)time(NULL), err) < 0)
 		return err_wrap(err,
 			"cannot take over this control plane without usable CA keys");
