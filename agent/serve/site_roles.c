@@ -253,6 +253,17 @@ static void warn_of_new_disk(struct site *site)
 	}
 }
 
+/* For a role that must keep the action bootstrap. Without the CA keys it cannot create the cluster,
+ * and a member has them on its disk. A role with a recovery never bootstraps. */
+static void withhold_keys(struct site *site, json_t *cluster)
+{
+	if (!json_object_get(cluster, "recover"))
+		(void)json_object_del(cluster, "credential");
+	screen_say_once(site->screen,
+		"warning: %s cannot rejoin its cluster with a blank disk, and gets the cluster's keys only for a recovery: remove node.installAgent, which a control plane needs to join",
+		site->first.name);
+}
+
 static int complete_role(
 	void *context, const struct cluster_params *params, json_t *role, struct err *err)
 {
@@ -268,7 +279,7 @@ static int complete_role(
 	if (site->has_cluster &&
 		strcmp(json_text_at(cluster, "action"), "bootstrap") == 0 &&
 		!render_role_can_join(role))
-		screen_say_once(site->screen, RENDER_STILL_BOOTSTRAPS, site->first.name);
+		withhold_keys(site, cluster);
 	else if (site->first.joins &&
 		 json_object_set_new(cluster, "action", json_string("join")) < 0)
 		return err_errno(err, ENOMEM, "complete a role");

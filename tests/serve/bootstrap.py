@@ -103,6 +103,26 @@ def case_the_api_server_has_answered():
         assert not bootstrapping()
 
 
+def case_first_machine_without_the_agent():
+    """Its role cannot say join, so it loses the keys that a bootstrap needs."""
+    def served():
+        said = promenade("serve", "--write", DOCUMENT)
+        return said, yaml.safe_load(next(LAB.glob("serve/https/roles/*/*.yaml")).read_text())["cluster"]
+
+    first = Machine("cp", 11, role="control-plane", advertiseAddress="10.9.0.11", node={"installAgent": False})
+    write(first)
+    before = served()[1]
+    RECORD.touch()
+    said, after = served()
+    has(said, "cp cannot rejoin its cluster .* remove node.installAgent")
+    assert {**after, "credential": before["credential"]} == before and "credential" not in after
+    write(first, recover={"id": 1, "on": "cp"})
+    assert served()[1]["credential"] == before["credential"]
+    del first.entry["node"]
+    write(first)
+    assert served()[1] == {**before, "action": "join"}
+
+
 def case_starting_over():
     """The advice of the record itself."""
     write(*pair())

@@ -102,6 +102,11 @@ int delivery_get(const struct delivery *delivery, struct buf *ret, char *from,
 
 	if (rc <= 0)
 		return rc;
+	/* Such a role cannot say join, so serve withholds its credential once the cluster exists. */
+	if (!delivery->url && delivery->role->cluster.action == ROLE_CLUSTER_BOOTSTRAP &&
+		!delivery->role->node.install_agent)
+		return err_set(err, E_ROLE,
+			"the role names no URL of a credential, and none was injected. If the cluster exists, remove node.installAgent to rejoin it, or restore it with cluster.recover. To create a new cluster, add cluster.credential to the role, or inject the file /promenade/credential or the systemd credential promenade.credential");
 	if (!delivery->url)
 		return err_set(err, E_ROLE,
 			"the role names no URL of a %s, and none was injected; add cluster.%s to the role, or inject the file /promenade/%s or the systemd credential promenade.%s",

@@ -87,10 +87,8 @@ bool render_is_written(
 /* Wipes and frees; takes one that is all zero. */
 void render_files_done(struct render_files *files);
 
-/* False for a control plane's role with node.installAgent off, which is valid only for a bootstrap.
- * It keeps that action, and the operator gets this warning. */
+/* False for a control plane's role with node.installAgent off, which is valid only with the action
+ * bootstrap. */
 bool render_role_can_join(const json_t *role) MUST_USE;
-#define RENDER_STILL_BOOTSTRAPS                                                          \
-	"warning: 'roles/%s.yaml' still bootstraps, and on a blank disk it could create a second cluster: remove node.installAgent, which a control plane needs to join"
 
 #endif

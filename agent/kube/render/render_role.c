@@ -221,7 +221,9 @@ static int fill_role(const struct render *render, const struct cluster_machine *
 	if (!machine->bootstrap || !render->cluster_exists ||
 		render_role_can_join(role) || leaves_this(render, machine))
 		return 0;
-	strlist_printf(&render->files->remarks, RENDER_STILL_BOOTSTRAPS, machine->name);
+	strlist_printf(&render->files->remarks,
+		"warning: 'roles/%s.yaml' still bootstraps, and on a blank disk it could create a second cluster: remove node.installAgent, which a control plane needs to join",
+		machine->name);
 	return json_object_set_new(cluster, "action", json_string("bootstrap"));
 }
 
