@@ -38,13 +38,14 @@ class Sole(test_etcd.EtcdCase):
         cp1, peer = self.cp1, f"https://{self.cp1.address}:2380"
         self.assertNotIn("encrypt", cp1.run("etcd", "backup"))
         cp1.stop()
-        subprocess.run([self.fleet.old.program("etcdutl"), "snapshot", "restore", self.newest_backup(), "--name=cp1",
-                        f"--data-dir={cp1.root}/srv/etcd", f"--initial-cluster=cp1={peer}",
-                        f"--initial-advertise-peer-urls={peer}"], check=True, capture_output=True)
+        subprocess.run([self.fleet.old.program("etcdutl"), "snapshot", "restore", self.newest_backup(),
+                        f"--data-dir={cp1.root}/srv/etcd"], check=True, capture_output=True)
         cp1.edit(POD, "      path: /var/lib/etcd\n", "      path: /srv/etcd\n")
         shutil.rmtree(cp1.root / "var/lib/etcd")
         cp1.boot()
         self.write("restored")
+        self.assertIn(f"etcd's peer URL is now {peer}", cp1.run("etcd", "watch"))
+        self.assertIn(peer, cp1.etcdctl("member", "list"))
         self.assertIn("data directory: /srv/etcd", cp1.run("etcd", "status"))
         cp1.run("etcd", "backup")
         self.fleet.api("DELETE", f"{MAPS}/restored")
@@ -144,6 +145,22 @@ class FirstOfTwo(test_etcd.EtcdCase):
         self.assertTrue(cp1.exists(f"{test_etcd.ASIDE}/000001/snap/db"))
         cp1.run("etcd", "status")
 
+    def test_recovery_left_in_the_role(self):
+        """cp2 rejoins at the API port that cp1 has. Then cp1 loses its disk, and must not repeat the recovery."""
+        cp1, cp2 = self.cp1, self.cp2
+        cp1.run("etcd", "watch")  # keeps the programs for a recovery
+        self.recover(cp1)
+        cp2.stop()
+        cp1.edit(API_POD, "--secure-port=6443", "--secure-port=7443")
+        cp1.boot()
+        cp2.role["cluster"]["endpoints"].append(f"https://{cp1.address}:7443")
+        cp2.role["cluster"]["timeouts"]["api"] = 30
+        self.come_back(cp2)
+        self.assertEqual(self.voters(cp2), ["cp1", "cp2"])
+        self.new_disk(cp1)
+        self.assertRegex(cp1.apply(status=3), f"{cp2.address}:2379 has had recovery {self.recovery} already")
+        self.assertFalse(cp1.exists(test_etcd.MEMBER))
+
 
 class Listeners(unittest.TestCase):
     """What keeps a blank first control plane from bootstrapping. Its etcd fails, so no cluster is needed."""
@@ -197,6 +214,41 @@ class Listeners(unittest.TestCase):
     def test_silent_etcd(self):
         with self.listener(2379):
             self.assertRegex(self.cp1.apply(status=3), "accepts connections without answering.*still has its data")
+
+    def test_data_directory_of_an_earlier_cluster(self):
+        """The pod's directory is not mounted, and the default one is from before a restore."""
+        cp1 = self.cp1
+        self.addCleanup(cp1.make_disk)
+        (cp1.root / POD).parent.mkdir(parents=True, exist_ok=True)
+        (cp1.root / POD).write_text(json.dumps({"spec": {
+            "containers": [{"command": ["etcd", "--data-dir=/d"], "volumeMounts": [{"name": "d", "mountPath": "/d"}]}],
+            "volumes": [{"name": "d", "hostPath": {"path": "/srv/etcd"}}]}}))
+        (cp1.root / test_etcd.MEMBER).mkdir(parents=True, exist_ok=True)
+        self.assertIn("has been a control plane, with etcd's data in '/srv/etcd'", cp1.apply(status=1))
+        self.assertTrue(cp1.exists(test_etcd.MEMBER))
+
+    def test_recovery_with_two_directories_and_no_pod(self):
+        self.addCleanup(self.cp1.make_disk)
+        for name in ("etcd", "etcd-restored"):
+            (self.cp1.root / f"var/lib/{name}/member").mkdir(parents=True, exist_ok=True)
+        with self.cp1.other_role() as role:
+            role["cluster"]["recover"] = {"id": 1, "on": "cp1"}
+            self.assertRegex(self.cp1.apply(status=2), "static pod is missing, and both .*/etcd-restored/member")
+
+    def test_pod_range_that_is_too_small(self):
+        self.cp1.make_disk()
+        with self.cp1.other_role() as role:
+            role["cluster"]["networking"] = {"podCIDR": "10.244.0.0/25"}
+            self.assertIn("10.244.0.0/25 is too small", self.cp1.apply(status=2))
+        self.assertFalse(self.cp1.exists("var/lib/etcd"))
+
+    def test_keys_that_serve_withholds(self):
+        self.cp1.make_disk()
+        with self.cp1.other_role() as role:
+            role["node"]["installAgent"] = False
+            del role["cluster"]["credential"]
+            self.assertIn("remove node.installAgent to rejoin it", self.cp1.apply(status=2))
+        self.assertFalse(self.cp1.exists("var/lib/etcd"))
 
     def test_another_cluster_does_not_count(self):
         with self.listener(7443, "other/pki/ca"), self.listener(2380, "other/pki/etcd/ca"):

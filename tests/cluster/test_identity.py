@@ -73,6 +73,9 @@ class Sole(Identity):
         clone = self.clone(self.cp1)
         replace_mainboard(clone)
         self.refused(clone, f"another machine is running as that member: etcd answers at {OLD}")
+        with clone.other_role() as role:
+            role["name"] = "cp2"
+            self.refused(clone, "belongs to control plane 'cp1' .* If disks were swapped, put this one back")
         own = clone.address
         set_address(clone, OLD)
         self.addCleanup(set_address, clone, own)
@@ -237,6 +240,19 @@ class Recovery(Identity):
         self.cp1.new_disk("etcd", "etcdutl", "kube-apiserver")
         shutil.copy(self.cp1.folder / "snapshot.db", self.cp1.root)
         self.recover_at("192.0.2.31", id=2, file="/snapshot.db")
+
+    def test_3_lost_record_and_separate_log(self):
+        cp1, pod = self.cp1, f"{MANIFESTS}/etcd.yaml"
+        cp1.stop()
+        for record in (RECORD, Three.JOINED):
+            (cp1.root / record).unlink(missing_ok=True)
+        (cp1.root / MEMBER / "wal").rename(cp1.root / "var/lib/etcd/log")
+        cp1.edit(pod, "    - --data-dir=", "    - --wal-dir=/var/lib/etcd/log\n    - --data-dir=")
+        cp1.role["cluster"]["recover"] = {"id": 3, "on": "cp1"}
+        self.assertIn("has cleared --wal-dir", cp1.boot())
+        self.serves(cp1)
+        self.assertTrue(cp1.exists(Three.JOINED))
+        self.assertTrue(list(cp1.root.glob("var/lib/etcd/promenade/aside/*/wal/*.wal")))
 
 
 class Three(Identity):

@@ -5,6 +5,7 @@
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
 #include "kube/assets/yaml.h"
+#include "kube/backup/wal.h"
 #include "kube/etcd/aside.h"
 #include "kube/upgrade/upgrade.h"
 
@@ -37,6 +38,9 @@ static const struct {
 		 VOLUME("a", "/h")),
 		"/h/one"},
 	{POD("command: [etcd], env: [{name: ETCD_DATA_DIR, value: /d}]", MOUNT("a", "/d"),
+		 VOLUME("a", "/h")),
+		"/h"},
+	{POD("command: [etcd, --data-dir=/d, --wal-dir=/d/member/wal/]", MOUNT("a", "/d"),
 		 VOLUME("a", "/h")),
 		"/h"},
 	{POD(USUAL, MOUNT("a", "/var/lib/et"), VOLUME("a", "/h")), NULL},
@@ -145,6 +149,38 @@ static void upgrade_and_rollback_follow(void **state)
 	assert_string_equal(etcd_paths(&root->env).data, "/second");
 }
 
+static void gathers_a_separate_log(void **state)
+{
+	static const char text[] = POD("command: [etcd, --data-dir=/d, --wal-dir, /w]",
+		MOUNT("a", "/d") "," MOUNT("b", "/w"),
+		VOLUME("a", "/h") "," VOLUME("b", "/log"));
+	struct temp_root *root = *state;
+	const int fd = root->env.target_fd;
+	json_t *saved CLEANUP(json_done) = NULL;
+	struct err err = ERR_INIT;
+
+	put(root, POD_PATH, text);
+	put(root, &(UPGRADE_FILES "/" POD_PATH)[1], text);
+	put(root, "h/member/snap/db", "data");
+	assert_int_equal(wal_gather(&root->env, &err), -E_UNSUPPORTED);
+	assert_non_null(strstr(err.text, "is not mounted"));
+	put(root, "log/1.wal", "current");
+	put(root, "h/member/wal/0.wal", "other");
+	assert_int_equal(wal_gather(&root->env, &err), -E_UNSUPPORTED);
+	assert_true(fs_exists(fd, "h/member/wal/0.wal"));
+	assert_non_null(etcd_paths(&root->env).unknown);
+	/* With the marker, the other log is the copy of an interrupted run. */
+	put(root, "h/promenade-wal", "");
+	assert_int_equal(wal_gather(&root->env, &err), 0);
+	assert_int_equal(etcd_paths_check(&root->env, &err), 0);
+	assert_true(fs_exists(fd, "h/member/wal/1.wal") && fs_exists(fd, "log/1.wal"));
+	assert_false(
+		fs_exists(fd, "h/member/wal/0.wal") || fs_exists(fd, "h/promenade-wal"));
+	assert_int_equal(
+		manifest_read(fd, UPGRADE_FILES, COMPONENT_ETCD, &saved, &err), 0);
+	assert_null(etcd_paths_of_pod(saved).unknown);
+}
+
 static void changed_pods_give_plain_paths(void **state UNUSED)
 {
 	static const char bytes[] = "/.-=$a ,";
@@ -180,6 +216,8 @@ int main(void)
 			follows_a_parked_pod, open_root, close_root),
 		cmocka_unit_test_setup_teardown(
 			upgrade_and_rollback_follow, open_root, close_root),
+		cmocka_unit_test_setup_teardown(
+			gathers_a_separate_log, open_root, close_root),
 		cmocka_unit_test(changed_pods_give_plain_paths),
 	};
 

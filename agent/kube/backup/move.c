@@ -230,6 +230,17 @@ static int update_peer(
 	return 0;
 }
 
+int move_repair_peer(struct env *env, struct strlist *changes, struct err *err)
+{
+	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
+
+	if (local_etcd_open(env, &local, &(struct err)ERR_INIT) < 0 ||
+		local.database.members.count != 1 || !*local.peer_url ||
+		!etcd_members_by_peer(&local.database.members, MOVE_DEFAULT_PEER_URL))
+		return 0;
+	return update_peer(&local, changes, err);
+}
+
 /* One key of a ConfigMap that names the endpoint. */
 struct stored {
 	const char *path, *key;
@@ -268,17 +279,14 @@ static int add_restored_host(struct api *api, struct note *note, struct err *err
 {
 	struct kubeconfig config CLEANUP(kubeconfig_done) = {.server = NULL};
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	const char *host;
+	char host[URL_HOST_SIZE];
 
 	TRY(read_stored(api, CLUSTER_INFO, "kubeconfig", &text, err));
 	if (kubeconfig_read(buf_text(&text), text.len, "cluster-info", &config, NULL) <
 			0 ||
-		!str_has_prefix(config.server, SCHEME))
+		!url_host(config.server, host))
 		return 0;
-	host = config.server + strlen(SCHEME);
-	return strlist_printf(&note->addresses, "%.*s",
-		       (int)(*host == '[' ? strcspn(host + 1, "]") : strcspn(host, ":")),
-		       host + (*host == '[')) < 0
+	return strlist_add(&note->addresses, host) < 0
 		       ? err_errno(err, ENOMEM, "read cluster-info")
 		       : 0;
 }

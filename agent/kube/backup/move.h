@@ -17,6 +17,8 @@
 #define MOVE_UNIT "promenade-move.service"
 #define MOVE_UNIT_PATH "/etc/systemd/system/" MOVE_UNIT
 #define MOVE_LINK_PATH "/etc/systemd/system/multi-user.target.wants/" MOVE_UNIT
+/* What `etcdutl snapshot restore` stores without --initial-advertise-peer-urls. */
+#define MOVE_DEFAULT_PEER_URL "http://localhost:2380"
 
 /* True when the host of the URL is this address. */
 bool move_url_is_at(const char *url, const char *address) MUST_USE;
@@ -39,5 +41,10 @@ int move_expect_restored(const struct env *env, struct err *err) MUST_USE;
  * be killed and repeated. Errors: those of etcd_post() and api_patch(); errno. */
 int move_finish(struct env *env, struct api *api, const char *endpoint,
 	struct strlist *changes, struct err *err) MUST_USE;
+
+/* On the running machine: replaces MOVE_DEFAULT_PEER_URL of the only member by the peer URL of its
+ * static pod, without which no other member can join. Appends a line to changes if it does. Errors:
+ * those of etcd_post(). */
+int move_repair_peer(struct env *env, struct strlist *changes, struct err *err) MUST_USE;
 
 #endif

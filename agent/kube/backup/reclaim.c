@@ -134,12 +134,15 @@ int reclaim_check(
 	struct owner owner;
 
 	(void)read_owner(config->env, &owner);
+	/* First, because with swapped disks another host has this member's address, too. */
+	if (strcmp(owner.node, config->role->name) != 0)
+		return err_set(err, E_EXISTS,
+			"this disk belongs to control plane '%.63s' of machine '%s', but this is another machine, whose role names it '%.63s'. If disks were swapped, put this one back. If the mainboard was replaced, change 'name' back. If this disk is a clone, give this machine a new disk",
+			owner.node, owner.machine, config->role->name);
 	if (reclaim_check_alone(config->env, &why) < 0)
 		return err_set(err, E_EXISTS,
 			"this disk belongs to control plane '%.63s' of machine '%s', and another machine is running as that member: %s. If this disk is a clone, switch this machine off and give it a new disk. If this machine replaces the other one, switch the other one off first",
 			owner.node, owner.machine, why.text);
-	if (strcmp(owner.node, config->role->name) != 0)
-		return claim_refuse_name(owner.node, config->role->name, err);
 	if (!config->role->match.present ||
 		plan_match_role(config->facts, config->role, &why) < 0)
 		return err_set(err, E_EXISTS,

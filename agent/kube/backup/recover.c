@@ -5,17 +5,21 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/fs.h"
 #include "base/fs_copy.h"
 #include "base/log.h"
+#include "crypto/base64.h"
 #include "crypto/certificate.h"
 #include "formats/json.h"
+#include "formats/url.h"
 #include "kube/assets/manifests.h"
 #include "kube/backup/backup.h"
 #include "kube/backup/encryption.h"
 #include "kube/backup/space.h"
+#include "kube/backup/wal.h"
 #include "kube/control/bootstrap_record.h"
 #include "kube/control/control_plane_join.h"
 #include "kube/control/promote.h"
@@ -395,6 +399,53 @@ static int complete_pods(
 	return 0;
 }
 
+/* The id of the last recovery in a member's own data, which needs no quorum; 0: no answer. */
+static unsigned int ask_for_id(const struct control_plane *node, char *url)
+{
+	const struct strlist one = {.items = &url, .count = 1};
+	struct call_config call = control_plane_etcd_client(node, &one);
+	struct buf key CLEANUP(buf_done) = BUF_INIT, id CLEANUP(buf_done) = BUF_INIT;
+	struct etcd *etcd CLEANUP(etcd_free) = NULL;
+	json_t *answer CLEANUP(json_done) = NULL;
+	const char *value;
+
+	call.limits = (struct call_limits){.connect_ms = 2000, .request_ms = 4000};
+	if (base64_add(&key, ASIDE_RECOVERED_KEY, strlen(ASIDE_RECOVERED_KEY)) < 0 ||
+		etcd_new(node->config->env, &call, &etcd, NULL) < 0 ||
+		etcd_post(etcd, url, "/v3/kv/range",
+			json_pack("{s:s,s:b}", "key", key.bytes, "serializable", 1),
+			&answer, NULL) < 0)
+		return 0;
+	value = json_text_at(json_array_get(json_object_get(answer, "kvs"), 0), "value");
+	return base64_decode(value, strlen(value), &id) < 0
+		       ? 0
+		       : (unsigned int)strtoul(buf_text(&id), NULL, 10);
+}
+
+/* A survivor that has had this recovery does not follow it again, so repeating it on a blank disk
+ * would create a second cluster, with older data. */
+static int check_not_done(const struct control_plane *node, struct err *err)
+{
+	const struct role_cluster *cluster = &node->config->role->cluster;
+	struct strlist servers CLEANUP(strlist_done) = STRLIST_INIT;
+
+	TRY(api_endpoints(cluster, &servers, err));
+	for (size_t i = 0; i < servers.count; i++) {
+		char host[URL_HOST_SIZE], url[URL_SERVER_SIZE];
+		unsigned int id;
+
+		if (!url_host(servers.items[i], host))
+			continue;
+		(void)url_of_server(host, URL_ETCD_PORT, url);
+		id = ask_for_id(node, url);
+		if (id >= cluster->recover.id)
+			return err_set(err, E_NOT_YET,
+				"the etcd at %.100s has had recovery %u already, so repeating it here would create a second cluster. This machine cannot join, because no API server works. Start the other control planes. If they cannot reach a quorum, set cluster.recover to id %u, with 'on' naming a control plane that still has its data",
+				url, id, id + 1);
+	}
+	return 0;
+}
+
 /* 1: the recovery has been done, and this machine has lost its note with its disk. */
 static int lead(
 	const struct control_plane_config *config, bool is_member, struct err *err)
@@ -412,6 +463,8 @@ static int lead(
 
 		if (rc <= 0)
 			return rc < 0 ? rc : 1;
+		if (!is_member)
+			TRY(check_not_done(&node, err));
 		TRY(replace_data(&node, err));
 	}
 	TRY(fs_remove_tree(env->sys, env->target_fd, work_of(env).dir, err));
@@ -459,15 +512,17 @@ int recover_run(const struct control_plane_config *config, struct err *err)
 
 	if (!recover_is_due(env, config->role) || local_etcd_may_run(config->env))
 		return 0;
-	TRY(etcd_paths_check(env, err));
 	TRY(check_source(config, err));
 	rc = claim_check_owner(env, join_record_path(env), &claim, err);
 	if (rc == 1 && is_foreign(env))
 		return err_set(err, E_EXISTS,
 			"this machine has an etcd that is not of the role's cluster and name: correct the role, or move '%s' to a backup directory, since it may be the only copy of that cluster's data",
 			etcd_paths(env).member);
-	if (rc >= 0)
-		rc = is_on(config->role) ? lead(config, rc == 0, err) : 1;
+	if (rc < 0)
+		return rc;
+	TRY(wal_gather(env, err));
+	TRY(etcd_paths_check(env, err));
+	rc = is_on(config->role) ? lead(config, rc == 0, err) : 1;
 	if (rc == 1)
 		rc = join_record_anew(env, &claim, err);
 	return rc < 0 ? rc : note_id(config, ASIDE_RECOVERED_PATH, err);

@@ -117,16 +117,19 @@ static void ask_all_for_etcd(struct cp_join *join)
 	join->api = kept;
 }
 
-/* The API server beside a member, at the port that one of the known endpoints has for that host. */
-static void find_api_url(
-	const struct cp_join *join, const char *member, char ret[URL_SERVER_SIZE])
+/* Leaves only the API server beside a member, at each port that an endpoint has for that host. */
+static int keep_api_urls(struct cp_join *join, const char *member)
 {
-	for (size_t i = 0; i < join->endpoints.count; i++)
-		if (str_has_prefix(
-			    join->endpoints.items[i], url_at_port(member, "", ret)) &&
-			str_copy(ret, URL_SERVER_SIZE, join->endpoints.items[i]))
-			return;
-	(void)url_at_port(member, URL_API_PORT, ret);
+	struct strlist all CLEANUP(strlist_done) = join->endpoints;
+	char url[URL_SERVER_SIZE];
+
+	join->endpoints = (struct strlist)STRLIST_INIT;
+	for (size_t i = 0; i < all.count; i++)
+		if (str_has_prefix(all.items[i], url_at_port(member, "", url)))
+			TRY(strlist_add(&join->endpoints, all.items[i]));
+	return join->endpoints.count ? 0
+				     : strlist_add(&join->endpoints,
+					       url_at_port(member, URL_API_PORT, url));
 }
 
 int cp_join_find_recovered(struct cp_join *join, struct err *err)
@@ -135,16 +138,14 @@ int cp_join_find_recovered(struct cp_join *join, struct err *err)
 	join->node.config->env->small_packets = true;
 	ask_all_for_etcd(join);
 	for (size_t i = 0; i < join->etcd_urls.count; i++) {
-		char url[300], api[URL_SERVER_SIZE];
+		char url[300];
 
 		(void)str_copy(url, sizeof(url), join->etcd_urls.items[i]);
 		if (!has_recovered(join, url))
 			continue;
-		find_api_url(join, url, api);
 		strlist_done(&join->etcd_urls);
-		strlist_done(&join->endpoints);
 		if (strlist_add(&join->etcd_urls, url) < 0 ||
-			strlist_add(&join->endpoints, api) < 0)
+			keep_api_urls(join, url) < 0)
 			return err_errno(err, ENOMEM, "list the URLs");
 		return 0;
 	}

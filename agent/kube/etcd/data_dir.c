@@ -32,15 +32,24 @@ static const char *setting(const json_t *pod, const char *flag, const char *vari
 	return value;
 }
 
+/* True when a path in the container is DATA/below on the host. */
+static bool is_at(
+	const json_t *pod, const char *path, const char *data, const char *below)
+{
+	char found[HOST_PATH_SIZE];
+
+	return host_path_of(pod, path, found) && str_has_prefix(found, data) &&
+	       strcmp(found + strlen(data), below) == 0;
+}
+
 /* True when no other volume is mounted over DATA/below. */
 static bool is_together(
 	const json_t *pod, const char *inside, const char *data, const char *below)
 {
-	char path[ETCD_PATH_SIZE], found[HOST_PATH_SIZE];
+	char path[ETCD_PATH_SIZE];
 
 	(void)snprintf(path, sizeof(path), "%s%s", inside, below);
-	return host_path_of(pod, path, found) && str_has_prefix(found, data) &&
-	       strcmp(found + strlen(data), below) == 0;
+	return is_at(pod, path, data, below);
 }
 
 struct etcd_paths etcd_paths_of_pod(const json_t *pod)
@@ -60,7 +69,8 @@ struct etcd_paths etcd_paths_of_pod(const json_t *pod)
 	if (!is_together(pod, inside, data, "/member/snap"))
 		return paths_at(data, "a second volume is mounted inside its --data-dir");
 	paths = paths_at(data, NULL);
-	if ((wal && *wal) || !is_together(pod, inside, data, "/member/wal"))
+	if (wal && *wal ? !is_at(pod, wal, data, "/member/wal")
+			: !is_together(pod, inside, data, "/member/wal"))
 		paths.unknown =
 			"it keeps the write-ahead log elsewhere, by --wal-dir or a second volume";
 	return paths;

@@ -113,7 +113,7 @@ static void decide_move(const struct step_context *context, struct member_addres
 		ret->is_stuck = obstacle && endpoint_follows(context, ret);
 	} else {
 		IGNORE_RESULT(snprintf(rejoin, sizeof(rejoin),
-			"To move it while the other control planes have a quorum, stop kubelet, move '%.100s' to a backup directory outside of '%.100s', remove '%s', and reboot",
+			"To move it while the other control planes have a quorum, stop kubelet, move '%.100s' to a backup directory outside of '%.100s', remove '%s', and reboot. Without a quorum use cluster.recover",
 			etcd_paths(env).member, etcd_paths(env).data,
 			join_record_path(env)));
 		obstacle = rejoin;
@@ -121,7 +121,7 @@ static void decide_move(const struct step_context *context, struct member_addres
 	ret->moves = !obstacle;
 	if (obstacle)
 		(void)snprintf(ret->warning, sizeof(ret->warning),
-			"this control plane was made with the address %.45s, and the node will have %.45s: etcd and the API server cannot start without the old one. %.280s",
+			"this control plane was made with the address %.45s, and the node will have %.45s: etcd and the API server cannot start without the old one. %.320s",
 			ret->recorded, ret->node, obstacle);
 }
 
