@@ -68,17 +68,17 @@ static int list_certificates(const char *root, struct buf *out, struct err *err)
 {
 	struct env env CLEANUP(env_done) = {.run_fd = -1, .target_fd = -1};
 	const int64_t now = (int64_t)time(NULL);
-	char text[PKI_EXPIRY_TEXT_SIZE];
+	char text[EXPIRY_TEXT_SIZE];
 	struct pki_expiries list;
 
 	TRY(env_init(&env, err));
 	TRY(env_set_target(&env, root, err));
-	pki_expiries_read(env.target_fd, now, &list);
+	pki_expiries_read(env.target_fd, &list);
 	if (!list.count)
 		return err_set(err, E_NOT_FOUND,
 			"'/etc/kubernetes' has no certificates: this machine is not in a cluster");
 	for (size_t i = 0; i < list.count; i++)
-		buf_printf(out, "%s\n", pki_expiry_describe(&list.items[i], now, text));
+		buf_printf(out, "%s\n", expiry_describe(&list.items[i], NULL, now, text));
 	return out->failed ? err_errno(err, ENOMEM, "list the certificates") : 0;
 }
 

@@ -161,18 +161,16 @@ static int draw(const json_t *top, struct buf *out)
 static int add_expiry(const struct env *env, json_t *top)
 {
 	const int64_t now = (int64_t)time(NULL);
-	char text[PKI_EXPIRY_TEXT_SIZE];
-	const struct pki_expiry *first;
-	struct pki_expiries list;
+	const struct expiry first = pki_expiry_first(env->target_fd, now);
+	char text[EXPIRY_TEXT_SIZE];
 
-	pki_expiries_read(env->target_fd, now, &list);
-	first = pki_expiries_first(&list);
-	if (!first)
+	if (!first.expires)
 		return 0;
-	TRY(json_object_set_new(top, "certificates", pki_expiry_json(first)));
+	TRY(json_object_set_new(top, "certificates", expiry_json(&first)));
 	return json_object_update_new(json_object_get(top, "certificates"),
-		json_pack("{s:s, s:s}", "state", first->is_urgent ? "warn" : "valid",
-			"message", pki_expiry_describe(first, now, text)));
+		json_pack("{s:s, s:s}", "state",
+			expiry_is_near(&first, now) ? "warn" : "valid", "message",
+			expiry_describe(&first, NULL, now, text)));
 }
 
 /* waits has three strings for each line, as wait_list() gives them. */

@@ -230,11 +230,11 @@ class Disk(unittest.TestCase):
         self.assertIn("expired on", shown["message"])
 
     def test_warns_a_year_before_a_ca_expires(self):
-        self.assertNotIn("CA certificate", self.boot(day=3280))
-        self.assertRegex(self.boot(day=3290), "state=warn .*the CA certificate 'pki/ca' expires on")
+        self.assertNotIn("the CA '", self.boot(day=3280))
+        self.assertRegex(self.boot(day=3290), "state=warn .*the CA 'pki/ca' expires on")
         self.boot(day=3500)
         self.assertNotIn("state=change", self.boot(day=3600))  # no certificate can outlive its CA
-        self.assertRegex(self.command("status", day=3600), "warn .*the CA certificate 'pki/ca'")
+        self.assertRegex(self.command("status", day=3600), "warn .*the CA 'pki/ca'")
 
     def test_says_why_it_cannot_renew(self):
         (self.root / "etc/kubernetes/pki/etcd/ca.key").unlink()

@@ -26,9 +26,6 @@
 #define PKI_VALID_S (365 * (int64_t)86400)
 /* A certificate begins with its CA (cluster.md#pki), so its own dates do not tell its age. */
 #define PKI_RENEW_S (PKI_VALID_S / 2)
-/* People are warned so long before a certificate expires, and before a CA does. */
-#define PKI_WARN_S (90 * (int64_t)86400)
-#define PKI_CA_WARN_S (365 * (int64_t)86400)
 /* Group of kubeadm's administrators; ClusterRoleBinding kubeadm:cluster-admins. */
 #define PKI_ADMIN_GROUP "kubeadm:cluster-admins"
 

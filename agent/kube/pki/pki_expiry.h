@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* When the Kubernetes certificates of a node expire (operating-a-cluster.md#certificates). */
+/* When certificates expire, and what people are told of it (operating-a-cluster.md#certificates).
+ * This module lists those of a node, and kube/render/expiry.h those of a site directory. */
 #ifndef PROMENADE_KUBE_PKI_PKI_EXPIRY_H
 #define PROMENADE_KUBE_PKI_PKI_EXPIRY_H
 
@@ -9,35 +10,47 @@
 
 #include "kube/pki/pki.h"
 
-#define PKI_EXPIRY_TEXT_SIZE 400
+#define EXPIRY_TEXT_SIZE 400
 
-struct pki_expiry {
-	const char *name; /* as pki_entry_name() gives it */
-	int64_t expires;  /* seconds since the epoch */
+struct expiry {
+	char name[64]; /* a file of the site directory, or as pki_entry_name() gives it */
+	int64_t expires; /* seconds since the epoch; 0: there is no such certificate */
+	int64_t life_s;  /* from notBefore to notAfter; 0: not known */
 	bool is_ca;
-	bool is_kubelet; /* kubelet renews this one itself, late in its life */
-	bool is_urgent; /* it should have been renewed by now, or is a CA in its last year */
+	bool is_kubelet; /* kubelet renews it, late in its life */
+	bool is_due; /* a leaf of the site that is past half of its life, and that its CA outlasts */
 };
 
-/* Sorted by expiry. */
-struct pki_expiries {
-	struct pki_expiry items[PKI_ENTRIES];
-	size_t count;
-};
+/* Reads the certificate of a file beneath dir_fd, as pki_stored_read() does. One that is missing or
+ * damaged has expires 0. */
+struct expiry expiry_of_file(
+	int dir_fd, const char *path, const char *name, bool is_ca) MUST_USE;
 
-/* Lists the certificates beneath root_fd that can be read, CAs included. Needs no key. */
-void pki_expiries_read(int root_fd, int64_t now, struct pki_expiries *ret);
+/* True for a leaf with less than 90 days left, for a CA with less than a year, and for a certificate
+ * that kubelet should have rotated by now. */
+bool expiry_is_near(const struct expiry *expiry, int64_t now) MUST_USE;
 
-/* The one to show: the first urgent one, or else the first that is not kubelet's. NULL if there
- * is none. Borrowed from list. */
-const struct pki_expiry *pki_expiries_first(const struct pki_expiries *list) MUST_USE;
-
-/* Writes a sentence with the date and, if it is urgent, what to do. Returns ret. */
-const char *pki_expiry_describe(
-	const struct pki_expiry *expiry, int64_t now, char ret[PKI_EXPIRY_TEXT_SIZE]);
+/* Writes a sentence that says when the certificate expires and, if that is near, what to do. machine is
+ * the control plane that has it, "" for a file of the site directory, or NULL on the node itself.
+ * Returns ret. */
+const char *expiry_describe(const struct expiry *expiry, const char *machine, int64_t now,
+	char ret[EXPIRY_TEXT_SIZE]);
 
 /* The object of events and of `promenade status --json`, or NULL without memory. Caller
  * json_decref()s. */
-json_t *pki_expiry_json(const struct pki_expiry *expiry) MUST_USE;
+json_t *expiry_json(const struct expiry *expiry) MUST_USE;
+
+/* Sorted by expiry. */
+struct pki_expiries {
+	struct expiry items[PKI_ENTRIES];
+	size_t count;
+};
+
+/* Lists the node's certificates beneath root_fd that can be read, CAs included. Needs no key. */
+void pki_expiries_read(int root_fd, struct pki_expiries *ret);
+
+/* The one of that list to show: the first that is near, or else the first that is not kubelet's.
+ * It has expires 0 if there is none. */
+struct expiry pki_expiry_first(int root_fd, int64_t now) MUST_USE;
 
 #endif

@@ -8,6 +8,7 @@
 #include "kube/pki/pki.h"
 
 #define PKI_FOLDER "/etc/kubernetes/"
+#define PKI_PATH_SIZE 96
 
 enum pki_kind {
 	PKI_AUTHORITY,       /* the shared certificate and key, as they are */
@@ -55,19 +56,7 @@ int pki_wanted_of(const struct pki_spec *spec, const struct pki_row *row,
 /* Frees; takes one that is all zero. */
 void pki_wanted_done(struct pki_wanted *wanted);
 
-/* A row's certificate as it is on the disk. Begins as all zero. */
-struct pki_stored {
-	struct buf certificate, key; /* PEM; key is a secret, and empty for a CA */
-	struct certificate_info info;
-	char server[320]; /* of a kubeconfig */
-};
-
-/* Reads it from beneath root_fd. Returns false if the row has no certificate, or the file is
- * missing or damaged. Caller pki_stored_done()s in both cases. */
-bool pki_stored_read(
-	int root_fd, const struct pki_row *row, struct pki_stored *ret) MUST_USE;
-
-/* Wipes and frees; takes one that is all zero. */
-void pki_stored_done(struct pki_stored *stored);
+/* The file with a row's certificate or kubeconfig, beneath the root. Returns ret. */
+const char *pki_row_path(const struct pki_row *row, char ret[PKI_PATH_SIZE]);
 
 #endif

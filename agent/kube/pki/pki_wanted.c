@@ -5,9 +5,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fs.h"
 #include "crypto/certificate_issuer.h"
+#include "crypto/pem.h"
+#include "crypto/secret.h"
 #include "formats/url.h"
+#include "kube/pki/kubeconfig.h"
 #include "kube/pki/pki_parts.h"
+#include "kube/pki/pki_stored.h"
 
 /* cluster.md#pki. etcd's server certificate is a client's too, because etcd's JSON
  * gateway connects to etcd itself with it. The signer is AUTHORITY_CA where none is
@@ -87,6 +92,16 @@ const struct pki_row pki_rows[PKI_ENTRIES] = {
 		.client = true},
 	{.name = "kubelet.conf", .kind = PKI_KUBELET_CONF, .local = true},
 };
+
+const char *pki_row_path(const struct pki_row *row, char ret[PKI_PATH_SIZE])
+{
+	if (row->kind == PKI_KUBELET_PEM)
+		(void)str_copy(ret, PKI_PATH_SIZE, KUBECONFIG_KUBELET_PEM);
+	else
+		(void)snprintf(ret, PKI_PATH_SIZE, PKI_FOLDER "%s%s", row->name,
+			str_has_suffix(row->name, ".conf") ? "" : ".crt");
+	return ret;
+}
 
 static int bad_spec(struct err *err, const char *what, const char *text)
 {
@@ -190,6 +205,19 @@ static bool is_chosen_server(const struct pki_spec *spec, const char *server)
 	return inet_pton(AF_INET, host, &address) != 1 || str_has_prefix(host, "127.");
 }
 
+/* etcd reads the certificate and the key at each handshake, and they cannot be replaced together. */
+static void keep_key(const struct pki_member *member, const struct pki_row *row,
+	struct pki_wanted *wanted)
+{
+	struct buf pem CLEANUP(secret_done) = BUF_INIT;
+	char path[PKI_PATH_SIZE];
+
+	(void)snprintf(path, sizeof(path), PKI_FOLDER "%s.key", row->name);
+	if (fs_read(member->root_fd, path, PEM_BYTES_MAX, &pem, NULL) == 0)
+		IGNORE_RESULT(key_parse(pem.bytes, pem.len, path, &wanted->key,
+			NULL)); /* a damaged key is replaced */
+}
+
 /* Adds what the member's current certificate says, if this CA has issued it: clients verify its
  * names, and RBAC bindings refer to its subject. It may have expired. */
 static void keep_current(
@@ -198,9 +226,11 @@ static void keep_current(
 	const struct buf *ca = &spec->authorities->all[row->signer].certificate_pem;
 	struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
 	const struct certificate_info *info = &stored.info;
+	char path[PKI_PATH_SIZE];
 
 	if ((row->kind != PKI_LEAF && row->kind != PKI_KUBECONFIG) ||
-		!pki_stored_read(spec->member->root_fd, row, &stored) ||
+		!pki_stored_read(
+			spec->member->root_fd, pki_row_path(row, path), &stored) ||
 		!certificate_is_issued_by(&stored.certificate, ca))
 		return;
 	add_names(wanted, &info->dns);
@@ -216,10 +246,8 @@ static void keep_current(
 	wanted->as_server |= info->server;
 	if (row->local && is_chosen_server(spec, stored.server))
 		(void)str_copy(wanted->server, sizeof(wanted->server), stored.server);
-	/* etcd reads both files at each handshake, and they cannot be replaced together. */
 	if (row->kind == PKI_LEAF)
-		IGNORE_RESULT(key_parse(
-			stored.key.bytes, stored.key.len, row->name, &wanted->key, NULL));
+		keep_key(spec->member, row, wanted);
 }
 
 int pki_wanted_of(const struct pki_spec *spec, const struct pki_row *row,

@@ -5,46 +5,39 @@
 
 #include "kube/pki/pki_expiry.h"
 
-/* False: the target has no certificate. */
-static bool find_first(
-	const struct env *env, struct pki_expiry *ret, char text[PKI_EXPIRY_TEXT_SIZE])
+/* It has expires 0 if the target has no certificate. */
+static struct expiry find_first(const struct env *env, char text[EXPIRY_TEXT_SIZE])
 {
 	const int64_t now = (int64_t)time(NULL);
-	const struct pki_expiry *first;
-	struct pki_expiries list;
+	const struct expiry first = pki_expiry_first(env->target_fd, now);
 
-	pki_expiries_read(env->target_fd, now, &list);
-	first = pki_expiries_first(&list);
-	if (!first)
-		return false;
-	*ret = *first;
-	(void)pki_expiry_describe(first, now, text);
-	return true;
+	(void)expiry_describe(&first, NULL, now, text);
+	return first;
 }
 
 bool expiry_is_urgent(const struct env *env)
 {
-	char text[PKI_EXPIRY_TEXT_SIZE];
-	struct pki_expiry first;
+	char text[EXPIRY_TEXT_SIZE];
+	const struct expiry first = find_first(env, text);
 
-	return find_first(env, &first, text) && first.is_urgent;
+	return expiry_is_near(&first, (int64_t)time(NULL));
 }
 
 void expiry_warn(const struct env *env, struct strlist *warnings)
 {
-	char text[PKI_EXPIRY_TEXT_SIZE];
-	struct pki_expiry first;
+	char text[EXPIRY_TEXT_SIZE];
+	const struct expiry first = find_first(env, text);
 
-	if (find_first(env, &first, text) && first.is_urgent)
+	if (expiry_is_near(&first, (int64_t)time(NULL)))
 		strlist_add(warnings, text);
 }
 
 void expiry_report(const struct env *env, struct report *report)
 {
-	char text[PKI_EXPIRY_TEXT_SIZE];
-	struct pki_expiry first;
+	char text[EXPIRY_TEXT_SIZE];
+	const struct expiry first = find_first(env, text);
 
-	if (report_is_open(report) && find_first(env, &first, text))
+	if (report_is_open(report) && first.expires)
 		report_add(report, REPORT_KIND_PROGRESS, "certificates", text,
-			json_pack("{s:o}", "certificates", pki_expiry_json(&first)));
+			json_pack("{s:o}", "certificates", expiry_json(&first)));
 }
