@@ -52,6 +52,9 @@ static int run_renewal(
 	buf_add_list(&done, &changes, ", ");
 	if (done.len)
 		service_tell(service, REPORT_SUCCESS, "%s", done.bytes);
+	else if (is_forced && rc == 0)
+		service_tell(service, REPORT_SUCCESS,
+			"nothing was renewed, because no new certificate would expire later than the current one");
 	expiry_warn(&service->node.env, &warnings);
 	for (size_t i = 0; i < warnings.count; i++)
 		service_tell(service, REPORT_WARN, "%s", warnings.items[i]);
@@ -59,9 +62,18 @@ static int run_renewal(
 	return rc;
 }
 
+/* The exit status of `etcd watch` is about etcd and its backups, so a failure is only reported. */
+static int run_watch(
+	struct service *service, const struct options *options, struct err *err)
+{
+	if (run_renewal(service, options, err) < 0)
+		service_tell(service, REPORT_FAIL, "%s", err->text);
+	return 0;
+}
+
 int command_certificates_watch(const struct options *options)
 {
-	return service_run(options, "certificates", run_renewal);
+	return service_run(options, "certificates", run_watch);
 }
 
 static int list_certificates(const char *root, struct buf *out, struct err *err)

@@ -135,6 +135,49 @@ class Disk(unittest.TestCase):
                              ["https://192.0.2.11:8443", "https://192.0.2.11:8443", "https://127.0.0.1:8443"])
         self.assertEqual(self.certificates.days_left("scheduler.conf"), 565)
 
+    def servers(self):
+        return {self.certificates.server(name) for name in LOCAL_CONFIGS}
+
+    def test_keeps_the_servers_of_local_kubeconfigs(self):
+        for name in LOCAL_CONFIGS:
+            self.edit(f"etc/kubernetes/{name}", "server: https://192.0.2.11", "tls-server-name: cp1\n    server: https://127.0.0.1")
+        self.boot(day=200)
+        self.assertEqual(self.servers(), {"https://127.0.0.1:6443"})
+        self.assertIn("127.0.0.1", self.certificates.names("pki/apiserver"))
+        self.edit(API_POD, "    - --allow-privileged", "    - --bind-address=198.51.100.4\n    - --allow-privileged")
+        for name in LOCAL_CONFIGS:
+            self.edit(f"etc/kubernetes/{name}", "127.0.0.1", "198.51.100.4")
+        self.boot(day=400)
+        self.assertEqual(self.servers(), {"https://198.51.100.4:6443"})
+        self.assertIn("198.51.100.4", self.certificates.names("pki/apiserver"))
+
+    def test_keeps_port_and_endpoint_while_the_pod_is_moved_away(self):
+        self.edit(API_POD, "- --secure-port=6443", "- --secure-port\n    - '8443'")
+        self.render("https://api.lab.internal:6443")
+        self.boot()
+        (self.root / API_POD).rename(self.root / "kube-apiserver.yaml")
+        self.assertIn("renewed 10", self.command("certificates", "renew", day=1))
+        self.assertEqual((self.servers(), self.certificates.server("admin.conf")), ({"https://192.0.2.11:8443"}, ENDPOINT))
+
+    def test_keeps_names_under_a_new_ca(self):
+        self.certificates.sign("pki/etcd/peer", 300 * DAY, ["etcd.example.test"], "/CN=other")
+        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=new",
+                "-days", 999, "-keyout", "ca.key", "-out", "ca.crt", cwd=self.certificates.top / "pki/etcd")
+        self.command("certificates", "renew")
+        self.assertIn("etcd.example.test", self.certificates.names("pki/etcd/peer"))
+        self.assertEqual(self.certificates.subject("pki/etcd/peer"), "/CN=cp1")
+
+    def test_keeps_owners_and_modes(self):
+        modes = {"admin.conf": (0o644, 0o640), "scheduler.conf": (0o400, 0o400), "pki/apiserver.crt": (0o600, 0o600)}
+        owner = 1002 if "4294967295" in pathlib.Path("/proc/self/uid_map").read_text() else 0  # no other ID is mapped
+        for name, (before, _) in modes.items():
+            os.chown(self.certificates.top / name, owner, owner)
+            (self.certificates.top / name).chmod(before)
+        self.assertIn("renewed 10", self.command("certificates", "renew", day=1))
+        for name, (_, after) in modes.items():
+            found = (self.certificates.top / name).stat()
+            self.assertEqual((found.st_uid, found.st_gid, found.st_mode & 0o777), (owner, owner, after), name)
+
     def assert_warns_first(self, said, text):
         self.assertRegex(said, f"step=settings state=warn .*{re.escape(text)}")
         self.assertNotIn("state=begin", said[:said.index("step=settings state=warn")])
@@ -235,6 +278,9 @@ class Disk(unittest.TestCase):
         self.boot(day=3500)
         self.assertNotIn("state=change", self.boot(day=3600))  # no certificate can outlive its CA
         self.assertRegex(self.command("status", day=3600), "warn .*the CA 'pki/ca'")
+        self.assertIn("nothing was renewed", self.command("certificates", "renew", day=3600))
+        self.certificates.sign("admin.conf", DAY)
+        self.assertRegex(self.command("status", day=3700), "warn .*the CA 'pki/ca' expired on")
 
     def test_says_why_it_cannot_renew(self):
         (self.root / "etc/kubernetes/pki/etcd/ca.key").unlink()
@@ -248,8 +294,9 @@ def main():
     if "RENEWAL_NAMESPACE" not in os.environ:
         os.execvpe("unshare", ["unshare", *(["--map-root-user"] if os.geteuid() else []), "--net", "--mount", sys.executable,
                                *sys.argv], {**os.environ, "RENEWAL_NAMESPACE": "1"})
-    subprocess.run(["sh", "-ec", "ip link set lo up; mount -t tmpfs none /run; mount -t tmpfs none /sys/class;"
-                    "mkdir -p /sys/class/dmi/id /sys/class/net; echo A1 >/sys/class/dmi/id/product_serial"], check=True)
+    subprocess.run(["sh", "-ec", ("ip link set lo up; mount -t tmpfs none /run; mount -t tmpfs none /sys/class;"
+                                  "mkdir -p /sys/class/dmi/id /sys/class/net; echo A1 >/sys/class/dmi/id/product_serial")],
+                   check=True)
     result = unittest.main(exit=False, verbosity=2).result
     failed = len(result.failures) + len(result.errors)
     print(f"{result.testsRun - failed} passed, {failed} failed, 0 skipped")

@@ -9,6 +9,7 @@
 #include "base/fs.h"
 #include "formats/json.h"
 #include "kube/assets/blueprint.h"
+#include "kube/assets/host_path.h"
 #include "kube/assets/yaml.h"
 
 static const char *const names[COMPONENT_COUNT] = {
@@ -103,17 +104,10 @@ int manifest_read(int dirfd, const char *top, enum component component, json_t *
 
 const char *manifest_flag(const json_t *pod, const char *name)
 {
-	const json_t *command = json_object_get(manifest_container(pod), "command");
-	char flag[64];
+	const char *value = host_path_flag(pod, name);
 
-	(void)snprintf(flag, sizeof(flag), "--%s=", name);
-	for (size_t i = json_array_size(command); i-- > 0;) {
-		const char *word = json_string_value(json_array_get(command, i));
-
-		if (word && str_has_prefix(word, flag))
-			return word + strlen(flag);
-	}
-	return "";
+	/* The word after a boolean flag is the next flag. */
+	return value && !str_has_prefix(value, "--") ? value : "";
 }
 
 int manifest_command(const struct cluster_params *params, enum component component,

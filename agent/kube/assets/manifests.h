@@ -51,7 +51,8 @@ int manifest_read(int dirfd, const char *top, enum component component, json_t *
 /* The first container of a pod, or NULL. Borrowed. */
 json_t *manifest_container(const json_t *pod) MUST_USE;
 
-/* The value of the last --name=VALUE in its command, "" when there is none. Borrowed. */
+/* The last value of a flag in its command and args, written as "--name=VALUE" or as two words; "" when
+ * there is none. Borrowed. */
 const char *manifest_flag(const json_t *pod, const char *name) MUST_USE;
 
 /* Appends the command of the pod's container, argv[0] first. Errors: as manifest_write().

@@ -50,6 +50,11 @@ static const char *kubelet_client_group(const struct control_plane *node)
 	return PKI_ADMIN_GROUP;
 }
 
+static bool is_wildcard(const char *address)
+{
+	return strcmp(address, "0.0.0.0") == 0 || strcmp(address, "::") == 0;
+}
+
 /* Appends the hosts of a flag that has an address, a name, or URLs with commas between them. */
 static void add_hosts(const json_t *pod, const char *flag, struct strlist *ret)
 {
@@ -61,10 +66,22 @@ static void add_hosts(const json_t *pod, const char *flag, struct strlist *ret)
 		at += len;
 		if (!url_host(item, host) && !str_copy(host, sizeof(host), item))
 			continue;
-		if (*host && !host[strspn(host, HOST_CHARACTERS)] &&
-			strcmp(host, "0.0.0.0") != 0 && strcmp(host, "::") != 0)
+		if (*host && !host[strspn(host, HOST_CHARACTERS)] && !is_wildcard(host))
 			strlist_add(ret, host);
 	}
+}
+
+static bool serves_at(const json_t *api_server, const char *address)
+{
+	static const char *const flags[] = {"advertise-address", "bind-address"};
+
+	for (size_t i = 0; i < ARRAY_LEN(flags); i++) {
+		const char *value = manifest_flag(api_server, flags[i]);
+
+		if (*value && !is_wildcard(value) && strcmp(value, address) != 0)
+			return false;
+	}
+	return api_server != NULL;
 }
 
 static void member_done(struct pki_member *member)
@@ -91,6 +108,8 @@ static const struct pki_member *read_member(
 	IGNORE_RESULT(manifest_read(ret->root_fd, "", COMPONENT_ETCD, &etcd, &ignored));
 	port = manifest_flag(api, "secure-port");
 	(void)str_copy(ret->api_port, sizeof(ret->api_port), *port ? port : URL_API_PORT);
+	ret->serves_at_address = serves_at(api, config->address);
+	add_hosts(api, "bind-address", &ret->api_names);
 	add_hosts(api, "advertise-address", &ret->api_names);
 	add_hosts(api, "external-hostname", &ret->api_names);
 	if (*cluster->next_host)
@@ -135,6 +154,22 @@ int control_plane_examine(
 	return pki_examine(&spec, node->config->env->target_fd, ret, err);
 }
 
+/* A component or a person may read the file as another user than root. Access for others is never
+ * wider than that of a new file. */
+static int renew_file(
+	const struct control_plane *node, const struct pki_file *file, struct err *err)
+{
+	const struct env *env = node->config->env;
+	struct fs_content content = {file->bytes.bytes, file->bytes.len, file->mode};
+	struct stat old;
+
+	if (fs_stat(env->target_fd, file->path, true, &old) < 0)
+		return fs_replace(env->sys, env->target_fd, file->path, &content, err);
+	content.mode = old.st_mode & (file->mode | S_IRGRP);
+	return fs_replace_owned(
+		env->sys, env->target_fd, file->path, &content, &old, err);
+}
+
 int control_plane_write_pki(const struct control_plane *node, struct err *err)
 {
 	struct pki_member member CLEANUP(member_done) = {.root_fd = -1};
@@ -151,6 +186,8 @@ int control_plane_write_pki(const struct control_plane *node, struct err *err)
 		if (*file->link)
 			TRY(fs_replace_link(
 				env->sys, env->target_fd, file->path, file->link, err));
+		else if (spec.member)
+			TRY(renew_file(node, file, err));
 		else
 			TRY(write_file(node, file->path, file->mode, &file->bytes, err));
 	}

@@ -35,6 +35,8 @@
 struct pki_member {
 	int root_fd; /* of its current files */
 	char api_port[8];
+	/* False if the static pod is missing, or binds or advertises another address than the node's. */
+	bool serves_at_address;
 	struct strlist api_names, etcd_names; /* the hosts in its static pods */
 	/* Certificates that expire before this time are renewed early; 0: none. */
 	int64_t renew_before;

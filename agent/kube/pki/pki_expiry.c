@@ -115,6 +115,9 @@ struct expiry pki_expiry_first(int root_fd, int64_t now)
 
 	pki_expiries_read(root_fd, &list);
 	for (size_t i = 0; i < list.count; i++)
+		if (list.items[i].is_ca && list.items[i].expires <= now)
+			return list.items[i];
+	for (size_t i = 0; i < list.count; i++)
 		if (expiry_is_near(&list.items[i], now))
 			return list.items[i];
 	for (size_t i = 0; i < list.count; i++)

@@ -49,8 +49,8 @@ struct pki_expiries {
 /* Lists the node's certificates beneath root_fd that can be read, CAs included. Needs no key. */
 void pki_expiries_read(int root_fd, struct pki_expiries *ret);
 
-/* The one of that list to show: the first that is near, or else the first that is not kubelet's.
- * It has expires 0 if there is none. */
+/* The one of that list to show: an expired CA, because it prevents all renewals; or else the first that
+ * is near; or else the first that is not kubelet's. It has expires 0 if there is none. */
 struct expiry pki_expiry_first(int root_fd, int64_t now) MUST_USE;
 
 #endif

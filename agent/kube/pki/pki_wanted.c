@@ -142,6 +142,48 @@ static void add_names(struct pki_wanted *wanted, const struct strlist *names)
 		add_name_or_address(wanted, names->items[i]);
 }
 
+/* True if a local kubeconfig reaches this node's API server by a host name or the loopback
+ * address. The operator has chosen that, and it stays valid when the node's address changes. */
+static bool is_chosen_server(const struct pki_spec *spec, const char *server)
+{
+	char host[URL_HOST_SIZE];
+	struct in_addr address;
+
+	if (strcmp(server, spec->endpoint) == 0 || !url_host(server, host))
+		return false;
+	if (strchr(host, ':'))
+		return strcmp(host, "::1") == 0;
+	return inet_pton(AF_INET, host, &address) != 1 || str_has_prefix(host, "127.");
+}
+
+/* Copies the server of a member's local kubeconfig to ret, if the kubeconfig keeps that server. */
+static bool find_kept_server(
+	const struct pki_spec *spec, const struct pki_row *row, char *ret, size_t size)
+{
+	struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
+	char path[PKI_PATH_SIZE];
+
+	if (!spec->member || !row->local)
+		return false;
+	IGNORE_RESULT(pki_stored_read(spec->member->root_fd, pki_row_path(row, path),
+		&stored)); /* only the server counts */
+	return *stored.server &&
+	       (!spec->member->serves_at_address ||
+		       is_chosen_server(spec, stored.server)) &&
+	       str_copy(ret, size, stored.server);
+}
+
+/* A kubeconfig that is written again has neither tls-server-name nor insecure-skip-tls-verify. */
+static void add_kept_servers(const struct pki_spec *spec, struct pki_wanted *wanted)
+{
+	char server[sizeof(wanted->server)], host[URL_HOST_SIZE];
+
+	for (size_t i = 0; i < PKI_ENTRIES; i++)
+		if (find_kept_server(spec, &pki_rows[i], server, sizeof(server)) &&
+			url_host(server, host))
+			add_name_or_address(wanted, host);
+}
+
 static int add_api_names(
 	const struct pki_spec *spec, struct pki_wanted *wanted, struct err *err)
 {
@@ -164,6 +206,7 @@ static int add_api_names(
 		add_name_or_address(wanted, spec->virtual_address);
 	add_names(wanted, spec->api_names);
 	add_names(wanted, spec->member ? &spec->member->api_names : NULL);
+	add_kept_servers(spec, wanted);
 	return 0;
 }
 
@@ -187,22 +230,10 @@ static bool server_of(
 	const char *port = spec->member ? spec->member->api_port : URL_API_PORT;
 	char own[URL_SERVER_SIZE];
 
-	return str_copy(ret, size,
-		row->local ? url_of_server(spec->address, port, own) : spec->endpoint);
-}
-
-/* True if a local kubeconfig reaches this node's API server by a host name or the loopback
- * address. The operator has chosen that, and it stays valid when the node's address changes. */
-static bool is_chosen_server(const struct pki_spec *spec, const char *server)
-{
-	char host[URL_HOST_SIZE];
-	struct in_addr address;
-
-	if (strcmp(server, spec->endpoint) == 0 || !url_host(server, host))
-		return false;
-	if (strchr(host, ':'))
-		return strcmp(host, "::1") == 0;
-	return inet_pton(AF_INET, host, &address) != 1 || str_has_prefix(host, "127.");
+	return find_kept_server(spec, row, ret, size) ||
+	       str_copy(ret, size,
+		       row->local ? url_of_server(spec->address, port, own)
+				  : spec->endpoint);
 }
 
 /* etcd reads the certificate and the key at each handshake, and they cannot be replaced together. */
@@ -218,8 +249,8 @@ static void keep_key(const struct pki_member *member, const struct pki_row *row,
 			NULL)); /* a damaged key is replaced */
 }
 
-/* Adds what the member's current certificate says, if this CA has issued it: clients verify its
- * names, and RBAC bindings refer to its subject. It may have expired. */
+/* Adds what the member's current certificate says, which may have expired. Clients verify its names.
+ * RBAC bindings refer to its subject, which counts only if this CA has issued the certificate. */
 static void keep_current(
 	const struct pki_spec *spec, const struct pki_row *row, struct pki_wanted *wanted)
 {
@@ -229,12 +260,12 @@ static void keep_current(
 	char path[PKI_PATH_SIZE];
 
 	if ((row->kind != PKI_LEAF && row->kind != PKI_KUBECONFIG) ||
-		!pki_stored_read(
-			spec->member->root_fd, pki_row_path(row, path), &stored) ||
-		!certificate_is_issued_by(&stored.certificate, ca))
+		!pki_stored_read(spec->member->root_fd, pki_row_path(row, path), &stored))
 		return;
 	add_names(wanted, &info->dns);
 	add_names(wanted, &info->addresses);
+	if (!certificate_is_issued_by(&stored.certificate, ca))
+		return;
 	if (*info->common_name) {
 		(void)str_copy(wanted->common_name, sizeof(wanted->common_name),
 			info->common_name);
@@ -244,8 +275,6 @@ static void keep_current(
 	}
 	wanted->as_client |= info->client;
 	wanted->as_server |= info->server;
-	if (row->local && is_chosen_server(spec, stored.server))
-		(void)str_copy(wanted->server, sizeof(wanted->server), stored.server);
 	if (row->kind == PKI_LEAF)
 		keep_key(spec->member, row, wanted);
 }

@@ -90,7 +90,8 @@ static int find_named(const struct step_context *context, char address[64])
 static void find_running(const struct step_context *context, char address[64])
 {
 	const char *services = context->role->cluster.networking.service_cidr;
-	bool ipv6 = services && strchr(services, ':');
+	/* Of a dual-stack cluster's ranges, the first one counts. */
+	bool ipv6 = services && services[strcspn(services, ":,")] == ':';
 	struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons(9)};
 	struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(9)};
 	struct sockaddr *to = ipv6 ? (struct sockaddr *)&six : (struct sockaddr *)&four;

@@ -173,7 +173,7 @@ static int keep_virtual_address(
 	if (wanted->address && strcmp(wanted->address, address) != 0)
 		(void)str_copy(cluster->next_address, sizeof(cluster->next_address),
 			wanted->address);
-	if (!cluster->advertise_address)
+	if (!cluster->advertise_address && api_server)
 		TRY(replace_text(&cluster->advertise_address,
 			manifest_flag(api_server, "advertise-address")));
 	return replace_text(&wanted->address, address);
@@ -248,8 +248,11 @@ int settings_keep(struct env *env, struct role *role, struct err *err)
 
 	if (cluster->action == ROLE_CLUSTER_NONE || cluster->leaves)
 		return 0;
-	if (is_control_plane && manifest_read(env->target_fd, "", COMPONENT_API_SERVER,
-					&api_server, &(struct err)ERR_INIT) < 0)
+	/* Operators move a static pod away to stop it, and the hourly timer may run meanwhile. */
+	if (is_control_plane &&
+		manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &api_server,
+			&(struct err)ERR_INIT) < 0 &&
+		!join_record_exists(env))
 		return 0;
 	has_config = read_kubeconfig(
 		env, is_control_plane ? CLIENT_ADMIN : CLIENT_NODE, cluster, &config);
