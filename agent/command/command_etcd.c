@@ -173,35 +173,37 @@ int etcd_have_backup(struct service *service, int64_t age_s, struct err *err)
 	return upload(service, &backup, err);
 }
 
-static int tend(struct service *service, struct err *err)
+/* A repair that fails is reported, but changes neither the backup nor the exit status. */
+static void tend(struct service *service)
 {
 	struct strlist changes CLEANUP(strlist_done) = STRLIST_INIT;
+	struct err err = ERR_INIT;
 	const int rc = control_plane_tend(
-		&service->node.env, &service->node.role, &changes, err);
+		&service->node.env, &service->node.role, &changes, &err);
 
 	for (size_t i = 0; i < changes.count; i++)
 		service_tell(service, REPORT_SUCCESS, "%s", changes.items[i]);
-	return rc;
+	if (rc < 0)
+		service_tell(service, REPORT_WARN, "%s", err.text);
 }
 
-/* A repair that fails does not hold up the backup. */
 static int run_watch(
 	struct service *service, const struct options *options UNUSED, struct err *err)
 {
 	struct node *node = &service->node;
 	const int64_t every_s = 3600LL * node->role.cluster.backup.every_hours;
 	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
-	struct err untended = ERR_INIT;
+	struct err no_programs = ERR_INIT;
 	struct etcd_status status;
 	int rc;
 
 	TRY(members_open(&node->env, &local, err));
 	/* A recovery needs them, also before the next backup and without a quorum. */
-	TRY(scratch_find_programs(&(struct scratch){.env = &node->env,
-					  .role = &node->role,
-					  .facts = &node->facts,
-					  .image = local.image},
-		err));
+	rc = scratch_find_programs(&(struct scratch){.env = &node->env,
+					   .role = &node->role,
+					   .facts = &node->facts,
+					   .image = local.image},
+		&no_programs);
 	if (etcd_status(local.client, local.client_url, &status, err) < 0)
 		return err_wrap(err, "this machine's etcd does not answer; " DOWN_ADVICE);
 	if (percent(&local, &status) >= SPACE_WARN_PERCENT ||
@@ -210,13 +212,15 @@ static int run_watch(
 			"etcd's database has %u %% of its quota, and a full one takes no writes: run 'promenade etcd defragment'%s%s",
 			percent(&local, &status), *status.trouble ? "; it says: " : "",
 			status.trouble);
-	rc = tend(service, &untended);
+	tend(service);
 	if (members_check_one_cluster(&local, &node->role, err) < 0)
 		service_tell(service, REPORT_WARN, "%s", err->text);
+	if (rc < 0) {
+		*err = no_programs;
+		return rc;
+	}
 	TRY(space_note(&node->env, &local, &status, err));
-	TRY(etcd_have_backup(service, every_s - EARLY_S, err));
-	*err = untended;
-	return rc;
+	return etcd_have_backup(service, every_s - EARLY_S, err);
 }
 
 /* A member that does not answer is left out: it defragments at its next boot, if at all. */

@@ -178,6 +178,9 @@ class Three(Case):
         process = self.cp1.processes["kube-apiserver"]
         self.assertIn("restart of kube-apiserver is postponed", hourly(self.cp1))
         self.assertIsNone(process.poll())
+        self.assertIn("restarted kube-apiserver", hourly(self.cp1, 31))
+        Certificates(self.cp1.root).sign("pki/apiserver", 30 * DAY)
+        self.assertIn("restart of kube-apiserver is postponed", hourly(self.cp1))
         self.cp2.start_pod("kube-apiserver")
         self.cp2.await_api()
         self.assertIn("restarted kube-apiserver", hourly(self.cp1))
@@ -236,6 +239,19 @@ class One(Case):
             work()
             (told,) = [event["certificates"] for event in map(json.loads, self.fleet.provision.posted) if "certificates" in event]
             self.assertEqual((told["name"], told["ca"], round((told["expires"] - time.time()) / DAY)), ("pki/etcd/peer", False, 200))
+
+    def test_2_watch_succeeds_without_a_ca_key(self):
+        key = self.cp1.root / "etc/kubernetes/pki/front-proxy-ca.key"
+        self.addCleanup(key.rename(key.with_suffix(".offline")).rename, key)
+        self.assertRegex(hourly(self.cp1, 300), "step=certificates state=failed .*a CA or its key")
+
+    def test_2_watch_succeeds_without_the_right_to_label(self):
+        self.fleet.api("PATCH", "/api/v1/nodes/cp1", {"metadata": {"labels": {"node-role.kubernetes.io/control-plane": None}}})
+        self.addCleanup(hourly, self.cp1)  # restores the label
+        admin = self.cp1.root / "etc/kubernetes/admin.conf"
+        self.addCleanup(admin.write_text, admin.read_text())
+        Certificates(self.cp1.root).sign("admin.conf", 300 * DAY, subject="/CN=system:kube-scheduler")  # may only read Nodes
+        self.assertRegex(hourly(self.cp1), "step=etcd state=warn .*(?i:forbidden)")
 
     def test_3_upgrade_renews(self):
         self.cp1.stop()

@@ -34,6 +34,16 @@ bool restart_is_pending(const struct env *env, enum component component)
 	return fs_exists(env->run_fd, note_path(component, path));
 }
 
+bool restart_was_requested_before(
+	const struct env *env, enum component component, int64_t time)
+{
+	char path[NOTE_PATH_SIZE];
+	struct stat note;
+
+	return fs_stat(env->run_fd, note_path(component, path), false, &note) == 0 &&
+	       note.st_mtime < time;
+}
+
 static int stop(struct env *env, const struct processes *processes, struct err *err)
 {
 	static const int signals[] = {SIGTERM, SIGKILL};

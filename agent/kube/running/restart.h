@@ -19,6 +19,10 @@ int restart_request(
 /* True while there is such a note. */
 bool restart_is_pending(const struct env *env, enum component component) MUST_USE;
 
+/* True if that note was written before this time, in seconds since the epoch. */
+bool restart_was_requested_before(
+	const struct env *env, enum component component, int64_t time) MUST_USE;
+
 /* Restarts the component if it runs, and removes the note. If the component was healthy, blocks
  * until it is healthy again, at most until deadline_ms of env->now_ms(). Errors: E_TIMEOUT,
  * errno. */

@@ -17,6 +17,9 @@
 #define LOCK_KEY "/promenade/renewing"
 /* For writing the files and stopping the processes, beside the wait for them. */
 #define LOCK_SPARE_S 120U
+/* The other API servers may listen on another port or network than the one that is asked, and the
+ * certificate that only a restart renews expires too (cluster.md#reloading-certificates). */
+#define POSTPONE_MAX_S (30 * 86400)
 
 struct rotation {
 	const struct control_plane_config *config;
@@ -93,9 +96,12 @@ static int restart_components(const struct rotation *rotation, struct strlist *c
 	for (enum component i = COMPONENT_API_SERVER; i < COMPONENT_COUNT; i++) {
 		if (!restart_is_pending(env, i))
 			continue;
-		if (i == COMPONENT_API_SERVER && is_last_api_server(rotation)) {
+		if (i == COMPONENT_API_SERVER &&
+			!restart_was_requested_before(
+				env, i, rotation->config->now - POSTPONE_MAX_S) &&
+			is_last_api_server(rotation)) {
 			strlist_add(warnings,
-				"the restart of kube-apiserver is postponed until another control plane's API server is ready");
+				"the restart of kube-apiserver is postponed until another control plane's API server is ready, for 30 days at most");
 			continue;
 		}
 		TRY(restart_run(env, i, deadline_ms, err));
