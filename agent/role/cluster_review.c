@@ -313,9 +313,8 @@ static void check_endpoint(const struct cluster_document *document, size_t contr
 	for (size_t i = 0; i < document->machine_count; i++, node = node->next) {
 		const struct cluster_machine *machine = &document->machines[i];
 
-		if (machine->role != ROLE_NODE_CONTROL_PLANE ||
-			!(document->endpoint ? is_host_of(host, machine, node)
-					     : machine->bootstrap))
+		if (!(document->endpoint ? is_host_of(host, machine, node)
+					 : machine->bootstrap))
 			continue;
 		strlist_printf(ret,
 			"all %zu control planes are behind the address of %s, so the workers lose the API server when that machine is down: set 'endpoint' to %s",
