@@ -4,6 +4,7 @@
 #include "crypto/hpke.h"
 
 #include <errno.h>
+#include <mbedtls/aes.h>
 #include <psa/crypto.h>
 #include <stdlib.h>
 #include <string.h>
@@ -266,4 +267,22 @@ int hpke_open(const struct hpke_recipient *recipient, const struct hpke_context 
 		return err_set(err, E_SEALED,
 			"it is sealed to another key or for another name, or damaged");
 	return rc < 0 ? err_errno(err, ENOMEM, "open what is sealed") : 0;
+}
+
+bool hpke_aes_block(
+	const struct buf *key, bool encrypts, const uint8_t in[16], uint8_t ret[16])
+{
+	const unsigned char *bytes = (const unsigned char *)key->bytes;
+	const unsigned int bits = 8U * (unsigned int)key->len;
+	mbedtls_aes_context aes;
+	int rc;
+
+	mbedtls_aes_init(&aes);
+	rc = encrypts ? mbedtls_aes_setkey_enc(&aes, bytes, bits)
+		      : mbedtls_aes_setkey_dec(&aes, bytes, bits);
+	if (rc == 0)
+		rc = mbedtls_aes_crypt_ecb(&aes,
+			encrypts ? MBEDTLS_AES_ENCRYPT : MBEDTLS_AES_DECRYPT, in, ret);
+	mbedtls_aes_free(&aes);
+	return rc == 0;
 }

@@ -64,4 +64,9 @@ struct hpke_recipient {
 int hpke_open(const struct hpke_recipient *recipient, const struct hpke_context *context,
 	const struct buf *sealed, struct buf *ret, struct err *err) MUST_USE;
 
+/* The block cipher alone: encrypts or decrypts one block. False: the key does not have 16, 24 or
+ * 32 bytes. */
+bool hpke_aes_block(const struct buf *key, bool encrypts, const uint8_t in[16],
+	uint8_t ret[16]) MUST_USE;
+
 #endif

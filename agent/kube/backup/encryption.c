@@ -7,6 +7,7 @@
 
 #include "base/fs.h"
 #include "base/fs_copy.h"
+#include "kube/etcd/at_rest.h"
 #include "crypto/secret.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
@@ -15,6 +16,11 @@
 
 #define FLAG "encryption-provider-config"
 #define SOCKET_SCHEME "unix://"
+
+struct needs {
+	const struct fs_map *db;
+	const struct strlist *keys; /* that its values name, as PROVIDER:NAME */
+};
 
 /* The providers of all resources in one list; NULL: the file is no EncryptionConfiguration that
  * can be read here. The parser's message is dropped, because it might quote a key. */
@@ -43,36 +49,59 @@ static bool has_name(const json_t *object, const char *name)
 	return strcspn(own, ":") == strlen(name) && str_has_prefix(own, name);
 }
 
-/* key is PROVIDER:NAME. A KMS provider has a name itself, all others have named keys. */
-static bool has_key(const json_t *providers, const char *key)
+/* True unless the database has values under this key's name, and the key decrypts none of them. */
+static bool decrypts(const struct fs_map *db, const char *kind, const json_t *key)
+{
+	const char *at = (const char *)db->bytes, *end = at + db->len;
+	bool has_values = false;
+	char prefix[128];
+
+	(void)snprintf(prefix, sizeof(prefix), ETCD_ENCRYPTED_PREFIX "%s:v1:%s:", kind,
+		json_text_at(key, "name"));
+	while ((at = memmem(at, (size_t)(end - at), prefix, strlen(prefix)))) {
+		at += strlen(prefix);
+		if (at_rest_key_fits(
+			    kind, json_text_at(key, "secret"), at, (size_t)(end - at)))
+			return true;
+		has_values = true;
+	}
+	return !has_values;
+}
+
+/* key is PROVIDER:NAME. A KMS provider has a name itself, all others have named keys. Without db,
+ * only the names are compared. */
+static bool has_key(const json_t *providers, const char *key, const struct fs_map *db)
 {
 	const char *name = strchr(key, ':') + 1;
+	char kind[16];
 
+	(void)snprintf(kind, sizeof(kind), "%.*s", (int)(name - key) - 1, key);
 	for (size_t i = 0; i < json_array_size(providers); i++) {
-		const json_t *provider = json_object_getn(
-			json_array_get(providers, i), key, (size_t)(name - key) - 1);
+		const json_t *provider =
+			json_object_get(json_array_get(providers, i), kind);
 		const json_t *keys = json_object_get(provider, "keys");
 
 		if (has_name(provider, name))
 			return true;
 		for (size_t k = 0; k < json_array_size(keys); k++)
-			if (has_name(json_array_get(keys, k), name))
+			if (has_name(json_array_get(keys, k), name) &&
+				(!db || decrypts(db, kind, json_array_get(keys, k))))
 				return true;
 	}
 	return false;
 }
 
-static const char *first_missing(const json_t *providers, const struct strlist *keys)
+static const char *first_missing(const json_t *providers, const struct needs *needs)
 {
-	for (size_t i = 0; i < keys->count; i++)
-		if (!has_key(providers, keys->items[i]))
-			return keys->items[i];
+	for (size_t i = 0; i < needs->keys->count; i++)
+		if (!has_key(providers, needs->keys->items[i], needs->db))
+			return needs->keys->items[i];
 	return NULL;
 }
 
-/* Keys of the same name may differ, so that of two different files neither is chosen. */
+/* Of two different files that both fit, neither is chosen: they may write with different keys. */
 static bool choose_file(const struct env *env, const struct strlist *paths,
-	const struct strlist *keys, char ret[HOST_PATH_SIZE])
+	const struct needs *needs, char ret[HOST_PATH_SIZE])
 {
 	json_t *chosen CLEANUP(json_done) = NULL;
 
@@ -80,7 +109,7 @@ static bool choose_file(const struct env *env, const struct strlist *paths,
 		json_t *providers CLEANUP(json_done) =
 			read_providers(env, paths->items[i]);
 
-		if (first_missing(providers, keys))
+		if (first_missing(providers, needs))
 			continue;
 		if (chosen && !json_equal(chosen, providers))
 			return false;
@@ -91,7 +120,7 @@ static bool choose_file(const struct env *env, const struct strlist *paths,
 }
 
 static bool find_file(const struct env *env, const struct role *role,
-	const struct strlist *keys, char ret[HOST_PATH_SIZE])
+	const struct needs *needs, char ret[HOST_PATH_SIZE])
 {
 	static const char *const patterns[] = {
 		"/etc/kubernetes/*", "/etc/kubernetes/*/*", "/etc/kubernetes/*/*/*"};
@@ -101,22 +130,23 @@ static bool find_file(const struct env *env, const struct role *role,
 		strlist_add(&paths, role->node.files[i].path);
 	for (size_t i = 0; i < role->artifact_count; i++)
 		strlist_add(&paths, role->artifacts[i].path);
-	if (choose_file(env, &paths, keys, ret))
+	if (choose_file(env, &paths, needs, ret))
 		return true;
 	for (size_t i = 0; i < ARRAY_LEN(patterns); i++)
 		IGNORE_RESULT(fs_glob(env->target_fd, patterns[i], &paths));
-	return choose_file(env, &paths, keys, ret);
+	return choose_file(env, &paths, needs, ret);
 }
 
 static enum encryption_state check_file(
-	const struct env *env, const struct strlist *keys, struct encryption *ret)
+	const struct env *env, const struct needs *needs, struct encryption *ret)
 {
 	json_t *providers CLEANUP(json_done) = read_providers(env, ret->file);
-	const char *missing = providers ? first_missing(providers, keys) : NULL;
+	const char *missing = providers ? first_missing(providers, needs) : NULL;
 
 	if (!fs_exists(env->target_fd, ret->file))
 		return ENCRYPTION_NO_FILE;
 	(void)str_copy(ret->missing, sizeof(ret->missing), missing ? missing : "");
+	ret->has_namesake = missing && has_key(providers, missing, NULL);
 	return missing ? ENCRYPTION_NO_KEY : ENCRYPTION_CONFIGURED;
 }
 
@@ -128,6 +158,7 @@ struct encryption encryption_look(
 	struct strlist keys CLEANUP(strlist_done) = STRLIST_INIT;
 	struct buf names CLEANUP(buf_done) = BUF_INIT;
 	json_t *pod CLEANUP(json_done) = NULL;
+	const struct needs needs = {&map, &keys};
 	const char *flag;
 
 	if (fs_map(env->target_fd, db, &map, NULL) == 0)
@@ -140,9 +171,9 @@ struct encryption encryption_look(
 	if (flag && *flag) {
 		if (!host_path_of(pod, flag, found.file))
 			(void)str_copy(found.file, sizeof(found.file), flag);
-		found.state = check_file(env, &keys, &found);
+		found.state = check_file(env, &needs, &found);
 	} else if (keys.count) {
-		found.state = find_file(env, role, &keys, found.file)
+		found.state = find_file(env, role, &needs, found.file)
 				      ? ENCRYPTION_FOUND
 				      : ENCRYPTION_NO_FLAG;
 	}
@@ -183,19 +214,22 @@ const char *encryption_advice(
 	case ENCRYPTION_NO_FLAG:
 		SAY(UNREADABLE
 			"its static pod lacks --" FLAG
-			", so it also stores new Secrets in clear text. No backup contains the key. Put the cluster's EncryptionConfiguration file, which has those keys, on each control plane, for example by node.files, and add that flag and a mount for it to " MANIFEST_DIR
+			", so it also stores new Secrets in clear text. No backup contains the key. Put the cluster's EncryptionConfiguration file, which has those keys, on each control plane, for example with 'artifacts', and add that flag and a mount for it to " MANIFEST_DIR
 			"/kube-apiserver.yaml. A cluster.recover with the next id and without file or url makes that edit on the machine 'on', and keeps its data",
 			keys);
 		break;
 	case ENCRYPTION_NO_FILE:
 		SAY("the cluster encrypts data at rest%s%s, and the API server cannot start: its --" FLAG
-		    " file '%s' is missing. No backup contains the key. Put the file back from your copy or from another control plane, for example by node.files",
+		    " file '%s' is missing. No backup contains the key. Put the file back from your copy or from another control plane, for example with 'artifacts'",
 			*keys ? " with " : "", keys, file);
 		break;
 	case ENCRYPTION_NO_KEY:
 		SAY(UNREADABLE
-			"'%s' lacks the key %s, which no backup contains. On each control plane, add that key after the present ones, from a copy of the file as it was when the data were written, and restart the API server",
-			keys, file, encryption->missing);
+			"'%s' lacks the key %s%s, which no backup contains. On each control plane, add that key after the present ones, from a copy of the file as it was when the data were written, and restart the API server",
+			keys, file, encryption->missing,
+			encryption->has_namesake
+				? " (its key of that name has a different secret)"
+				: "");
 		break;
 	}
 	return text;

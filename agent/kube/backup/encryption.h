@@ -13,8 +13,8 @@
 
 enum encryption_state {
 	ENCRYPTION_NONE,       /* nothing is encrypted, and the API server has no flag */
-	ENCRYPTION_CONFIGURED, /* the API server's file has the names of all keys */
-	ENCRYPTION_FOUND,      /* the API server has no flag, but file has those names */
+	ENCRYPTION_CONFIGURED, /* the API server's file has all keys */
+	ENCRYPTION_FOUND,      /* the API server has no flag, but file has those keys */
 	ENCRYPTION_NO_FLAG,    /* it has no flag, and no single file has them */
 	ENCRYPTION_NO_FILE,    /* its file is missing */
 	ENCRYPTION_NO_KEY      /* its file lacks one */
@@ -25,6 +25,7 @@ struct encryption {
 	char file[HOST_PATH_SIZE]; /* on the host; "": unknown */
 	char keys[160];            /* "aescbc:key1,kms:vault", as many as fit */
 	char missing[100];         /* of ENCRYPTION_NO_KEY */
+	bool has_namesake;         /* the file has a different key of that name */
 };
 
 /* Compares the database or snapshot at path db with the API server's static pod. Without the flag,

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "base/log.h"
+#include "kube/etcd/at_rest.h"
 #include "crypto/base64.h"
 #include "crypto/secret.h"
 #include "crypto/verify.h"
@@ -15,7 +17,6 @@
 #include "kube/api/discovery.h"
 #include "kube/api/token.h"
 #include "kube/assets/host_path.h"
-#include "kube/assets/settings.h"
 #include "kube/assets/yaml.h"
 #include "kube/control/control_plane_join_parts.h"
 #include "kube/etcd/etcd_json.h"
@@ -213,16 +214,33 @@ static int compare_digests(const struct check *check, struct err *err)
 	return *evidence ? refuse(check, evidence, err) : 1;
 }
 
+static bool has_key(
+	const json_t *keys, const char *kind, const char *name, const struct buf *value)
+{
+	const size_t skip = strlen(ENCRYPTED ":v1::") + strlen(kind) + strlen(name);
+
+	for (size_t i = 0; i < json_array_size(keys) && skip <= value->len; i++) {
+		const json_t *key = json_array_get(keys, i);
+
+		if (strcmp(json_text_at(key, "name"), name) == 0 &&
+			at_rest_key_fits(kind, json_text_at(key, "secret"),
+				value->bytes + skip, value->len - skip))
+			return true;
+	}
+	return false;
+}
+
 /* kind and name are "" for a value that is not encrypted. */
-static bool can_read(const json_t *providers, const char *kind, const char *name)
+static bool can_read(const json_t *providers, const char *kind, const char *name,
+	const struct buf *value)
 {
 	for (size_t i = 0; i < json_array_size(providers); i++) {
 		const json_t *provider = json_object_get(
 			json_array_get(providers, i), *kind ? kind : "identity");
 
 		if (provider && (strcmp(json_text_at(provider, "name"), name) == 0 ||
-					settings_find(json_object_get(provider, "keys"),
-						"name", name)))
+					has_key(json_object_get(provider, "keys"), kind,
+						name, value)))
 			return true;
 	}
 	return !*kind && !json_array_size(providers);
@@ -246,7 +264,7 @@ static int check_secret(struct check *check, const json_t *item, struct err *err
 		check->newest = revision;
 		check->newest_is_encrypted = *kind;
 	}
-	if (can_read(check->providers, kind, name))
+	if (can_read(check->providers, kind, name, &value))
 		return buf_add(&check->next, "", 1) < 0
 			       ? err_errno(err, ENOMEM, "list the Secrets")
 			       : 0;
@@ -319,6 +337,20 @@ static int compare_secrets(struct check *check, const char *prefix, struct err *
 	return 0;
 }
 
+/* The plugin is usually a static pod or a service, and a join copies neither. */
+static void warn_of_kms(const struct check *check)
+{
+	for (size_t i = 0; i < json_array_size(check->providers); i++) {
+		const json_t *kms =
+			json_object_get(json_array_get(check->providers, i), "kms");
+
+		if (kms)
+			log_event(LOG_LEVEL_WARN, "cluster", "warn",
+				"the KMS plugin '%s' is not adopted: this machine's API server is not ready until that plugin runs here, at %s",
+				json_text_at(kms, "name"), json_text_at(kms, "endpoint"));
+	}
+}
+
 int cp_join_check_encryption(
 	const struct cp_join *join, const json_t *pod, struct err *err)
 {
@@ -327,6 +359,7 @@ int cp_join_check_encryption(
 	int rc;
 
 	TRY(read_config(&check, pod, err));
+	warn_of_kms(&check);
 	rc = compare_digests(&check, err);
 	return rc == 1 ? compare_secrets(&check, prefix ? prefix : "/registry", err) : rc;
 }
