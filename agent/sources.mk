@@ -56,7 +56,7 @@ SRC_kube/pki := \
 	authorities identity kubeadm_certs kubeconfig kubeconfig_read pki pki_examine pki_expiry pki_stored \
 	pki_wanted
 SRC_kube/etcd := \
-	aside at_rest claim data_dir etcd etcd_files etcd_json etcd_lock etcd_member local_etcd
+	aside at_rest claim data_dir etcd etcd_files etcd_json etcd_lock etcd_member local_etcd member_pod
 SRC_kube/node := \
 	join node_csr node_object
 SRC_kube/control := \

@@ -10,6 +10,7 @@ import fleet
 from fleet import until
 
 API_POD = "etc/kubernetes/manifests/kube-apiserver.yaml"
+ETCD_POD = "etc/kubernetes/manifests/etcd.yaml"
 KEYS, POLICY = "/etc/kubernetes/enc/keys.yaml", "/etc/kubernetes/audit.yaml"
 SYSTEM, SECRETS = "/api/v1/namespaces/kube-system", "/api/v1/namespaces/default/secrets"
 AUDIT = '{"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [{"level": "Metadata", "verbs": ["create"]}]}'
@@ -88,6 +89,29 @@ class Settings(unittest.TestCase):
                 role["cluster"]["networking"] = {key: value}
                 self.refused(f"is '{runs}'.*networking.{key}: '{value}'")
 
+    def test_1_etcd_settings(self):
+        """The data disk has outlived the OS, and the operator follows the advice."""
+        cp2, path = self.cp2, f"{SYSTEM}/configmaps/kubeadm-config"
+        data = self.fleet.api("GET", path)["data"]
+        self.addCleanup(self.fleet.api, "PATCH", path, {"data": data})
+        self.fleet.api("PATCH", path, {"data": {"ClusterConfiguration": data["ClusterConfiguration"].replace(
+            "    dataDir: /var/lib/etcd", "    dataDir: /data/etcd/\n"
+            "    extraArgs: [{name: quota-backend-bytes, value: '8589934592'}, {name: name, value: cp1}]")}})
+        cp2.new_disk()
+        (cp2.root / "data/etcd/member").mkdir(parents=True)
+        self.assertIn("move '/data/etcd/member' to a backup directory", cp2.apply(status=None))
+        self.assertFalse(cp2.exists("etc/kubernetes/pki/ca.key"))
+        (cp2.root / "data/etcd/member").rename(cp2.root / "data/old")
+        cp2.join()
+        self.assertTrue(cp2.exists("data/etcd/member/snap/db"))
+        self.assertEqual(os.listdir(cp2.root / "var/lib/etcd"), [])
+        self.assertRegex(cp2.read(ETCD_POD), "(?s)--name=cp2.*--quota-backend-bytes=8589934592")
+        self.remove_cp2()
+        cp2.new_disk()
+        (cp2.root / "etc/fstab").write_text("nas:/export /data nfs defaults 0 0\n")
+        self.assertIn("is not adopted, because its file system is not mounted", cp2.apply())
+        self.assertNotIn("/data", cp2.read(ETCD_POD))
+
     def test_2_another_port_and_nothing_else(self):
         self.run_cp1_with(port=8443)
         self.cp2.new_disk()
@@ -116,6 +140,10 @@ class Settings(unittest.TestCase):
         self.assertRegex(base64.b64decode(stored), b"^k8s:enc:secretbox:v1:one:")
         self.assertIn('"name":"new"', self.cp2.read("var/log/audit/log"))
         self.assertEqual(self.flags_of(self.cp2), self.flags_of(self.cp1))
+        self.assertNotIn("lacks the key", self.cp2.run("etcd", "status"))
+        (self.cp2.root / KEYS[1:]).write_text(keys(secretbox("one", 2), IDENTITY))
+        self.assertIn("its key of that name has a different secret", self.cp2.run("etcd", "status"))
+        (self.cp2.root / KEYS[1:]).write_text(RIGHT_KEYS)
 
     def flags_of(self, machine):
         text = self.fleet.request("GET", "/flagz", at=machine)[1]
@@ -126,9 +154,12 @@ class Settings(unittest.TestCase):
     def test_4_joining_anew_keeps_edits_and_catches_up(self):
         self.remove_cp2()
         self.cp2.edit(API_POD, "    - --etcd-cafile=", "    - --v=1\n    - --etcd-cafile=")
+        edited = self.cp2.read(API_POD)
         self.run_cp1_with(*FLAGS, "--anonymous-auth=false")
         self.assertRegex(self.cp2.apply(), r"adopts the cluster's settings: --anonymous-auth\W*\n")
         self.assertRegex(self.cp2.read(API_POD), "(?s)--v=1.*--anonymous-auth=false")
+        kept, = (self.cp2.root / "etc/kubernetes/tmp/replaced-by-join").iterdir()
+        self.assertEqual(kept.read_text(), edited)
 
     def test_5_servers_that_tell_nothing(self):
         self.run_cp1_with(FLAGS[0], NO_FLAGZ)
@@ -139,6 +170,8 @@ class Settings(unittest.TestCase):
         self.fleet.api("PATCH", f"{SYSTEM}/configmaps/kubeadm-config", {"data": {"ClusterConfiguration": config.replace(
             "apiServer: {}", f"apiServer: {{extraArgs: [{{name: encryption-provider-config, value: {KEYS}}}]}}")}})
         self.deliver(keys(secretbox("two", 1), IDENTITY))
+        self.refused("needs the provider secretbox with the key one.*exact copy")
+        self.deliver(keys(secretbox("one", 2), IDENTITY))
         self.refused("needs the provider secretbox with the key one.*exact copy")
         self.deliver(keys(IDENTITY, secretbox("one", 1)))
         self.refused("would store new Secrets unencrypted")

@@ -19,7 +19,6 @@
 #include "kube/control/control_plane_join_parts.h"
 #include "kube/control/promote.h"
 #include "kube/etcd/aside.h"
-#include "kube/etcd/data_dir.h"
 #include "kube/etcd/etcd_files.h"
 
 int control_plane_join_look(
@@ -91,14 +90,10 @@ static int finish_join(struct cp_join *join, struct err *err)
 	TRY(params_finish(&node->params, err));
 	TRY(promote_leave(config->env, &promotion, err));
 	if (!anew)
-		TRY(manifest_make(
-			&node->params, COMPONENT_ETCD, &join->pods[COMPONENT_ETCD], err));
-	/* The join has prepared the directory of the previous pod. The default one may hold data from
-	 * before a restore. */
-	if (!anew && etcd_pod_set_data(join->pods[COMPONENT_ETCD],
-			     etcd_paths(config->env).data) < 0)
-		return err_errno(err, ENOMEM, "write etcd's static pod");
+		TRY(member_pod_make(&join->etcd_pod, config->env, &node->params,
+			&join->pods[COMPONENT_ETCD], err));
 	TRY(cp_join_write_pods(join, err));
+	TRY(member_pod_finish(&join->etcd_pod, config->env, err));
 	TRY(join_record_done(
 		config->env, &join->claim, node->pin, &node->api_names, err));
 	/* With the record, the kubeconfigs follow the port in the API server's static pod. */
@@ -182,6 +177,7 @@ static void cp_join_done(struct cp_join *join)
 	strlist_done(&join->servers);
 	for (size_t i = 0; i < COMPONENT_COUNT; i++)
 		json_done(&join->pods[i]);
+	json_done(&join->etcd_pod.flags);
 	json_done(&join->paths);
 	control_plane_done(&join->node);
 }

@@ -6,6 +6,7 @@
 #include "kube/assets/manifests.h"
 #include "kube/control/control_plane_join.h"
 #include "kube/etcd/etcd.h"
+#include "kube/etcd/member_pod.h"
 
 struct cp_join {
 	struct control_plane node;
@@ -20,6 +21,7 @@ struct cp_join {
 	struct strlist servers; /* URLs of the other API servers */
 	json_t *pods[COMPONENT_COUNT]; /* static pods to write; NULL: unchanged */
 	json_t *paths;                 /* that they need, see settings_apply() */
+	struct member_pod etcd_pod;
 };
 
 /* Gets the shared keys that kubeadm has uploaded to the cluster, with a bootstrap token,
@@ -28,12 +30,14 @@ struct cp_join {
  * them again. */
 int cp_join_keys_uploaded(struct cp_join *join, struct err *err) MUST_USE;
 
-/* Finds the settings that the other control planes run with, and fills servers, pods, paths and
- * the cluster's name in the params. Writes nothing. Errors: E_ROLE (the role's networks or version
- * differ; a file is missing), those of settings_apply(), cp_join_check_encryption() and api_get(). */
+/* Finds the settings that the other control planes run with, and fills servers, pods, paths,
+ * etcd_pod and the cluster's name in the params. Writes nothing. Errors: E_ROLE (the role's
+ * networks or version differ; a file is missing), those of settings_apply(),
+ * cp_join_check_encryption(), member_pod_plan() and api_get(). */
 int cp_join_plan_settings(struct cp_join *join, struct err *err) MUST_USE;
 
-/* Writes those pods, and creates their log directories. Errors: errno. */
+/* Writes those pods, and creates their log directories. Keeps a copy of each different static pod
+ * that it replaces. Errors: errno. */
 int cp_join_write_pods(const struct cp_join *join, struct err *err) MUST_USE;
 
 /* Sends one GET to one API server. Caller buf_done()s ret. Errors: those of caller_run(). */

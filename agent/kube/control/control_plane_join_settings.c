@@ -11,6 +11,7 @@
 #include "base/fs.h"
 #include "base/fs_copy.h"
 #include "base/log.h"
+#include "crypto/verify.h"
 #include "formats/json.h"
 #include "formats/url.h"
 #include "kube/api/shared_config.h"
@@ -20,9 +21,9 @@
 
 #define SYSTEM "/api/v1/namespaces/kube-system"
 #define FLAGZ_TYPE(version) "application/json;v=" version ";g=config.k8s.io;as=Flagz"
+#define REPLACED_DIR "/etc/kubernetes/tmp/replaced-by-join"
 #define ANSWER_MAX (64U << 20) /* /metrics of a cluster with many custom resources */
 
-/* Indexed by component; etcd's entry is unused. */
 struct survey {
 	struct cp_join *join;
 	struct settings of[COMPONENT_COUNT];
@@ -388,6 +389,21 @@ static int make_pod(struct survey *survey, enum component component,
 	return 0;
 }
 
+static int plan_etcd(struct survey *survey, struct strlist *notes, struct err *err)
+{
+	struct settings *settings = &survey->of[COMPONENT_ETCD];
+	const json_t *local =
+		json_object_get(json_object_get(survey->config, "etcd"), "local");
+
+	TRY(settings_init(settings, &survey->join->node.params, COMPONENT_ETCD, err));
+	if (settings_add_kubeadm(settings, local) < 0)
+		return out_of_memory(err);
+	survey->component = COMPONENT_ETCD;
+	TRY(add_pods(survey, "component", SETTINGS_STATIC_POD, err));
+	return member_pod_plan(&survey->join->etcd_pod, survey->join->node.config->env,
+		settings, json_text_at(local, "dataDir"), notes, err);
+}
+
 /* True for the certificates and keys that the join is about to write. */
 static bool is_written(const struct survey *survey, const char *path)
 {
@@ -456,14 +472,37 @@ int cp_join_plan_settings(struct cp_join *join, struct err *err)
 
 	join->paths = json_array();
 	TRY(collect(&survey, err));
-	if (!is_anew(&survey))
+	if (!is_anew(&survey)) {
 		TRY(check_role(&survey, err));
+		TRY(plan_etcd(&survey, &notes, err));
+	}
 	for (enum component i = COMPONENT_API_SERVER; i < COMPONENT_COUNT; i++)
 		TRY(make_pod(&survey, i, &notes, err));
 	TRY(check_paths(&survey, err));
 	TRY(check_encryption(join, err));
 	for (size_t i = 0; i < notes.count; i++)
 		control_plane_say(&join->node, notes.items[i]);
+	return 0;
+}
+
+/* The previous pod may have manual edits. Its copy is named by its digest, so that a join that is
+ * repeated replaces no other copy. */
+static int keep_previous(
+	const struct env *env, const char *path, const struct buf *next, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	char digest[65], copy[sizeof(REPLACED_DIR) + MANIFEST_PATH_SIZE + 16];
+	const int rc = fs_read(env->target_fd, path, FS_TEXT_MAX, &text, err);
+
+	if (rc < 0 || strcmp(buf_text(&text), buf_text(next)) == 0)
+		return rc == -ENOENT ? 0 : rc;
+	TRY(verify_sha256_of(buf_text(&text), text.len, digest, err));
+	(void)snprintf(
+		copy, sizeof(copy), REPLACED_DIR "%s.%.12s", strrchr(path, '/'), digest);
+	TRY(fs_replace(env->sys, env->target_fd, copy,
+		&(struct fs_content){buf_text(&text), text.len, 0600}, err));
+	log_event(LOG_LEVEL_NOTICE, "cluster", "join",
+		"the previous '%s' is kept as '%s'", path, copy);
 	return 0;
 }
 
@@ -488,6 +527,7 @@ int cp_join_write_pods(const struct cp_join *join, struct err *err)
 		(void)manifest_path(i, false, path);
 		if (yaml_write(join->pods[i], &text) < 0)
 			return err_errno(err, ENOMEM, "write '%s'", path);
+		TRY(keep_previous(env, path, &text, err));
 		TRY(fs_replace(env->sys, env->target_fd, path,
 			&(struct fs_content){text.bytes, text.len, 0600}, err));
 	}
