@@ -478,7 +478,7 @@ static int refuse_several(
 {
 	static const char *const verdicts[] = {
 		[RANK_USED] =
-			"are not blank, nor is any other that fits; set os.install.destroy to the hash of the one that may be destroyed",
+			"are not blank, nor is any other that fits; back up what you need, then set os.install.destroy to the hash of the one that may be destroyed",
 		[RANK_BLANK] =
 			"are both blank, and the rule fits both; name one in os.install.disk",
 		[RANK_UNREADABLE] = "cannot be read; name a disk in os.install.disk",
@@ -569,7 +569,7 @@ static int judge(const struct facts *facts, const struct role *role,
 	TRY(read_contents(facts, choice->disk, &contents, err));
 	if (contents.shared)
 		return err_set(err, E_INSTALL,
-			"%s has shared storage on %s, which other machines may be using; name another disk in os.install.disk, or, once none does, clear this one with `wipefs -a` in an OS",
+			"%s has shared storage on %s, which other machines may be using; name another disk in os.install.disk, or, once none does, back up what you need and run `wipefs -a --backup` on this one in an OS",
 			choice->name, contents.shared);
 	(void)str_copy(choice->hash, sizeof(choice->hash), contents.hash);
 	choice->action = is_blank(choice->disk) ? INSTALL_WRITE : INSTALL_DESTROY;
@@ -578,7 +578,7 @@ static int judge(const struct facts *facts, const struct role *role,
 		is_given_up(&role->os.install, choice->disk, &contents))
 		return 0;
 	return err_set(err, E_INSTALL,
-		"%s %s%s; set os.install.destroy: '%s' to destroy all that is on it: %s",
+		"%s %s%s; back up what you need, then set os.install.destroy: '%s' to destroy all that is on it: %s",
 		choice->name, why,
 		given ? ", and the role's hash is of something else" : "", contents.hash,
 		contents.summary);

@@ -420,7 +420,7 @@ static int check_snapshots(
 		node = find(
 			group, find(group, find_group(group), "logical_volumes"), name);
 		return err_set(err, E_ROOT,
-			"it has a snapshot, which would be lost: `lvremove %s/%s`",
+			"it has a snapshot, which would be lost: back it up, then `lvremove %s/%s`",
 			group->name, node && get_name(node, name) ? name : "SNAPSHOT");
 	}
 	return 0;

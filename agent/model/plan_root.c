@@ -319,7 +319,7 @@ static int refuse_image(
 
 	describe_volumes(view, seen, sizeof(seen));
 	return err_set(err, E_ROOT,
-		"%s was installed, but none of its partitions is a root; found: %s; %s, or raise os.install.generation to install again",
+		"%s was installed, but none of its partitions is a root; found: %s; %s, or back up what you need and raise os.install.generation to install again",
 		own->path, seen,
 		own->partition_count ? "name an ext4, xfs or btrfs of these in os.root"
 				     : "repair its partition table with gdisk");

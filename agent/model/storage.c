@@ -270,7 +270,7 @@ int storage_check_alone(const struct facts *facts, const struct fact_partition *
 		return err_set(err, E_ROOT, "on %s, which as a whole is %s%s",
 			member->path, name, fate);
 	return err_set(err, E_ROOT,
-		"on %s, which as a whole is %s%s (if `mdadm --examine %s` shows an array that is gone, `wipefs -a -f -t %s %s` clears its mark)",
+		"on %s, which as a whole is %s%s (if `mdadm --examine %s` shows an array that is gone, `wipefs -a --backup -f -t %s %s` clears its mark)",
 		member->path, name, fate, member->path, member->type, member->path);
 }
 
@@ -393,7 +393,7 @@ int storage_check_devices(const struct facts *facts,
 					a->path, b->path);
 		if (a->why[0])
 			return err_set(err, E_ROOT,
-				"a btrfs mirror whose halves %s may each have been written without the other: in a rescue system `wipefs -a` the one whose data you do not want, mount the other with `-o degraded`, and `btrfs replace` the missing one; if the older one was never mounted alone, start the OS without promenade and run `btrfs scrub start -B` instead",
+				"a btrfs mirror whose halves %s may each have been written without the other: in a rescue system back up both, `wipefs -a --backup` the one whose data you do not want, mount the other with `-o degraded`, and `btrfs replace` the missing one; if the older one was never mounted alone, start the OS without promenade and run `btrfs scrub start -B` instead",
 				a->why);
 	}
 	if (count == partition->devices)

@@ -35,7 +35,7 @@ static int write_password(const struct site *site, struct err *err)
 	if (strlen(password) < PASSWORD_LEN_MIN) {
 		screen_say_once(site->screen,
 			"warning: the page lets nobody in, because '%s/" PAGE_PASSWORD
-			"' has fewer than %u characters: remove it, and save the document",
+			"' has fewer than %u characters: rename it, and save the document",
 			site->folder, PASSWORD_LEN_MIN);
 	} else {
 		buf_add_str(&line, PAGE_USER ":");

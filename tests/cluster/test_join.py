@@ -249,7 +249,8 @@ class Join(unittest.TestCase):
         node = marks + 'taints: ["example.com/gpu=yes:NoSchedule"]}'
         status, said = worker.join("credential", url, node=node)
         self.assertNotEqual(status, 0)
-        self.assertRegex(said.strip().splitlines()[-1], f"may not taint itself: run 'kubectl delete node {worker.name}'")
+        self.assertRegex(said.strip().splitlines()[-1],
+                         f"may not taint itself: run 'kubectl taint nodes {worker.name}'")
         self.cluster.kubectl("taint", "node", worker.name, "example.com/gpu=yes:NoSchedule")
         worker.good("credential", url, node=node)
 

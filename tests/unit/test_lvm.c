@@ -80,7 +80,7 @@ static void texts(void **state UNUSED)
 			"VG 'a-b' belongs to the system ID 'other'; `vgchange --systemid '' a-b` on that machine gives it up\n",
 			2},
 		{"snapshot", "", "",
-			"vg0/root vg0-root: it has a snapshot, which would be lost: `lvremove vg0/snap`\n"
+			"vg0/root vg0-root: it has a snapshot, which would be lost: back it up, then `lvremove vg0/snap`\n"
 			"vg0/snapshot0 vg0-snapshot0: type 'snapshot' is not mapped here\n",
 			2},
 		{"snapshot", "cow_store", "merging_store",

@@ -321,8 +321,8 @@ static int leave_cluster(
 		return rc;
 	if (rc)
 		strlist_printf(warnings,
-			"its Node stays, so run 'kubectl delete node %s': %s", name,
-			err->text);
+			"its Node stays, so back it up and run 'kubectl delete node %s': %s",
+			name, err->text);
 	return 0;
 }
 
@@ -350,7 +350,7 @@ static int empty_folder(const struct env *env, const char *folder,
 		else if ((rc == -ENAMETOOLONG || rc == -EPERM) &&
 			 strcmp(path, PODS_DIR) == 0)
 			strlist_printf(warnings,
-				"what a pod has made too deep or immutable stays, so remove it by hand: %s",
+				"what a pod has made too deep or immutable stays, so back up what you need and remove it by hand: %s",
 				err->text);
 		else if (rc < 0)
 			return rc;

@@ -71,7 +71,7 @@ static int refuse_name(
 	const char *uuid = uuid_of(status);
 
 	return err_set(err, E_EXISTS,
-		"node '%s' is %s on another machine (system UUID %s, %s), this one has %s: correct the role's name; or, if that machine is gone, run 'kubectl delete node %s'",
+		"node '%s' is %s on another machine (system UUID %s, %s), this one has %s: correct the role's name; or, if that machine is gone, back up its Node and run 'kubectl delete node %s'",
 		node->name, is_ready(status) ? "Ready" : "not Ready",
 		*uuid ? uuid : "unknown", first_address(status),
 		*node->machine_uuid ? node->machine_uuid : "none", node->name);
@@ -275,7 +275,7 @@ static int mark_once(
 	rc = api_patch(api, API_PATCH_MERGE, path, patch, NULL, err);
 	if (rc == -E_FORBIDDEN && json_object_get(patch, "spec"))
 		return err_set(err, E_FORBIDDEN,
-			"node '%s' is there without the role's taints, and a node may not taint itself: run 'kubectl delete node %s', so that it is made anew, or 'kubectl taint nodes %s' with them",
+			"node '%s' is there without the role's taints, and a node may not taint itself: run 'kubectl taint nodes %s' with them, or back up the Node and run 'kubectl delete node %s', so that it is created again",
 			name, name, name);
 	return rc;
 }

@@ -327,7 +327,7 @@ int turn_end(struct turn *turn, enum turn_state state, struct err *err)
 	if (gives && *turn->note.fleet_lock &&
 		call_fleet_lock(turn, "steady-state", err) < 0)
 		return err_wrap(err,
-			"give the turn back (if the server is gone for good, remove '" TURN_NOTE_PATH
+			"give the turn back (if the server is gone for good, rename '" TURN_NOTE_PATH
 			"')");
 	return turn_write(turn, state, err);
 }

@@ -319,7 +319,7 @@ static void add_warning(
 	undoing = find_undoing(settings, wanted, equals + strlen(" = "));
 	if (undoing)
 		strlist_printf(ret,
-			"'%s' line %u has '%s', but this node needs '%s': remove that line, or give node.sysctl of the role the value that you want",
+			"'%s' line %u has '%s', but this node needs '%s': comment out that line, or give node.sysctl of the role the value that you want",
 			undoing->path, undoing->line, undoing->text, line);
 }
 

@@ -430,7 +430,7 @@ static void describe_doubt(const struct os_network *os,
 			link->file);
 	else if (link && link->dhcp && link->identified && os->lease->client_id[0])
 		(void)snprintf(text, ERR_TEXT_MAX,
-			"%s sets a DHCP client identifier or another MAC, which stays, so the OS may get another address than %s: kubelet finds it out; remove that line to keep this address",
+			"%s sets a DHCP client identifier or another MAC, which stays, so the OS may get another address than %s: kubelet finds it out; comment out that line to keep this address",
 			place, os->lease->address);
 	else
 		(void)snprintf(text, ERR_TEXT_MAX,

@@ -93,7 +93,7 @@ static void say_way(
 			failure->text);
 	else
 		log_event(LOG_LEVEL_WARN, "pivot", "warn",
-			"%sremove '" KEXEC_NOTE
+			"%srename '" KEXEC_NOTE
 			"' of the installed OS to try that kexec again",
 			failure ? ""
 			: context->behind

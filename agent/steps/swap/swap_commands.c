@@ -140,7 +140,7 @@ static void add_warning(const struct place *place, struct edits *edits)
 {
 	if (place->line)
 		strlist_printf(&edits->warnings,
-			"'%s' line %u turns swap on after the boot; it is turned off again when kubelet starts: remove that command",
+			"'%s' line %u turns swap on after the boot; it is turned off again when kubelet starts: comment out that command",
 			place->path, place->line);
 }
 

@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""No message advises deleting the only copy of anything.
+
+    deletions.py
+
+Finds the strings in the agent's C sources that tell the reader to delete, empty or overwrite something. Each must first
+advise a backup, or be listed here: in FOLLOWED with a test that shows that nothing is lost, or in HARMLESS with
+the reason. An entry that matches no string fails too. The last line counts the strings."""
+import pathlib
+import re
+import sys
+
+TOP = pathlib.Path(__file__).resolve().parents[2]
+# A comment, a character, or adjacent strings with the macros between them.
+TOKEN = re.compile(
+    r"""/\*.*?\*/|'(?:\\.|[^'\\])*'|("(?:\\.|[^"\\])*"(?:[\s\\A-Z_0-9]*(?:PRI\w+\s*)?"(?:\\.|[^"\\])*")*)""", re.DOTALL)
+DELETES = re.compile(
+    r"(?:^|[:;,.] |\(|%s|\b(?:or|and|then|so|first|just|please|must|should|can) )"
+    r"(?:delete|remove|empty|wipe|erase|destroy|clear|discard|purge"
+    r"|reinstall|recreate|overwrite|truncate|reformat)(?= )"
+    r"|\b(?:rm -|wipefs|mkfs|lvremove|vgremove|blkdiscard|shred |kubeadm reset"
+    r"|kubectl delete|etcd remove |member remove)"
+    r"|set os\.install\.destroy|raise os\.install\.generation|with 'leave|force: true", re.IGNORECASE)
+BACKS_UP = re.compile(r"\bback (?:\w+ )?up\b|run 'promenade etcd backup'", re.IGNORECASE)
+
+# A part of the message: the test in tests/cluster that follows the advice, and then reads what was written before.
+FOLLOWED = {
+    "to a backup directory, remove '%s', and reboot to join again": "test_identity.test_3_lost_data",
+    "seems damaged: if etcd does not start": "test_etcd.test_0_damaged_database",
+    "To move it while the other control planes have a quorum": "test_etcd.test_0_another_address",
+    "promenade etcd remove ": "test_etcd.test_2_one_is_lost",
+    "remove those that are": "test_etcd.test_4_another_name_and_down_to_one",
+    "remove its member first": "test_etcd.test_2_one_is_lost",
+    "wait for its promotion, or remove it": "test_etcd.test_2_learner_loses_its_data",
+    "add 'force: true' there if the CA has been replaced": "test_etcd.test_2_back_to_a_file",
+    "switch that machine off and delete its Node": "test_etcd.test_4_another_name_and_down_to_one",
+    "To rename one of several control planes": "test_leave.test_4_down_to_the_last",
+    "To remove the control plane, boot it once with 'leave": "test_leave.test_4_down_to_the_last",
+}
+# The reason: parts of messages.
+HARMLESS = {
+    "it says what the agent does, or warns, and is no advice": (
+        "^remove '%s", "^remove %s", "^remove etcd member",
+        "remove what a stopped run left", "remove the stamp of", "remove the stale etcd member",
+        "remove what an earlier membership left", "wipe the etcd data of a broken bootstrap",
+        "take this machine out of its cluster, and delete", "may destroy the cluster", "remove no member and no data",
+        "'etcd' needs one of", "a second, empty one"),
+    "it is an edit of the operator's own input, and the message quotes what is removed": (
+        "remove pci=nomsi", "remove node.installAgent", "or remove that key", "remove it from the role",
+        "^remove one", "an invisible character; delete it", "of a web page; delete this line",
+        "more follows; delete that", "this one closes; delete it", "delete this []",
+        "remove that flag from etcd's static pod"),
+    "the object holds no data": (
+        "a FIFO, a socket or a device", "mounts an empty %s over", "remove its line by 'kubectl -n kube-system edit"),
+    "the file that is accepted brings its own digest": ("remove its line there to accept it",),
+    "wipefs saves the signature that it erases, and erases nothing else": ("`wipefs -a --backup -f -t",),
+}
+# What the search itself must find, and must let pass.
+UNSAFE = ("etcd cannot start: empty /var/lib/etcd", "Delete '%s' and reboot", "run `rm -r %s`",
+          "remove it, or back it up")
+SAFE = ("the list is empty", "back up what you need, then run `wipefs -a`", "move '%s' to a backup directory")
+
+
+def strings():
+    for path in sorted((TOP / "agent").rglob("*.[ch]")):
+        source = path.read_text()
+        for match in TOKEN.finditer(source):
+            text = re.sub(r'"[\s\\]*"', "", match[1] or "")[1:-1]
+            if " " in text and not text.startswith("#!"):
+                yield f"{path.relative_to(TOP)}:{source.count(chr(10), 0, match.start()) + 1}", text
+
+
+def is_unsafe(text):
+    deletion = DELETES.search(text)
+    return bool(deletion) and not BACKS_UP.search(text[:deletion.end()])
+
+
+def main():
+    known = {*FOLLOWED, *(part for parts in HARMLESS.values() for part in parts)}
+    problems = [f"the search misjudges '{text}'" for text in UNSAFE + SAFE if is_unsafe(text) != (text in UNSAFE)]
+    used, passed = set(), 0
+    for place, text in strings():
+        parts = {part for part in known if part in "^" + text}
+        if is_unsafe(text) and not parts:
+            problems.append(f"{place}: advise a backup or a move first, or list the message in {sys.argv[0]}: {text}")
+        elif DELETES.search(text):
+            passed += 1
+            used |= parts
+    problems += [f"no message with a deletion has '{part}'" for part in sorted(known - used)]
+    for test in sorted(set(FOLLOWED.values())):
+        module, name = test.split(".")
+        if f"def {name}(" not in (TOP / f"tests/cluster/{module}.py").read_text():
+            problems.append(f"there is no test {test}")
+    for problem in problems:
+        print(f"FAIL {problem}")
+    print(f"{passed} passed, {len(problems)} failed, 0 skipped")
+    return 1 if problems else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
