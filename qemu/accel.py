@@ -14,11 +14,16 @@ PROBE_SECONDS = 12
 
 # Before QEMU 10, TCG emulates cmpxchg16b wrongly under load: Debian 13 kernels and Go programs
 # crash with plain "max".
-CPU = {"kvm": "host", "tcg": "max,-cx16", "icount": "max,-cx16"}
+# With ERMS and FSRM the guest copies memory with "rep movsb", which TCG runs one byte at a time.
+EMULATED = "max,-cx16,-erms,-fsrm,-la57"
+CPU = {"kvm": "host", "tcg": EMULATED, "icount": EMULATED, "paced": EMULATED}
 # icount is asked for by name: the guest's clock counts its instructions (2 ns each) while it is busy, so
 # that what the host does meanwhile is not in a figure. One CPU at a time, so it is slow.
 ARGUMENTS = {"kvm": ["kvm"], "tcg": ["tcg,thread=multi"],
-             "icount": ["tcg,thread=single", "-icount", "shift=1"]}
+             "icount": ["tcg,thread=single", "-icount", "shift=1"],
+             # A guest that is too slow for its own timeouts gets 1 ns for each instruction instead. Its clock then
+             # falls behind while it is busy, and it sees the same speed however slow or loaded the host is.
+             "paced": ["tcg,thread=single", "-icount", "shift=0"]}
 
 
 def _boot_id():

@@ -145,7 +145,8 @@ class Node(threading.Thread):
         shutil.rmtree(run_dir, ignore_errors=True)
         self.tpm = tpm.Tpm(os.path.join(run_dir, "tpm"))
         self.spec = machine.Spec(
-            run_dir=run_dir, disk=site.blank_disk(f"cluster-{self.name}", 16), accel=site.accel,
+            run_dir=run_dir, disk=site.blank_disk(f"cluster-{self.name}", 16),
+            accel="paced" if site.accel == "tcg" else site.accel,
             cpus=1 if site.accel == "tcg" else 2, network=network.socket, mac=self.mac, uuid=self.uuid, **self.hardware)
 
     def line(self, vm, text, transient):
