@@ -36,7 +36,8 @@ CFLAGS_all += -Wno-format-truncation
 MUSL_LIB := /usr/lib/$(patsubst %-gnu,%-musl,$(shell gcc -print-multiarch))
 LDFLAGS_musl := -static -nostartfiles $(addprefix $(MUSL_LIB)/,rcrt1.o crti.o crtn.o) \
 	-Wl,-pie,--no-dynamic-linker,-z,text,-z,relro,-z,now,-z,noexecstack,--gc-sections,--build-id=none
-LDFLAGS_host := -fsanitize=address,undefined
+# Linked this way, a program starts a third faster; the tests start tens of thousands.
+LDFLAGS_host := -fsanitize=address,undefined -static-libasan -static-libubsan -no-pie
 # Host names for all, libcurl too: net/resolve.c. -u takes it from the tests' archive as well.
 LDFLAGS_resolve := -Wl,--wrap=getaddrinfo -Wl,-u,__wrap_getaddrinfo
 LDFLAGS_musl += $(LDFLAGS_resolve)

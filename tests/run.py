@@ -1,120 +1,140 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Runs the suites of tests/suites and adds up what they say.
+"""Runs suites side by side and adds up their results.
 
-Each suite's output goes to build/test/NAME.log; a suite that fails shows its tail. A suite that says
-nothing, is stopped for its time, or ends with a status that does not fit its words counts as one more
-failure: silence is not success. Suites whose minutes end with "&" run one after the other beside the
-rest, which leaves most of a second core idle. Words on the command line choose suites by name; "--long" takes the
-table tests/suites-long instead, "--cluster" tests/suites-cluster."""
+Each suite's output goes to build/test/NAME.log, and a suite that fails shows the end of it. A suite that
+prints no result, runs out of time, or exits with a status that contradicts its result counts as one more
+failure. With CI set in the environment, so does a skip that tests/skips does not list."""
+import argparse
+import collections
 import os
+import pathlib
 import re
+import signal
 import subprocess
 import sys
-import threading
-import time
 
-TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+from rig import schedule
+
 LINE = re.compile(r"^(?:\w+: )?(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$")
 FAILED = re.compile(r"^(?:FAIL|FAILED(?! \()|ERROR|NO|not ok)\b|\[  FAILED  \]|: error: ")
 TAIL, NAMED = 60, 8
-TABLES = {"--long": "suites-long", "--cluster": "suites-cluster"}
-NOISE = 3  # how many times its allotment a suite may take: tests/suites
+TIERS = {"quick": "suites", "ci": "suites-ci", "cluster": "suites-cluster", "long": "suites-long"}
 
 
-def read_suites(name):
-    with open(os.path.join(TOP, "tests", name), encoding="utf-8") as table:
-        for row in table:
-            words = row.split("#")[0].split()
-            if words:
-                yield words[0], float(words[1].rstrip("&")), words[1].endswith("&"), words[2:]
+def lines_of(job):
+    return [line.rstrip() for line in job.log.read_text(encoding="utf-8", errors="replace").split("\n")]
 
 
-def last_line(path):
-    """Counts of the last line that has them, or None."""
-    counts = None
-    with open(path, encoding="utf-8", errors="replace") as log:
-        for line in log:
-            found = LINE.match(line.strip())
-            if found:
-                counts = [int(n or 0) for n in found.groups()]
-    return counts
+def judge(job, skips):
+    """[passed, failed, skipped] of a suite, and a remark. skips: how many it may have, or None for any number."""
+    found = [match for line in lines_of(job) if (match := LINE.match(line.strip()))]
+    counts = [int(number or 0) for number in found[-1].groups()] if found else [0, 0, 0]
+    if job.problem:
+        remark = job.problem
+    elif not sum(counts):
+        remark = f"printed no result (exit status {job.status})"
+    elif bool(job.status) != bool(counts[1]):
+        remark = f"exit status {job.status} contradicts its result"
+    elif skips is not None and counts[2] > skips:
+        remark = f"tests/skips allows {skips} skipped"
+    else:
+        return counts, ""
+    counts[1] += 1
+    return counts, remark
 
 
-def run_suite(name, minutes, command, log_path):
-    """[passed, failed, skipped] and a remark."""
-    with open(log_path, "wb") as log:
-        try:
-            process = subprocess.Popen(command, cwd=TOP, stdin=subprocess.DEVNULL, stdout=log,
-                                       stderr=subprocess.STDOUT, start_new_session=True)
-        except OSError as error:
-            return [0, 1, 0], str(error)
-        try:
-            status = process.wait(minutes * 60 * NOISE)
-        except subprocess.TimeoutExpired:
-            os.killpg(process.pid, 9)
-            process.wait()
-            status = None
-    counts = last_line(log_path) or [0, 0, 0]
-    if status is None:
-        counts[1] += 1
-        return counts, f"stopped after {minutes * NOISE:g} minutes"
-    if sum(counts) == 0:
-        counts[1] += 1
-        return counts, f"said nothing (exit status {status})"
-    if (status != 0) != (counts[1] > 0):
-        counts[1] += 1
-        return counts, f"exit status {status} does not fit its words"
-    return counts, ""
+def allowed_skips(tables):
+    """Suite -> number of skips, from the rows SUITE COUNT REASON."""
+    allowed = collections.Counter()
+    for line in (tables / "skips").read_text(encoding="utf-8").splitlines():
+        if line.strip() and not line.startswith("#"):
+            name, count, _reason = line.split(maxsplit=2)
+            allowed[name] += int(count)
+    return allowed
 
 
-def named(path):
-    """The lines that name a failure."""
-    with open(path, encoding="utf-8", errors="replace") as log:
-        return list(dict.fromkeys(line.strip()[:200] for line in log if FAILED.search(line)))[:NAMED]
+def choose(options):
+    """The suites of the chosen tiers. A name without a tier is looked up in all of them, the quickest first."""
+    tiers = options.tiers or (TIERS if options.names else ["quick"])
+    suites = {}
+    for tier in tiers:
+        for job in schedule.read_table(options.tables / TIERS[tier]):
+            suites.setdefault(job.name, job)
+    unknown = set(options.names) - set(suites)
+    if unknown:
+        sys.exit(f"tests/run.py: no such suite: {', '.join(sorted(unknown))}")
+    return [job for job in suites.values() if not options.names or job.name in options.names]
 
 
-def tail(path):
-    with open(path, encoding="utf-8", errors="replace") as log:
-        return "".join(f"    | {line.rstrip()}\n" for line in log.readlines()[-TAIL:])
+def report(name, counts, rest):
+    print(f"{name:<19} {counts[0]:>5} passed {counts[1]:>3} failed {counts[2]:>3} skipped {rest}", flush=True)
 
 
-def run_all(suites, logs, outcomes):
-    """Runs them in order; an outcome is (counts, lines that name failures)."""
-    for name, minutes, _, command in suites:
-        started = time.monotonic()
-        log_path = os.path.join(logs, name + ".log")
-        counts, remark = run_suite(name, minutes, command, log_path)
-        seconds = time.monotonic() - started
-        failures = [f"failed: {name}: {line}" for line in named(log_path) or [remark]]
-        outcomes.append((counts, failures if counts[1] else []))
-        print(f"{name:<12} {counts[0]:>5} passed {counts[1]:>3} failed {counts[2]:>3} skipped "
-              f"{seconds:>6.0f} s of {minutes * 60:.0f} {remark}\n"
-              + (tail(log_path) if counts[1] else ""), end="", flush=True)
+def show_tail(job):
+    print("".join(f"    | {line}\n" for line in lines_of(job)[-TAIL:]), end="", flush=True)
+
+
+def options_of():
+    parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
+    parser.add_argument("names", nargs="*", metavar="SUITE")
+    for tier, table in TIERS.items():
+        parser.add_argument(f"--{tier}", dest="tiers", action="append_const", const=tier, help=f"tests/{table}")
+    parser.add_argument("--resume", action="store_true", help="leave out the suites that passed in the last run")
+    parser.add_argument("--cores", type=float, help="cores to keep busy (all)")
+    parser.add_argument("--tables", type=pathlib.Path, default=schedule.TOP / "tests", help="folder of the tables")
+    parser.add_argument("--logs", type=pathlib.Path, default=schedule.TOP / "build/test", help="folder of the logs")
+    return parser.parse_intermixed_args()
 
 
 def main():
-    chosen = set(sys.argv[1:]) - set(TABLES)
-    table = next((TABLES[word] for word in sys.argv[1:] if word in TABLES), "suites")
-    logs = os.path.join(TOP, "build", "test")
-    os.makedirs(logs, exist_ok=True)
-    suites = list(read_suites(table))
-    unknown = chosen - {suite[0] for suite in suites}
-    if unknown:
-        sys.exit(f"tests/run.py: no such suite: {', '.join(sorted(unknown))}")
-    suites = [suite for suite in suites if not chosen or suite[0] in chosen]
-    outcomes = []
-    lanes = [threading.Thread(target=run_all, args=([s for s in suites if s[2] == beside], logs, outcomes))
-             for beside in (True, False)]
-    for lane in lanes:
-        lane.start()
-    for lane in lanes:
-        lane.join()
-    total = [sum(counts[i] for counts, _ in outcomes) for i in range(3)]
-    print("".join(line + "\n" for _, failures in outcomes for line in failures), end="")
-    print(f"{total[0]} passed, {total[1]} failed, {total[2]} skipped")
-    sys.exit(1 if total[1] or not sum(total) else 0)
+    options = options_of()
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda number, _: sys.exit(128 + number))
+    options.logs.mkdir(parents=True, exist_ok=True)
+    skips = allowed_skips(options.tables) if os.environ.get("CI") else None
+    commit = subprocess.run(["git", "-C", schedule.TOP, "describe", "--always", "--dirty", "--exclude=*"],
+                            capture_output=True, text=True, check=False).stdout.strip() or "unknown"
+    # A name may be in two tiers, so a record holds the command that passed.
+    results, failures, suites = [], [], []
+    for job in choose(options):
+        job.log, record = options.logs / f"{job.name}.log", options.logs / f"{job.name}.passed"
+        earlier = record.read_text().split() if options.resume and record.exists() else []
+        if earlier[4:] == job.command:
+            results.append([int(number) for number in earlier[1:4]])
+            report(job.name, results[-1], f"earlier, at commit {earlier[0]}")
+        else:
+            record.unlink(missing_ok=True)
+            suites.append(job)
+    inputs = schedule.with_inputs(suites, schedule.read_table(options.tables / "inputs"))
+    for job in inputs:
+        job.log = options.logs / f"input-{job.name}.log"
+    jobs = schedule.Scheduler(inputs, suites, options.cores).run()
+    try:
+        for job in jobs:
+            if job in inputs:
+                if job.problem or job.status:
+                    print(f"input {job.name} failed: {job.problem or f'exit status {job.status}'}")
+                    show_tail(job)
+                elif job.seconds > 10:
+                    print(f"input {job.name}: prepared in {job.seconds:.0f} s", flush=True)
+                continue
+            counts, remark = judge(job, None if skips is None else skips[job.name])
+            results.append(counts)
+            report(job.name, counts, f"{job.seconds:>6.0f} s of {job.minutes * 60:<5.0f} "
+                                     f"{job.cpu_seconds:>5.0f} s of CPU {remark}".rstrip())
+            if counts[1]:
+                show_tail(job)
+                named = list(dict.fromkeys(line.strip()[:200] for line in lines_of(job) if FAILED.search(line)))
+                failures += [f"failed: {job.name}: {line}" for line in named[:NAMED] or [remark]]
+            else:
+                job.log.with_suffix(".passed").write_text(" ".join(map(str, [commit, *counts, *job.command])) + "\n")
+    finally:
+        jobs.close()
+    total = [sum(counts[i] for counts in results) for i in range(3)]
+    print(*failures, f"{total[0]} passed, {total[1]} failed, {total[2]} skipped", sep="\n")
+    return 1 if total[1] or not sum(total) else 0
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

@@ -50,28 +50,33 @@ $(FUZZERS): $(BUILD)/fuzz/%: tests/fuzz/%.c tests/fuzz/entered.c $(FUZZ_LIB)
 		-no-pie -Wl,--wrap=LLVMFuzzerTestOneInput,--wrap=getaddrinfo,-z,muldefs -o $@ $^ $(DEPS_LIBS_host)
 
 test-programs: $(TEST_PROGRAMS) $(TEST_TOOLS) $(BUILD)/host/promenade $(FAULT_AGENT) $(BOOT_AGENT) ## build all programs that the tests run
-test: ## set up, build, and run all tests that need no Kubernetes (half an hour)
-	@agent/deps/need.sh build test lint qemu
-	+@$(MAKE) --no-print-directory -j$(shell nproc) agent host test-programs
-	+@$(MAKE) --no-print-directory initramfs $(BUILD)/musl/sources modules-artifact guest cloud-tree
+# What the suites run is built first; what they download is in tests/inputs.
+JOBS_MAKE = $(MAKE) --no-print-directory -j$(shell nproc)
+test-build:
+	@agent/deps/need.sh build test qemu
+	+@$(JOBS_MAKE) agent host test-programs initramfs $(BUILD)/musl/sources modules-artifact
+test: test-build ## set up, build, and run the quick suites and one boot of a VM (15 minutes): SUITES="unit role"
+	$(if $(SUITES),@agent/deps/need.sh lint)
 	@$(PYTHON) tests/run.py $(SUITES)
-test-long: need-qemu need-kube initramfs deb modules-artifact guest ## run the boots and tests that make test leaves out (two hours)
-	@$(PYTHON) tests/run.py --long $(SUITES)
-# Where it cannot be made, tests/cloud says why, or why it needs none.
-cloud-tree:
-	@[ "$$(id -u)" != 0 ] || tests/cloud/tree.sh >/dev/null || true
+test-ci: test-build ## run what CI adds to make test: faults, fuzzing, lint, more boots and test-cluster
+	@agent/deps/need.sh lint cluster
+	+@$(JOBS_MAKE) $(FUZZERS)
+	@$(PYTHON) tests/run.py --ci --cluster $(if $(RESUME),--resume) $(SUITES)
+test-long: test-build ## run the boots and tests that CI leaves out (hours); RESUME=1 continues the last run
+	@agent/deps/need.sh lint cluster
+	+@$(JOBS_MAKE) deb long-programs
+	@$(PYTHON) tests/run.py --long $(if $(RESUME),--resume) $(SUITES)
 check: test-programs ## run the unit tests, or the suites that are named: SUITES="unit role"
 	@$(PYTHON) tests/run.py $(or $(SUITES),unit)
-.PHONY: test-programs test test-long cloud-tree check
-test-cluster: need-kube ## run the tests on real Kubernetes (15 minutes): CLUSTER="part of a name" KUBE=older KUBE_BIN=dir
-	@$(PYTHON) $(if $(CLUSTER),tests/cluster/run.py $(CLUSTER),tests/run.py --cluster $(SUITES))
-need-kube:
+test-cluster: ## run the tests on real Kubernetes (20 minutes): CLUSTER="part of a name" KUBE=older KUBE_BIN=dir
 	@agent/deps/need.sh build test cluster
-	+@$(MAKE) --no-print-directory -j$(shell nproc) agent host test-programs
-	@timeout 4500 tests/cluster/kube/build.sh $(KUBE) >$(BUILD)/kube-bin
-	@timeout 1500 tests/cluster/kube/build.sh patch >/dev/null
-	@timeout 1500 tests/cluster/kube/build.sh servers >/dev/null
-.PHONY: test-cluster need-kube
+	+@$(JOBS_MAKE) agent host test-programs
+	@$(PYTHON) $(if $(CLUSTER),tests/cluster/run.py $(CLUSTER),tests/run.py --cluster $(SUITES))
+long-programs: $(FUZZERS)
+need-kube cloud-tree:
+	@agent/deps/need.sh build test cluster
+	@$(PYTHON) tests/rig/fetch.py $(if $(filter need-kube,$@),kube,cloud_root)
+.PHONY: test-programs test-build test test-ci test-long long-programs check test-cluster need-kube cloud-tree
 lint: $(BUILD)/generated/build_info.h $(BUILD)/generated/help.h $(BUILD)/generated/blueprints.h \
 		$(BUILD)/generated/templates.h $(DEPS_STAMP_host) ## check format, warnings, layers, sizes and texts
 	@agent/deps/need.sh lint
@@ -115,7 +120,7 @@ CROWD_MACHINE := $(BUILD)/musl/serve/crowd_machine
 $(CROWD_MACHINE): tests/serve/crowd_machine.c $(OBJECTS_musl)
 	$(Q)$(DEPS_CC_musl) $(CPPFLAGS_all) $(DEPS_CPPFLAGS_musl) $(CFLAGS_all) $(CFLAGS_musl) $(LDFLAGS_musl) \
 		-Wl,--wrap=connect -o $@ $< $(filter-out %/command/main.o,$(OBJECTS_musl)) $(DEPS_LIBS_musl)
-test-long: $(CROWD_MACHINE)
+long-programs: $(CROWD_MACHINE)
 
 # What the agent's readers say in a machine, for qemu/scenario_nic.py.
 NIC_ANSWERS := $(BUILD)/musl/nic/answers
@@ -123,7 +128,7 @@ $(NIC_ANSWERS): qemu/nic/answers.c $(OBJECTS_musl)
 	@mkdir -p $(@D)
 	$(Q)$(DEPS_CC_musl) $(CPPFLAGS_all) $(DEPS_CPPFLAGS_musl) $(CFLAGS_all) $(CFLAGS_musl) \
 		$(LDFLAGS_musl) -o $@ $< $(filter-out %/command/main.o,$(OBJECTS_musl)) $(DEPS_LIBS_musl)
-test-long: $(NIC_ANSWERS)
+long-programs: $(NIC_ANSWERS)
 
 # What the agent makes of a machine's disks, for tests/qemu/storage.py.
 VOLUMES := $(BUILD)/musl/qemu/volumes
@@ -140,4 +145,4 @@ $(INSTALL_ONE): tests/install/install_one.c tests/fake/sys_fault.c $(HOST_LIB)
 	$(Q)$(DEPS_CC_host) $(CPPFLAGS_all) $(CFLAGS_all) $(CFLAGS_host) $(LDFLAGS_host) \
 		-Wl,--wrap=openat -o $@ $^ $(DEPS_LIBS_host)
 test-programs: $(INSTALL_ONE)
-test-long: $(VOLUMES) $(BUILD)/musl/install/install_one
+long-programs: $(VOLUMES) $(BUILD)/musl/install/install_one

@@ -16,6 +16,7 @@ usage: apt.sh update SUITE                     fetch the suite's indexes now
        apt.sh sources SUITE                    sources.list lines (for mmdebstrap)
        apt.sh keyring SUITE                    path of the keyring that verifies the suite
 SUITE is a code name (trixie). APT_SH_MIRROR and APT_SH_SECURITY_MIRROR override the derived URIs.
+With APT_SH_OFFLINE set, the indexes in the cache are used however old they are.
 USAGE
 	exit 2
 }
@@ -130,6 +131,10 @@ update_locked() {
 
 # Indexes are fetched by one process at a time; whoever waited finds them fresh.
 update() { # MAX-AGE-SECONDS
+	if [ -n "${APT_SH_OFFLINE:-}" ]; then
+		[ -e "$top/updated" ] || die "no indexes of '$suite' in the cache, and APT_SH_OFFLINE is set"
+		return 0
+	fi
 	(
 		flock 9
 		last=$(cat "$top/updated" 2>/dev/null || echo 0)

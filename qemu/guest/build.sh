@@ -58,7 +58,7 @@ hash_of() { # SALT PATH...
 	salt=$1
 	shift
 	{
-		(cd "$here" && find "$@" -type f -exec sha256sum {} + -printf '%p %m\n' | LC_ALL=C sort)
+		(cd "$here" && find "$@" -name __pycache__ -prune -o -type f -exec sha256sum {} + -printf '%p %m\n' | LC_ALL=C sort)
 		echo "$salt"
 	} | sha256sum | cut -c1-12
 }

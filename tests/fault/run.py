@@ -175,13 +175,13 @@ class Bench:
                                   plugins=hashlib.sha256(contents["cni.tgz"]).hexdigest()))
 
     def apply(self, target, role=None, **fault):
-        """(status, stderr). A mount namespace of its own keeps the machine's /run clean."""
+        """(status, stderr). A mount namespace of its own keeps the machine's /run clean, and hides its kernel log."""
         env = {"PATH": os.environ["PATH"], "ASAN_OPTIONS": "detect_leaks=1:exitcode=99",
                "UBSAN_OPTIONS": "print_stacktrace=1",
                "FAULT_EXE": self.tool, **{k: str(v) for k, v in fault.items()}}
         done = subprocess.run(
             ["unshare", "--mount", "--propagation", "private", "sh", "-c",
-             'mount -t tmpfs none /run && exec "$@"', "sh",
+             'mount -t tmpfs none /run && mount --bind /dev/null /dev/kmsg && exec "$@"', "sh",
              AGENT, "apply", "--root", target, role or self.role],
             env=env, stdin=subprocess.DEVNULL, capture_output=True, timeout=120, check=False)
         return done.returncode, done.stderr.decode(errors="replace")

@@ -6,7 +6,7 @@ Every case tests/golden/steps/engine-*, but those of files that no engine reads 
 applied to a copy of its target; then containerd prints the configuration as it understands it (`config
 dump`) and dockerd validates it. The programs are those of Debian 13 (containerd 1.7, docker 26) and of
 testing (2.x, 28). As root both are also started: containerd's dump does not ask the CRI plugin, and dockerd
-chooses its storage driver by the data that it finds. Where Go is installed, the loaders of later versions of
+chooses its storage driver by the data that it finds. The loaders of later versions of
 containerd merge the files too (containerd_load.go). What they import of archives of images is in
 image_import.py.
 usage: engines.py STEP_RUN"""
@@ -58,7 +58,8 @@ def fetch_loader(version):
     dest = CACHE / "promenade" / "engines" / f"containerd_load-{version}"
     if dest.exists():
         return dest
-    if not shutil.which("go"):
+    go = subprocess.run([TOP / "tests/cluster/kube/toolchain.sh"], stdout=subprocess.PIPE, text=True).stdout.strip()
+    if not go:
         print(f"containerd {version}: no Go")
         return None
     dest.parent.mkdir(parents=True, exist_ok=True)
@@ -67,7 +68,7 @@ def fetch_loader(version):
         pathlib.Path(tmp, "go.mod").write_text(
             "module load\n\ngo 1.24.3\n\nrequire (\n\tgithub.com/containerd/containerd/v2 "
             f"v{version}\n\tgithub.com/pelletier/go-toml/v2 v2.2.4\n)\n")
-        got = subprocess.run(["go", "build", "-mod=mod", "-o", "program", "containerd_load.go"], cwd=tmp,
+        got = subprocess.run([go, "build", "-mod=mod", "-o", "program", "containerd_load.go"], cwd=tmp,
                              env={**os.environ, "CGO_ENABLED": "0"}, capture_output=True, text=True)
         if got.returncode:
             print(f"containerd {version}: {got.stderr.strip()[-300:]}")

@@ -148,6 +148,7 @@ class Site(http.server.BaseHTTPRequestHandler):
 
 class Machine:
     """An installed OS and its router, in the namespaces of this process."""
+    cgroup = None
 
     def __init__(self, work, root, agent, manager):
         self.work, self.agent, self.process, self.nic = work, agent, None, "ens3"
@@ -188,10 +189,10 @@ class Machine:
         return done.stdout + done.stderr
 
     def boot(self):
-        cgroup = self.work / "cgroup"
-        cgroup.mkdir(exist_ok=True)
+        # Never below the working folder: removing that would remove every empty cgroup of the host.
+        cgroup = pathlib.Path(tempfile.mkdtemp(prefix="promenade-cgroups-"))
         pin.run("mount", "-t", "cgroup2", "none", cgroup)
-        own = pathlib.Path(tempfile.mkdtemp(dir=cgroup, prefix="promenade-trial-"))
+        own = self.cgroup = pathlib.Path(tempfile.mkdtemp(dir=cgroup, prefix="promenade-trial-"))
         start = 'ip link set lo up; echo 0 >"$3/cgroup.procs"; read -r go; exec unshare --pid --fork --mount --uts ' \
             '--ipc --cgroup --kill-child=SIGKILL sh -c "$2" sh "$1" ""'
         with open(self.work / "console", "w", encoding="utf-8") as console:
@@ -210,7 +211,13 @@ class Machine:
         self.process.kill()
         self.process.wait()
         pin.run("ip", "link", "delete", "srv", check=False)  # gone with the namespace, if that is
-        pin.run("umount", self.work / "cgroup", check=False)
+        if self.cgroup:
+            until(lambda: "populated 0" in (self.cgroup / "cgroup.events").read_text(), 10)
+            for folder, _, _ in os.walk(self.cgroup, topdown=False):
+                os.rmdir(folder)
+            pin.run("umount", self.cgroup.parent)
+            self.cgroup.parent.rmdir()
+            self.cgroup = None
 
     def inside(self, *words):
         return pin.run("nsenter", f"--net=/proc/{self.process.pid}/ns/net", *words, check=False).stdout

@@ -1,0 +1,69 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""Downloads or builds an input of tests/inputs into the cache, where its suites find it without a network.
+
+usage: fetch.py NAME [ARGUMENT]..."""
+import importlib
+import os
+import pathlib
+import subprocess
+import sys
+
+TOP = pathlib.Path(__file__).resolve().parents[2]
+
+
+def load(folder, name):
+    sys.path.insert(0, str(TOP / folder))
+    return importlib.import_module(name)
+
+
+def packages(*wanted):
+    """Debian packages, each as SUITE/NAME."""
+    fetch = load("tests/golden", "engines").fetch
+    return all([fetch(*one.split("/")) for one in wanted])
+
+
+def loaders():
+    """The configuration loaders of containerd versions that Debian does not have."""
+    engines = load("tests/golden", "engines")
+    return all([engines.fetch_loader(version) for version in engines.LOADERS])
+
+
+def artifacts():
+    """What the boot servers of the QEMU rig serve."""
+    module = load("qemu", "artifacts")
+    for package in ("ipxe", "containernetworking-plugins", "etcd-client", "systemd-boot-efi"):
+        module.package_tree(package)
+    scratch = TOP / "build/test/artifact"
+    for pack in (module.cni_archive, module.module_archive):
+        pack(str(scratch))
+        scratch.unlink()
+    return True
+
+
+def guests():
+    """The disks of all scenarios."""
+    variants = {scenario.variant for scenario in load("qemu", "scenario").SCENARIOS}
+    return all(load("qemu", "rig").guest_disk(*variant) for variant in sorted(variants))
+
+
+def kube():
+    """Kubernetes, as KUBE and KUBE_BIN choose it."""
+    return load("tests/cluster", "lab").binaries()
+
+
+def network_root():
+    """Only root can use these two; the suites say so to other users."""
+    return os.geteuid() != 0 or load("tests/net", "pin").prepare_root()
+
+
+def cloud_root(*suite):
+    return os.geteuid() != 0 or subprocess.run([TOP / "tests/cloud/tree.sh", *suite], check=True)
+
+
+FETCHERS = {one.__name__: one for one in (packages, loaders, artifacts, guests, kube, network_root, cloud_root)}
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2 or sys.argv[1] not in FETCHERS:
+        sys.exit(f"usage: fetch.py {'|'.join(FETCHERS)} [ARGUMENT]...")
+    sys.exit(0 if FETCHERS[sys.argv[1]](*sys.argv[2:]) else 1)

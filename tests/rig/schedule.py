@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: MIT
+"""The tables of suites and inputs, and the scheduler that runs their rows side by side."""
+import dataclasses
+import os
+import pathlib
+import signal
+import subprocess
+import time
+
+TOP = pathlib.Path(__file__).resolve().parents[2]
+NOISE = 3  # a job is stopped at this multiple of its minutes
+OVERCOMMIT = 1.25  # jobs are started until their cores add up to this share of the machine
+MIRROR = "mirror"  # in NEEDS: the job downloads, so it keeps the host's network
+
+
+@dataclasses.dataclass
+class Job:
+    """A row of a table, and what became of it."""
+    name: str
+    minutes: float
+    cores: float
+    needs: list
+    command: list
+    log: pathlib.Path = None
+    status: int = None
+    problem: str = ""  # why it has no exit status of its own
+    seconds: float = 0
+    cpu_seconds: float = 0
+
+    @property
+    def inputs(self):
+        return [need for need in self.needs if need != MIRROR]
+
+
+def read_table(path):
+    """The rows NAME MINUTES CORES NEEDS COMMAND... of a file."""
+    rows = (line.split("#")[0].split() for line in path.read_text(encoding="utf-8").splitlines())
+    return [Job(row[0], float(row[1]), float(row[2]), [] if row[3] == "-" else row[3].split(","), row[4:])
+            for row in rows if row]
+
+
+def with_inputs(suites, inputs):
+    """The inputs that the suites need, directly or through other inputs."""
+    known, wanted, waiting = {job.name: job for job in inputs}, {}, list(suites)
+    while waiting:
+        for name in waiting.pop().inputs:
+            if name not in wanted:
+                wanted[name] = known[name]
+                waiting.append(known[name])
+    return list(wanted.values())
+
+
+class Scheduler:
+    """Starts the inputs first and then the longest suites, and fills idle cores with shorter ones."""
+
+    def __init__(self, inputs, suites, cores=None):
+        self.inputs = {job.name: job for job in inputs}
+        self.waiting = inputs + sorted(suites, key=lambda job: -job.minutes)
+        self.capacity = (cores or len(os.sched_getaffinity(0))) * OVERCOMMIT
+        self.running = []  # (job, process, start)
+
+    def run(self):
+        """Yields each job as it ends. Nothing keeps running when the caller stops."""
+        try:
+            while self.waiting or self.running:
+                yield from self.start_ready()
+                time.sleep(0.05)
+                yield from self.reap()
+        finally:
+            for _, process, _ in self.running:
+                kill_group(process)
+                process.wait()
+
+    def start_ready(self):
+        """Starts what fits, and yields the jobs that can never start."""
+        for job in list(self.waiting):
+            inputs = [self.inputs[name] for name in job.inputs]
+            broken = [one.name for one in inputs if one.problem or one.status]
+            used = sum(other.cores for other, _, _ in self.running)
+            if broken:
+                job.problem = f"input '{broken[0]}' could not be prepared"
+                job.log.write_text("")
+            elif all(one.status == 0 for one in inputs) and (not self.running or used + job.cores <= self.capacity):
+                self.start(job)
+            else:
+                continue
+            self.waiting.remove(job)
+            if job.problem:
+                yield job
+
+    def start(self, job):
+        confine = [] if MIRROR in job.needs else [TOP / "tests/rig/confine.sh"]
+        with job.log.open("wb") as log:
+            try:
+                process = subprocess.Popen([*confine, *job.command], cwd=TOP, stdin=subprocess.DEVNULL, stdout=log,
+                                           stderr=subprocess.STDOUT, start_new_session=True)
+            except OSError as error:
+                job.problem = str(error)
+                return
+        self.running.append((job, process, time.monotonic()))
+
+    def reap(self):
+        for entry in list(self.running):
+            job, process, start = entry
+            job.seconds = time.monotonic() - start
+            if job.seconds > job.minutes * 60 * NOISE:
+                job.problem = f"stopped after {job.minutes * NOISE:g} minutes"
+                kill_group(process)
+            pid, status, usage = os.wait4(process.pid, os.WNOHANG)
+            if pid:
+                job.status = process.returncode = os.waitstatus_to_exitcode(status)
+                job.cpu_seconds = usage.ru_utime + usage.ru_stime
+                kill_group(process)  # servers that it left behind would slow down the rest
+                self.running.remove(entry)
+                yield job
+
+
+def kill_group(process):
+    try:
+        os.killpg(process.pid, signal.SIGKILL)
+    except ProcessLookupError:
+        pass

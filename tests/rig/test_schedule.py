@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""tests/run.py on tables of shell scripts: what it runs side by side, and what it counts as a failure."""
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+import schedule
+
+GOOD = "echo 2 passed, 0 failed, 0 skipped"
+
+
+class Runner(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in ("suites", "suites-ci", "suites-cluster", "suites-long", "inputs", "skips"):
+            (self.folder / name).touch()
+
+    def add(self, name, script, row="1 1 -", table="suites"):
+        (self.folder / name).write_text(f"cd {self.folder}\n{script}\n")
+        with (self.folder / table).open("a") as file:
+            file.write(f"{name} {row} sh {self.folder / name}\n")
+
+    def start(self, *words, ci=""):
+        return subprocess.Popen([sys.executable, schedule.TOP / "tests/run.py", "--tables", self.folder, "--logs",
+                                 self.folder, "--cores=2", *words], env={**os.environ, "CI": ci},
+                                stdout=subprocess.PIPE, text=True)
+
+    def expect(self, tally, *words, ci=""):
+        with self.start(*words, ci=ci) as process:
+            output = process.stdout.read()
+        self.assertEqual(output.splitlines()[-1], tally, output)
+        self.assertEqual(process.returncode, 0 if " 0 failed" in tally else 1)
+        return output
+
+    def test_suites_that_fit_overlap(self):
+        for name, other in ("ab", "ba"):
+            self.add(name, f"touch {name}.up; until [ -e {other}.up ]; do sleep 0.05; done; {GOOD}", "0.2 1 -")
+        self.expect("4 passed, 0 failed, 0 skipped")
+
+    def test_suites_that_do_not_fit_take_turns(self):
+        for name in "ab":
+            self.add(name, f"mkdir busy && sleep 0.3 && rmdir busy && {GOOD}", "1 2 -")
+        self.expect("4 passed, 0 failed, 0 skipped")
+
+    def test_silence_lies_and_timeouts_fail(self):
+        self.add("silent", "true")
+        self.add("lying", f"{GOOD}; exit 1")
+        self.add("slow", "sleep 60", "0.002 0.1 -")
+        self.assertIn("failed: slow: stopped after", self.expect("2 passed, 3 failed, 0 skipped"))
+
+    def test_only_listed_skips_pass_in_ci(self):
+        self.add("a", "echo 1 passed, 0 failed, 1 skipped")
+        self.expect("1 passed, 0 failed, 1 skipped")
+        self.expect("1 passed, 1 failed, 1 skipped", ci="true")
+        (self.folder / "skips").write_text("a 1 it needs a TPM\n")
+        self.expect("1 passed, 0 failed, 1 skipped", ci="true")
+
+    def test_an_input_comes_first_and_alone_has_the_network(self):
+        self.add("tree", "sleep 0.3; readlink /proc/self/ns/net >outside", "1 0.1 mirror", "inputs")
+        self.add("broken", "exit 1", "1 0.1 mirror", "inputs")
+        self.add("a", f"[ -s outside ] && readlink /proc/self/ns/net >inside && {GOOD}", "1 0.1 tree")
+        self.add("b", GOOD, "1 0.1 broken")
+        self.assertIn("failed: b: input 'broken'", self.expect("2 passed, 1 failed, 0 skipped"))
+        self.assertEqual((self.folder / "outside").read_text().strip(), os.readlink("/proc/self/ns/net"))
+        self.assertNotEqual((self.folder / "inside").read_text(), (self.folder / "outside").read_text())
+
+    def test_resume_repeats_only_what_did_not_pass(self):
+        self.add("a", f"echo a >>runs; {GOOD}", "2 2 -", "suites-long")
+        self.add("b", f"echo b >>runs; [ -e fixed ] && {GOOD}", "1 2 -", "suites-long")
+        self.expect("2 passed, 1 failed, 0 skipped", "--long")
+        (self.folder / "fixed").touch()
+        self.expect("4 passed, 0 failed, 0 skipped", "--long", "--resume")
+        self.expect("2 passed, 0 failed, 0 skipped", "a")
+        self.assertEqual((self.folder / "runs").read_text().split(), list("abba"))
+
+    def test_suites_end_with_the_runner(self):
+        self.add("a", "echo $$ >new; mv new pid; exec sleep 60")
+        with self.start() as process:
+            while process.poll() is None and not (self.folder / "pid").exists():
+                time.sleep(0.05)
+            process.terminate()
+        self.assertFalse(os.path.exists("/proc/" + (self.folder / "pid").read_text().strip()))
+
+    def test_the_projects_tables_name_inputs_that_exist(self):
+        inputs = schedule.read_table(schedule.TOP / "tests/inputs")
+        suites = [job for path in schedule.TOP.glob("tests/suites*") for job in schedule.read_table(path)]
+        self.assertCountEqual(schedule.with_inputs(suites, inputs), inputs)
+
+
+if __name__ == "__main__":
+    result = unittest.main(exit=False, verbosity=2).result
+    failed = len(result.failures) + len(result.errors)
+    print(f"{result.testsRun - failed} passed, {failed} failed, 0 skipped")
+    sys.exit(bool(failed))
