@@ -78,7 +78,7 @@ need-kube cloud-tree:
 	@$(PYTHON) tests/rig/fetch.py $(if $(filter need-kube,$@),kube,cloud_root)
 .PHONY: test-programs test-build test test-ci test-long long-programs check test-cluster need-kube cloud-tree
 lint: $(BUILD)/generated/build_info.h $(BUILD)/generated/help.h $(BUILD)/generated/blueprints.h \
-		$(BUILD)/generated/templates.h $(DEPS_STAMP_host) ## check format, warnings, layers, sizes and texts
+		$(BUILD)/generated/templates.h $(DEPS_STAMP_host) ## check format, warnings, layers, sizes and texts, and lint new files
 	@agent/deps/need.sh lint
 	@$(PYTHON) tests/lint/run.py
 format: ## format all C with clang-format

@@ -8,6 +8,8 @@ import os
 import subprocess
 import sys
 
+import new_files
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 WARNINGS = ("-Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes "
             "-Wformat=2 -Wvla -Wundef -Wswitch-enum -Wwrite-strings -Wpointer-arith "
@@ -86,6 +88,11 @@ def cppcheck():
                 "-Iagent", "-Ibuild/generated", *[f for f in sources() if f.startswith("agent")]])
 
 
+def on_new(files, command_of):
+    text = each(files, command_of)
+    return bool(text), text
+
+
 CHECKS = {
     "format": lambda: run([FORMAT, "--dry-run", "-Werror", *sources(), *headers()]),
     "gcc": lambda: (lambda text: (bool(text), text))(each(sources(), gcc)),
@@ -99,6 +106,10 @@ CHECKS = {
     "texts": lambda: run([sys.executable, "tests/lint/texts.py"]),
     "python": lambda: run([sys.executable, "-m", "py_compile", *[
         f for f in run(["git", "ls-files", "*.py"])[1].split() if os.path.exists(f)]]),
+    "ruff": lambda: on_new(new_files.ending(".py"), new_files.ruff),
+    "mypy": lambda: on_new([f for f in new_files.ending(".py") if not f.startswith("tests/")], new_files.mypy),
+    "clang-tidy": lambda: on_new([f for f in new_files.ending(".c") if f in sources()],
+                                 lambda f: new_files.clang_tidy(f, COMMON)),
 }
 
 

@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: MIT
+"""The linters for files that commit fe7e4aa does not have. A file that was only moved is not new."""
+import functools
+import os
+import subprocess
+
+BASE = "fe7e4aa"
+# Checks that find faults, not matters of taste.
+TIDY = ["bugprone-" + name for name in (
+    "branch-clone", "infinite-loop", "misplaced-widening-cast", "not-null-terminated-result", "sizeof-expression",
+    "suspicious-memory-comparison", "suspicious-memset-usage", "suspicious-missing-comma", "suspicious-semicolon",
+    "suspicious-string-compare", "too-small-loop-variable", "unused-return-value")] + [
+    "cert-err34-c", "misc-redundant-expression", "clang-analyzer-core.*", "clang-analyzer-deadcode.*",
+    "clang-analyzer-unix.API", "clang-analyzer-unix.cstring.*"]
+RUFF = ["--isolated", "--no-cache", "--target-version=py311", "--select=E4,E7,E9,W,F,B"]
+
+
+def git(*words):
+    return subprocess.run(["git", *words], check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
+
+
+@functools.cache
+def new_files():
+    added = git("diff", "--name-only", "--diff-filter=A", "--find-renames", "-l0", BASE)
+    return sorted(path for path in added + git("ls-files", "--others", "--exclude-standard") if os.path.exists(path))
+
+
+def ending(suffix):
+    return [path for path in new_files() if path.endswith(suffix)]
+
+
+def tool(name):
+    folder = subprocess.run(["tests/lint/tools.sh"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+    return os.path.join(folder, name)
+
+
+def ruff(path):
+    return [tool("ruff"), "check", "--quiet", *RUFF, path]
+
+
+def mypy(path):
+    # Older modules have no annotations, so what a new one imports is read but not judged.
+    return [tool("mypy"), "--cache-dir=build/mypy", "--disallow-untyped-defs", "--follow-imports=silent", path]
+
+
+def clang_tidy(path, flags):
+    checks = ",".join(["-*", *TIDY])
+    return ["clang-tidy", "--quiet", "--warnings-as-errors=*", f"--checks={checks}", path, "--", *flags]
