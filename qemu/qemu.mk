@@ -13,6 +13,7 @@ guest: need-qemu ## build the disk of the demo's VM, in the cache
 	@echo "guest: the VM's disk. The first time this installs its OS, for up to 10 minutes"
 	$(Q)dir=$$(qemu/guest/build.sh $(if $(BLANK),cloud=trixie image=yes)) && echo "guest: $$dir/disk.raw"
 test-qemu: need-qemu initramfs guest ## netboot VMs by BIOS and UEFI, a second time, and without a server (10 minutes)
+	@agent/deps/need.sh volumes
 	$(Q)$(PYTHON) qemu/scenario.py --quiet --limit $(LIMIT) $(SCENARIO)
 test-join: need-qemu need-cluster initramfs ## netboot a VM that joins a control plane on this host and runs a pod
 	$(Q)$(PYTHON) qemu/join.py --quiet

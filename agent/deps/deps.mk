@@ -36,12 +36,12 @@ DEPS_STAMP_host = $(DEPS_OUT)/host/deps.stamp
 # builds nothing.
 .PHONY: deps deps-clean pins-refresh deps-always setup
 $(DEPS_STAMP_musl) $(DEPS_STAMP_host): $(DEPS_OUT)/%/deps.stamp: deps-always
-	@$(DEPS_DIR)/need.sh --check build
+	@$(DEPS_DIR)/need.sh build
 	+@$(DEPS_DRY) $(MAKE) --no-print-directory -f $(DEPS_DIR)/build.mk all VARIANT=$* \
 		DEPS_DIR=$(DEPS_DIR) CACHE=$(DEPS_CACHE) CC='$(DEPS_CC_$*)' OUT=$(@D)
 DEPS_DRY = $(if $(findstring n,$(firstword -$(MAKEFLAGS))),:)
 
-setup: ## install the Debian packages that building and testing need
+setup: ## install the packages for building and testing in advance; each goal also installs its own
 	@$(DEPS_DIR)/need.sh build test lint qemu
 
 deps: $(DEPS_STAMP_musl) $(DEPS_STAMP_host) ## build the third-party libraries for agent and tests

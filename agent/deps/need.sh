@@ -1,9 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
 # Installs Debian's packages that a purpose needs and that are missing; silent and quick when all are
-# there. usage: need.sh [--check] build|test|lint|seed|image|release|uki|qemu|cluster...   Debian 12 and 13 name them alike; a
-# purpose whose package has two names gets both on one line, joined by '|': any of them will do. --check installs
-# nothing and fails with the command that would; it passes where there is no dpkg to ask.
+# there. usage: need.sh build|test|lint|seed|image|release|uki|qemu|volumes|cluster...   Debian 12 and 13 name them alike; a
+# purpose whose package has two names gets both on one line, joined by '|': any of them will do. It does
+# nothing where there is no dpkg to ask.
 set -eu
 
 # What `make` needs: compilers, the musl wrapper, tools that fetch, unpack and patch the libraries, the
@@ -46,8 +46,19 @@ python3 sbsigntool systemd-boot-efi
 
 # Firmware with iPXE in it comes with the emulator's ROMs (BIOS) and from ovmf (UEFI).
 qemu="
-cpio cryptsetup-bin dmsetup dnsmasq-base dosfstools e2fsprogs fakeroot fdisk ipxe-qemu lvm2 mdadm mmdebstrap mtools nginx
-openssh-client openssl openvswitch-switch ovmf procps qemu-system-x86 qemu-utils seabios swtpm uidmap
+cpio dnsmasq-base dosfstools e2fsprogs fakeroot fdisk ipxe-qemu mmdebstrap mtools nginx
+openssh-client openssl ovmf procps qemu-system-x86 qemu-utils seabios swtpm uidmap
+"
+
+# What the tests run in small virtual machines to create and read volumes.
+volumes="
+cryptsetup-bin dmsetup lvm2 mdadm
+"
+
+# PACKAGE:SERVICE of the servers above. Debian enables them for the next boot.
+servers="
+docker-registry:docker-registry etcd-server:etcd isc-dhcp-server:isc-dhcp-server kea-dhcp4-server:kea-dhcp4-server
+lldpd:lldpd nginx:nginx ocfs2-tools:o2cb ocfs2-tools:ocfs2 openvswitch-switch:openvswitch-switch tgt:tgt
 "
 
 # Go itself is the host's or comes by tests/cluster/kube/toolchain.sh.
@@ -56,7 +67,7 @@ ca-certificates dpkg gpg gpg-agent iproute2 musl-tools openssl python3 tar util-
 "
 
 usage() {
-	echo "usage: need.sh [--check] build|test|lint|seed|image|release|uki|qemu|cluster..." >&2
+	echo "usage: need.sh build|test|lint|seed|image|release|uki|qemu|volumes|cluster..." >&2
 	exit 2
 }
 
@@ -92,25 +103,37 @@ install_as_root() {
 	apt-get "$@" </dev/null >/dev/null
 }
 
+# Only those of the packages that were missing: a server that the host had before stays as it is.
+disable_servers() { # PACKAGE...
+	for entry in $servers; do
+		case " $* " in *" ${entry%:*} "*) ;; *) continue ;; esac
+		service=${entry#*:}
+		if [ -e "/etc/init.d/$service" ]; then
+			update-rc.d "$service" disable >/dev/null 2>&1
+		fi
+		if [ -e "/lib/systemd/system/$service.service" ]; then
+			DPKG_MAINTSCRIPT_PACKAGE=${entry%:*} deb-systemd-helper disable "$service.service"
+		fi
+	done
+}
+
 [ $# -ge 1 ] || usage
 if [ "$1" = --install ]; then
 	shift
-	install_as_root "$@"
-	exit 0
+	status=0
+	install_as_root "$@" || status=$?
+	disable_servers "$@"
+	exit "$status"
 fi
 
-check=
-if [ "$1" = --check ]; then
-	check=1
-	shift
-	command -v dpkg-query >/dev/null || exit 0
-fi
+command -v dpkg-query >/dev/null || exit 0
 
 wanted=
 for purpose; do
 	case $purpose in
 	build) wanted="$wanted $build" ;;
-	test) wanted="$wanted $test" ;;
+	test) wanted="$wanted $test $volumes" ;;
+	volumes) wanted="$wanted $volumes" ;;
 	lint) wanted="$wanted $lint" ;;
 	seed) wanted="$wanted $seed" ;;
 	image) wanted="$wanted $image" ;;
@@ -131,11 +154,6 @@ installed=$(dpkg-query -W -f '${Package} ${db:Status-Status}\n' $names 2>/dev/nu
 lacking=$(missing $(printf '%s\n' $wanted | sort -u) | tr '\n' ' ')
 [ -n "$lacking" ] || exit 0
 
-if [ -n "$check" ]; then
-	echo "need.sh: missing for '$*': install them with 'make setup' (as root or with sudo)," \
-		"or by hand: apt-get install $lacking" >&2
-	exit 1
-fi
 echo "need.sh: installing for '$*': $lacking" >&2
 as_root=
 if [ "$(id -u)" != 0 ]; then

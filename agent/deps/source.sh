@@ -45,6 +45,12 @@ explain() { # VERSION
 		"Refresh the pins: make pins-refresh"
 }
 
+is_complete() {
+	verify && return 0
+	[ $? = 1 ] || die "$name: refusing bytes that are not the pinned ones (who changed them?)"
+	return 1
+}
+
 fetch() {
 	version=$(lines | awk 'NR == 1{print $2}')
 	[ -n "$version" ] || die "'$pins' has no line for '$name'"
@@ -54,9 +60,10 @@ fetch() {
 		# A mirror may lack the .dsc, which is not needed: the pinned hashes decide.
 		"$here/apt.sh" source "$suite" "$name=$version" "$dir" >"$dir/fetch.log" 2>&1 || true
 	fi
-	verify && return 0
-	[ $? = 1 ] || die "$name: refusing bytes that are not the pinned ones (who changed them?)"
-	explain "$version"
+	is_complete && return 0
+	# shellcheck disable=SC2046 # file names are words
+	"$here/snapshot.py" "$name" "$version" "$dir" $(lines | cut -d ' ' -f 3) >>"$dir/fetch.log" 2>&1 || true
+	is_complete || explain "$version"
 }
 
 # Debian's source formats as dpkg-source -x unpacks them, without asking for dpkg-dev: an orig archive
@@ -80,11 +87,19 @@ extract() {
 			done
 	fi
 	for file; do
+		is_needed "$file" || continue
 		apply "$file"
 	done
 	# One time for all: no make rule wants to regenerate a patched configure, on any machine.
 	find "$dest.tmp" -exec touch -h -d @0 {} +
 	mv -T "$dest.tmp" "$dest"
+}
+
+# A patch of ours with the line "Fixed-In: VERSION" is left out from that upstream version on.
+is_needed() { # PATCH
+	fixed=$(sed -n 's/^Fixed-In: //p' "$1")
+	upstream=$(lines | awk 'NR == 1 { sub(/^[0-9]+:/, "", $2); sub(/-[^-]*$/, "", $2); print $2 }')
+	[ -z "$fixed" ] || ! printf '%s\n' "$fixed" "$upstream" | sort -CV
 }
 
 apply() {

@@ -6,8 +6,11 @@ several makes on one cache, the gates behind the link, and the same bytes from a
 which takes minutes. Needs no network: sources come from the cache that `make` has filled. Last line:
 N passed, N failed, N skipped."""
 import filecmp
+import functools
 import hashlib
+import http.server
 import io
+import json
 import os
 import re
 import shutil
@@ -17,6 +20,7 @@ import sys
 import tarfile
 import tempfile
 import time
+import threading
 import unittest
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -71,9 +75,14 @@ class Pins(Case):
 
     def setUp(self):
         super().setUp()
-        for name in ("source.sh", "pins-refresh.sh"):
+        for name in ("source.sh", "snapshot.py", "pins-refresh.sh"):
             shutil.copy(os.path.join(DEPS, name), self.path(name))
         os.chmod(write(self.path("apt.sh"), APT), 0o755)
+        handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=self.path("snapshot"))
+        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), handler))
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        self.addCleanup(server.shutdown)
+        os.environ["DEBIAN_SNAPSHOT"] = f"http://127.0.0.1:{server.server_port}"
         self.index = ""
         pins = self.publish("1.0-1")
         write(self.path("pins"), "# SUITE forky\n\n# Why it is here.\n# SUITE trixie\n" + pins)
@@ -121,6 +130,40 @@ class Pins(Case):
         self.assertEqual(status, 1)
         self.assertIn("deps: demo: patch 'ours.patch' does not apply", said)
         self.assertFalse(os.path.exists(self.path("tree")))
+
+    def test_a_patch_ends_with_the_version_that_has_the_fix(self):
+        self.source("fetch")
+        for fixed, word in (("1.0.1", "ours"), ("1.0", "debian"), ("0.10", "debian")):
+            ours = write(self.path("ours.patch"), f"Fixed-In: {fixed}\n" + PATCH.format("debian", "ours"))
+            self.assertEqual(self.source("extract", self.path("tree"), ours), (0, ""))
+            with open(self.path("tree/word"), encoding="ascii") as file:
+                self.assertEqual(file.read(), word + "\n", fixed)
+
+    def retire(self):
+        """Moves the pinned version from the archive to the snapshot service. Returns the files there."""
+        listing = {}
+        os.makedirs(self.path("snapshot/file"))
+        for name in os.listdir(self.path("store/1.0-1")):
+            with open(self.path("store/1.0-1", name), "rb") as file:
+                key = hashlib.sha1(file.read()).hexdigest()
+            os.rename(file.name, self.path("snapshot/file", key))
+            listing[key] = [{"name": name}]
+        write(self.path("snapshot/mr/package/demo/1.0-1/srcfiles"), json.dumps({"fileinfo": listing}))
+        shutil.rmtree(self.path("store"))
+        self.index = ""
+        self.publish("1.0-2")
+        return [self.path("snapshot/file", key) for key in listing]
+
+    def test_a_replaced_pin_comes_from_the_snapshot_service(self):
+        self.retire()
+        self.assertEqual(self.source("fetch"), (0, ""))
+        self.assertEqual(self.source("extract", self.path("tree")), (0, ""))
+
+    def test_other_bytes_from_the_snapshot_service_are_refused(self):
+        write(self.retire()[0], "other bytes")
+        status, said = self.source("fetch")
+        self.assertEqual(status, 1)
+        self.assertIn("refusing bytes that are not the pinned ones", said)
 
     def test_a_replaced_pin_names_the_command(self):
         shutil.rmtree(self.path("store"))
