@@ -11,6 +11,7 @@
 #include "kube/backup/backup.h"
 #include "kube/backup/encryption.h"
 #include "kube/backup/members.h"
+#include "kube/backup/move.h"
 #include "kube/backup/space.h"
 #include "kube/backup/tend.h"
 #include "kube/etcd/etcd_member.h"
@@ -118,7 +119,9 @@ static int run_status(
 		(void)puts(DOWN_ADVICE);
 	if (listed.count && !is_split && !etcd_members_by_peer(&listed, local.peer_url))
 		(void)puts(
-			"this machine is no member: boot it by the network to have it join anew");
+			etcd_members_by_peer(&listed, MOVE_DEFAULT_PEER_URL)
+				? "a restore has left etcd's peer URL at localhost: run 'promenade etcd watch' to correct it"
+				: "this machine is no member: boot it by the network to have it join anew");
 	print_backup(node);
 	(void)fflush(stdout);
 	return is_split ? err->code : etcd_check_health(local.client, err);
@@ -268,7 +271,7 @@ static int run_remove(
 	TRY(members_open(&service->node.env, &local, err));
 	TRY(members_remove(&service->node.env, &local, options->key, err));
 	service_tell(service, REPORT_SUCCESS,
-		"'%s' is no member of etcd any more; switch that machine off and delete its Node, or boot it to have it join anew",
+		"'%s' is no member of etcd any more; switch that machine off, then back up and delete its Node, or boot it to have it join anew",
 		options->key);
 	return 0;
 }

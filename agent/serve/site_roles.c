@@ -81,8 +81,9 @@ int site_choose_first(const struct site *site, struct cluster_document *document
 		!(machine && (strcmp(machine->name, ret->name) == 0 ||
 				     (machine->bootstrap && document->endpoint))))
 		return err_set(err, E_ROLE,
-			"%s has made the cluster of '%s', and the document no longer says so: keep 'version' and that machine as a control plane; or give 'endpoint', and another control plane 'bootstrap: true'; or move the folder away to begin a new cluster",
-			ret->name, site->folder);
+			"%s has made the cluster of '%s', and the document no longer says so: keep 'version' and that machine as a control plane. To rename or retire it, give another control plane 'bootstrap: true'%s, and then have it leave (see \"Leaving\" in operating-a-cluster.md)",
+			ret->name, site->folder,
+			document->endpoint ? "" : " and the document an 'endpoint'");
 	if (!machine && document->version && document->machine_count)
 		return err_set(err, E_ROLE,
 			"cluster document: 'machines': all are workers; give one 'role: control-plane'");
@@ -303,11 +304,12 @@ static void warn_of_move(const struct site *site, const char *endpoint)
 {
 	struct buf text CLEANUP(secret_done) = BUF_INIT;
 
-	if (!site->first.is_learned && site_is_released(site, site->first.name) &&
+	if (!site->first.is_learned &&
+		(site->first.joins || site_is_released(site, site->first.name)) &&
 		fs_read(site->fd, "admin.conf", FS_TEXT_MAX, &text, NULL) == 0 &&
 		!strstr(buf_text(&text), endpoint))
 		screen_say(site->screen,
-			"warning: the cluster is made, and its API was not at %s so far. A control plane keeps its address for life: unless that one leads to the cluster too, put 'endpoint' and 'advertiseAddress' back",
+			"warning: the cluster is made, and its API was not at %s so far. Unless that address leads to the cluster too, or you are moving its only control plane there, put 'endpoint' and 'advertiseAddress' back",
 			endpoint);
 }
 

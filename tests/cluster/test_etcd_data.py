@@ -44,6 +44,7 @@ class Sole(test_etcd.EtcdCase):
         shutil.rmtree(cp1.root / "var/lib/etcd")
         cp1.boot()
         self.write("restored")
+        self.assertIn("a restore has left etcd's peer URL at localhost", cp1.run("etcd", "status"))
         self.assertIn(f"etcd's peer URL is now {peer}", cp1.run("etcd", "watch"))
         self.assertIn(peer, cp1.etcdctl("member", "list"))
         self.assertIn("data directory: /srv/etcd", cp1.run("etcd", "status"))

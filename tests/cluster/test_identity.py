@@ -239,6 +239,12 @@ class Recovery(Identity):
         self.cp1.etcdctl("snapshot", "save", self.cp1.folder / "snapshot.db")
         self.cp1.new_disk("etcd", "etcdutl", "kube-apiserver")
         shutil.copy(self.cp1.folder / "snapshot.db", self.cp1.root)
+        for key, value in (("serviceCIDR", "10.96.0.0/16"), ("podCIDR", "10.9.0.0/16"), ("dnsDomain", "lab.test")):
+            with self.cp1.other_role() as role:
+                role["cluster"].setdefault("networking", {})[key] = value
+                role["cluster"]["recover"] = {"id": 2, "on": "cp1", "file": "/snapshot.db"}
+                self.assertIn(f"networking.{key} is {value}, but the cluster in these data has", self.cp1.apply(status=None))
+            self.assertFalse((self.cp1.root / MEMBER).exists())
         self.recover_at("192.0.2.31", id=2, file="/snapshot.db")
 
     def test_3_lost_record_and_separate_log(self):

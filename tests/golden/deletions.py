@@ -34,7 +34,6 @@ FOLLOWED = {
     "remove its member first": "test_etcd.test_2_one_is_lost",
     "wait for its promotion, or remove it": "test_etcd.test_2_learner_loses_its_data",
     "add 'force: true' there if the CA has been replaced": "test_etcd.test_2_back_to_a_file",
-    "switch that machine off and delete its Node": "test_etcd.test_4_another_name_and_down_to_one",
     "To rename one of several control planes": "test_leave.test_4_down_to_the_last",
     "To remove the control plane, boot it once with 'leave": "test_leave.test_4_down_to_the_last",
 }

@@ -247,7 +247,7 @@ def case_never_overwrites_ca(folder):
         os.rename(f"{folder}/out/pki/{part}", f"{folder}/kept")
         before = tree(folder)
         status, _, err = render(folder, "--renew")
-        assert status == 1 and "never made anew" in err, f"{part}: {status} {err}"
+        assert status == 1 and f"'pki/{part}' is missing" in err, f"{part}: {status} {err}"
         assert tree(folder) == before, part
         os.rename(f"{folder}/kept", f"{folder}/out/pki/{part}")
     good(folder, out="other")

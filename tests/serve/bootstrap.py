@@ -123,6 +123,14 @@ def case_first_machine_without_the_agent():
     assert served()[1] == {**before, "action": "join"}
 
 
+def case_another_address_of_an_existing_cluster():
+    for number in (11, 12):
+        write(Machine("cp", 11, role="control-plane", advertiseAddress=f"192.0.2.{number}"))
+        said = promenade("serve", "--write", DOCUMENT)
+        assert ("its API was not at https://192.0.2.12:6443" in said) == (number == 12), said
+        RECORD.touch()
+
+
 def case_starting_over():
     """The advice of the record itself."""
     write(*pair())

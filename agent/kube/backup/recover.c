@@ -18,6 +18,7 @@
 #include "kube/assets/manifests.h"
 #include "kube/backup/backup.h"
 #include "kube/backup/encryption.h"
+#include "kube/backup/networks.h"
 #include "kube/backup/space.h"
 #include "kube/backup/wal.h"
 #include "kube/control/bootstrap_record.h"
@@ -276,9 +277,10 @@ static int make_data(const struct control_plane *node, struct err *err)
 	struct scratch scratch CLEANUP(scratch_done) = {
 		.env = env, .role = config->role, .facts = config->facts};
 	const struct work work = work_of(env);
+	const bool has_pod = etcd_pod_read(env, &pod, NULL) == 0;
 	int fd CLEANUP(fd_close) = -1;
 
-	if (etcd_pod_read(env, &pod, NULL) != 0)
+	if (!has_pod)
 		TRY(manifest_make(&node->params, COMPONENT_ETCD, &pod, err));
 	scratch.image = json_text_at(manifest_container(pod), "image");
 	scratch.peer_url = etcd_pod_flag(pod, "initial-advertise-peer-urls");
@@ -290,6 +292,8 @@ static int make_data(const struct control_plane *node, struct err *err)
 	TRY(restore(config, &scratch, err));
 	TRY(scratch_start(&scratch, work.data, false, err));
 	TRY(check_cluster(&scratch, err));
+	if (!has_pod && !config->role->cluster.recover.force)
+		TRY(networks_check(&scratch, &node->params, err));
 	TRY(mark_data(&scratch, err));
 	TRY(scratch_stop(&scratch, err));
 	TRY(note_id(config, below(work.data, "/member" ID_FILE).text, err));

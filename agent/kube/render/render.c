@@ -25,6 +25,8 @@ void render_files_done(struct render_files *files)
 /* Reads the files of OUT/pki; *ret_found is how many there are. */
 static int read_authorities(struct render *render, size_t *ret_found)
 {
+	const char *missing = NULL;
+
 	*ret_found = 0;
 	for (size_t i = 0; i < AUTHORITIES_PARTS; i++) {
 		const struct authorities_part *part = &authorities_parts[i];
@@ -33,6 +35,9 @@ static int read_authorities(struct render *render, size_t *ret_found)
 
 		(void)snprintf(path, sizeof(path), "pki/%s", part->path);
 		TRY(render_read(render, path, &pem));
+		/* The public key of service accounts can be derived from the private one. */
+		if (!pem.len && !missing && !str_has_suffix(path, ".pub"))
+			missing = part->path;
 		if (!pem.len)
 			continue;
 		if (authorities_part_take(&render->authorities, part, pem.bytes, pem.len,
@@ -40,7 +45,11 @@ static int read_authorities(struct render *render, size_t *ret_found)
 			return err_wrap(render->err, "read '%s'", path);
 		++*ret_found;
 	}
-	return 0;
+	return *ret_found && missing
+		       ? err_set(render->err, E_FORMAT,
+				 "'pki/%s' is missing or empty, and the CAs in 'pki' are used and never made anew: put the file back from your backup, or from /etc/kubernetes/pki of a control plane",
+				 missing)
+		       : 0;
 }
 
 static int create_authorities(struct render *render)
