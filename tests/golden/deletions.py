@@ -52,6 +52,7 @@ HARMLESS = {
         "remove that flag from etcd's static pod"),
     "the object holds no data": (
         "a FIFO, a socket or a device", "mounts an empty %s over", "remove its line by 'kubectl -n kube-system edit"),
+    "it only skips a comparison; a recovery keeps the data that it replaces": ("if you have changed the network by hand",),
     "the file that is accepted brings its own digest": ("remove its line there to accept it",),
     "wipefs saves the signature that it erases, and erases nothing else": ("`wipefs -a --backup -f -t",),
 }
