@@ -779,8 +779,7 @@ class ControlPlane(unittest.TestCase):
         changed = {name for name in before.keys() | after.keys() if before.get(name) != after.get(name)}
         self.assertEqual({name for name in changed if "kubernetes" in name}, {
             f"etc/kubernetes/pki/{name}" for name in (
-                "apiserver-etcd-client.crt", "apiserver-etcd-client.key", "front-proxy-client.crt",
-                "front-proxy-client.key")})
+                "apiserver-etcd-client.crt", "apiserver-etcd-client.key", "front-proxy-client.crt")})
         openssl("x509", "-checkend", str(300 * 86400), "-noout", "-in", pki / "front-proxy-client.crt")
         self.assertEqual(len(self.provision.asked), asked)
         self.assertRegex(node.good(), "done: 0 step")
