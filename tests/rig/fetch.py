@@ -52,6 +52,14 @@ def kube():
     return load("tests/cluster", "lab").binaries()
 
 
+def images(*more):
+    """The cluster's container images, and the Debian trees in them, from which other versions are made."""
+    programs, module = kube(), load("tests/cluster/images", "images")
+    for tree in {image.tree for image in module.IMAGES.values() if image.tree} | {(name,) for name in more}:
+        module.debian_tree(tree)
+    return module.make(programs, compress="none")
+
+
 def network_root():
     """Only root can use these two; the suites say so to other users."""
     return os.geteuid() != 0 or load("tests/net", "pin").prepare_root()
@@ -61,7 +69,7 @@ def cloud_root(*suite):
     return os.geteuid() != 0 or subprocess.run([TOP / "tests/cloud/tree.sh", *suite], check=True)
 
 
-FETCHERS = {one.__name__: one for one in (packages, loaders, artifacts, guests, kube, network_root, cloud_root)}
+FETCHERS = {one.__name__: one for one in (packages, loaders, artifacts, guests, kube, images, network_root, cloud_root)}
 
 if __name__ == "__main__":
     if len(sys.argv) < 2 or sys.argv[1] not in FETCHERS:
