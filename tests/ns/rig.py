@@ -634,8 +634,16 @@ class _Mounted:
         self.image, self.place = image, place
 
     def __enter__(self):
-        run("mount", "-o", "loop", self.image, self.place)
-        return self.place
+        # The kernel releases a machine's mounts some time after its last process has ended.
+        deadline = time.monotonic() + 20
+        while True:
+            try:
+                run("mount", "-o", "loop", self.image, self.place)
+                return self.place
+            except RuntimeError as error:
+                if "busy" not in str(error) or time.monotonic() > deadline:
+                    raise
+                time.sleep(0.1)
 
     def __exit__(self, *_):
         run("umount", self.place)

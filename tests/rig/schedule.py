@@ -51,7 +51,7 @@ def with_inputs(suites, inputs):
 
 
 class Scheduler:
-    """Starts the inputs first and then the longest suites, and fills idle cores with shorter ones."""
+    """Prepares all inputs, then starts the longest suites and fills idle cores with shorter ones."""
 
     def __init__(self, inputs, suites, cores=None):
         self.inputs = {job.name: job for job in inputs}
@@ -74,6 +74,9 @@ class Scheduler:
     def start_ready(self):
         """Starts what fits, and yields the jobs that can never start."""
         for job in list(self.waiting):
+            is_input = job is self.inputs.get(job.name)
+            if not is_input and any(one.status is None and not one.problem for one in self.inputs.values()):
+                return
             inputs = [self.inputs[name] for name in job.inputs]
             broken = [one.name for one in inputs if one.problem or one.status]
             used = sum(other.cores for other, _, _ in self.running)

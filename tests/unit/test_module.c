@@ -269,11 +269,11 @@ static void test_uevent_of_a_disk(void **state)
 	assert_false(uevent_is_disk(net, sizeof(net)));
 }
 
-/* The real socket: the loopback device is announced again when its uevent file is asked.
- */
+/* The real socket: the null device is announced again, in every network namespace, when
+ * its uevent file is asked. */
 static void test_uevent_socket(void **state)
 {
-	static const char trigger[] = "/sys/class/net/lo/uevent";
+	static const char trigger[] = "/sys/class/mem/null/uevent";
 	struct strlist loaded = STRLIST_INIT, failed = STRLIST_INIT;
 	struct module_loader *loader = NULL;
 	struct err err = ERR_INIT;

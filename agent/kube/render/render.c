@@ -47,7 +47,7 @@ static int read_authorities(struct render *render, size_t *ret_found)
 	}
 	return *ret_found && missing
 		       ? err_set(render->err, E_FORMAT,
-				 "'pki/%s' is missing or empty, and the CAs in 'pki' are used and never made anew: put the file back from your backup, or from /etc/kubernetes/pki of a control plane",
+				 "'pki/%s' is missing, and the CAs in 'pki' are used and never made anew: put the file back from your backup, or from /etc/kubernetes/pki of a control plane",
 				 missing)
 		       : 0;
 }
