@@ -63,6 +63,10 @@ kind: ClusterConfiguration
 kubernetesVersion: "{version}"
 certificatesDir: "{pki}"
 encryptionAlgorithm: ECDSA-P256
+---
+apiVersion: kubeadm.k8s.io/v1beta4
+kind: InitConfiguration
+localAPIEndpoint: {{advertiseAddress: 192.0.2.10}}
 """
 EXTRA = """apiVersion: example.com/v1
 kind: Rack
