@@ -19,7 +19,7 @@ test-join: need-qemu need-cluster initramfs ## netboot a VM that joins a control
 	$(Q)$(PYTHON) qemu/join.py --quiet
 test-cloud: need-qemu need-cluster agent initramfs ## boot cloud images that become nodes by user-data: CLOUD="server disk join"
 	$(Q)$(PYTHON) qemu/cloud.py --quiet $(CLOUD)
-demo-cluster: need-qemu need-cluster initramfs ## netboot two VMs with blank disks that become a cluster, shown live (half an hour)
+demo-cluster: need-qemu need-cluster initramfs ## netboot two VMs with blank disks that become a cluster, shown live (40 minutes)
 	$(Q)$(PYTHON) qemu/cluster.py
 need-qemu:
 	@agent/deps/need.sh build qemu

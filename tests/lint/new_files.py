@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: MIT
 """The linters for files that commit fe7e4aa does not have. A file that was only moved is not new."""
-import functools
 import os
 import subprocess
 
-BASE = "fe7e4aa"
 # Checks that find faults, not matters of taste.
 TIDY = ["bugprone-" + name for name in (
     "branch-clone", "infinite-loop", "misplaced-widening-cast", "not-null-terminated-result", "sizeof-expression",
@@ -15,18 +13,14 @@ TIDY = ["bugprone-" + name for name in (
 RUFF = ["--isolated", "--no-cache", "--target-version=py311", "--select=E4,E7,E9,W,F,B"]
 
 
-def git(*words):
-    return subprocess.run(["git", *words], check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
-
-
-@functools.cache
-def new_files():
-    added = git("diff", "--name-only", "--diff-filter=A", "--find-renames", "-l0", BASE)
-    return sorted(path for path in added + git("ls-files", "--others", "--exclude-standard") if os.path.exists(path))
-
-
 def ending(suffix):
-    return [path for path in new_files() if path.endswith(suffix)]
+    """The new files of one language. The list of old ones spares a shallow clone the history."""
+    with open("tests/lint/old-files", encoding="utf-8") as table:
+        rows = [line.split() for line in table if not line.startswith("#")]
+    old = {f"{folder}/{name}" for folder, *names in rows for name in names}
+    paths = subprocess.run(["git", "ls-files", "--cached", "--others", "--exclude-standard", f"*{suffix}"], check=True,
+                           stdout=subprocess.PIPE, text=True).stdout.splitlines()
+    return sorted(path for path in paths if path not in old and os.path.exists(path))
 
 
 def tool(name):
