@@ -19,9 +19,10 @@ import subprocess
 import sys
 import tarfile
 import tempfile
-import time
 import threading
+import time
 import unittest
+import unittest.mock
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 DEPS = os.path.join(TOP, "agent/deps")
@@ -82,10 +83,15 @@ class Pins(Case):
         server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), handler))
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         self.addCleanup(server.shutdown)
-        os.environ["DEBIAN_SNAPSHOT"] = f"http://127.0.0.1:{server.server_port}"
+        self.snapshot = f"http://127.0.0.1:{server.server_port}"
+        self.enterContext(unittest.mock.patch.dict(os.environ, APT_CONFIG=self.path("apt.conf"), DEBIAN_SNAPSHOT=""))
+        self.configure_apt(f"{self.snapshot}/archive/debian/@SNAPSHOTID@/")
         self.index = ""
         pins = self.publish("1.0-1")
         write(self.path("pins"), "# SUITE forky\n\n# Why it is here.\n# SUITE trixie\n" + pins)
+
+    def configure_apt(self, uri):
+        write(self.path("apt.conf"), f'Dir::Etc::Parts "/dev/null"; Acquire::Snapshots::URI::Origin::Debian "{uri}";\n')
 
     def publish(self, version, served=True, patch=PATCH.format("upstream", "debian")):
         """Puts a version on top of the index; returns its pin lines."""
@@ -158,6 +164,15 @@ class Pins(Case):
         self.retire()
         self.assertEqual(self.source("fetch"), (0, ""))
         self.assertEqual(self.source("extract", self.path("tree")), (0, ""))
+
+    def test_the_snapshot_service_can_be_named_where_apt_has_none(self):
+        self.retire()
+        self.configure_apt("no")
+        status, said = self.source("fetch")
+        self.assertEqual(status, 1)
+        self.assertIn("set DEBIAN_SNAPSHOT", said)
+        os.environ["DEBIAN_SNAPSHOT"] = self.snapshot + "/"
+        self.assertEqual(self.source("fetch"), (0, ""))
 
     def test_other_bytes_from_the_snapshot_service_are_refused(self):
         write(self.retire()[0], "other bytes")
