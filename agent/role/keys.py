@@ -552,8 +552,8 @@ ROLE = [
     Key("cluster.recover.sha256", SHA256, "sha256", "The digest of that snapshot."),
     Key("cluster.recover.file", PATH, "file", "A snapshot on the machine `on`, or a copy of etcd's folder *member* there."),
     Key("cluster.recover.force", BOOL, "force", """
-        Takes data also where they are of a cluster with another CA than that of `caCertHashes`, or, on a new
-        disk, with other networks than the role's."""),
+        Skips two checks of the restored data: that their CA matches `caCertHashes`, and, on a new disk, that
+        their networks match the role's."""),
     Key("cluster.selfHosted", BOOL, "self_hosted", """
         API server, controller manager and scheduler of a control plane run as DaemonSets, which `kubectl` changes. The
         static pods run from each start of kubelet until those serve, and whenever they do not. For Kubernetes 1.22 and later."""),
