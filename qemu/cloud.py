@@ -22,6 +22,7 @@ from asker import Asker, condition
 from instance import Instance, InstanceError
 from join import images, lab
 from scenario import Terminal, judge_events
+from testrig import tally
 from verdict import Point, table
 
 LIMIT_BYTES = 16384  # of user-data on EC2
@@ -341,7 +342,6 @@ def options_of(arguments):
 
 
 def main(arguments=None):
-    """Returns the exit status."""
     options = options_of(arguments)
     if options.list:
         for name, run in SCENARIOS.items():
@@ -362,10 +362,8 @@ def main(arguments=None):
             except InstanceError as error:
                 verdicts("the machine", [Point("the machine", str(error), "goes on", False)])
             print(f"{name}: {time.monotonic() - began:.0f} s", flush=True)
-    bad = [point for point in verdicts.points if not point.good]
-    print(f"{len(verdicts.points) - len(bad)} passed, {len(bad)} failed, 0 skipped")
-    return 1 if bad else 0
+    tally.finish(point.good for point in verdicts.points)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -27,6 +27,7 @@ from asker import Asker, condition, ready_words
 from network import Forward, Network
 from scenario import Terminal
 from sealing import Sealing
+from testrig import tally
 from verdict import Facts, Point, table
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -384,7 +385,6 @@ def watch(cluster, options, terminal):
 
 
 def main(arguments=None):
-    """Returns the exit status."""
     options = options_of(arguments)
     terminal = Terminal(options.quiet)
     began = time.monotonic()
@@ -406,11 +406,9 @@ def main(arguments=None):
     print(said)
     print("\n".join(asker.diary()))
     print(table(points))
-    bad = [point for point in points if not point.good]
-    print(f"{'FAIL' if bad else 'PASS'} cluster ({time.monotonic() - began:.0f} s)")
-    print(f"{len(points) - len(bad)} passed, {len(bad)} failed, 0 skipped")
-    return 1 if bad else 0
+    print(f"{'PASS' if all(point.good for point in points) else 'FAIL'} cluster ({time.monotonic() - began:.0f} s)")
+    tally.finish(point.good for point in points)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -11,7 +11,6 @@ import re
 import shutil
 import struct
 import subprocess
-import sys
 import time
 
 import machine
@@ -19,6 +18,7 @@ import rig
 import scenario
 import served
 import servers
+from testrig import tally
 from verdict import Facts, Point, table
 
 VARIANT = "cloud=trixie"
@@ -219,7 +219,6 @@ def run(boot, server, options):
 
 
 def main():
-    """Returns the exit status."""
     known = [boot.name for boot in BOOTS]
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("names", nargs="*", metavar="NAME", default=known, help=", ".join(known) + " (all)")
@@ -232,7 +231,6 @@ def main():
         parser.error(f"NAME is one of: {', '.join(known)}")
     chosen = [boot for boot in BOOTS if boot.name in options.names or
               (boot.kind == "first" and any(name.startswith(boot.firmware) for name in options.names))]
-    passed = 0
     with served.Served(options.top, options.initramfs) as site:
         site.set_arguments("rig.stay")
         for boot in chosen:
@@ -240,17 +238,16 @@ def main():
             if boot.kind == "first":
                 server = Server(site, boot.firmware)
             elif not server.identity:
-                print(f"FAIL {boot.name}: the first boot has not come up")
+                tally.add(boot.name, "the first boot has not come up")
                 continue
             started = time.monotonic()
             points = list(run(boot, server, options))
             good = all(point.good for point in points)
-            passed += good
+            tally.count(good, not good)
             print(f"{table(points)}\n{'PASS' if good else 'FAIL'} {boot.name} "
                   f"({time.monotonic() - started:.0f} s; {server.folder}/{boot.kind}.log)", flush=True)
-    print(f"{passed} passed, {len(chosen) - passed} failed, 0 skipped")
-    return 0 if passed == len(chosen) else 1
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -20,6 +20,7 @@ import machine
 import rig
 from asker import Asker, condition, ready_words
 from scenario import Terminal
+from testrig import tally
 from verdict import Facts, Point, table
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -178,11 +179,9 @@ def main(arguments=None):
             print(table(points))
             print(cluster.kubectl("get", "nodes,pods", "-o", "wide", "--all-namespaces"))
     print("\n".join(asker.diary()))
-    bad = [point for point in points if not point.good]
-    print(f"{'FAIL' if bad else 'PASS'} join ({time.monotonic() - began:.0f} s)")
-    print(f"{len(points) - len(bad)} passed, {len(bad)} failed, 0 skipped")
-    return 1 if bad else 0
+    print(f"{'PASS' if all(point.good for point in points) else 'FAIL'} join ({time.monotonic() - began:.0f} s)")
+    tally.finish(point.good for point in points)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -23,6 +23,7 @@ import served
 import stacks
 from machine import DEFAULT_MAC, DEFAULT_UUID
 from sealing import Sealing
+from testrig import tally
 from tpm import Tpm
 from verdict import Facts, Point, table
 
@@ -391,13 +392,12 @@ def options_of(arguments):
 
 
 def main(arguments=None):
-    """Runs scenarios; returns the exit status."""
+    """Runs scenarios."""
     options = options_of(arguments)
     if options.list:
         for scenario in SCENARIOS:
             print(f"{scenario.name:24} {scenario.what}")
         return 0
-    failed = []
     names = list(options.names)
     if options.rest:
         names += [scenario.name for scenario in SCENARIOS if scenario.name not in DEFAULT]
@@ -411,11 +411,9 @@ def main(arguments=None):
         good = all(point.good for point in points)
         print(f"{'PASS' if good else 'FAIL'} {scenario.name} "
               f"({time.monotonic() - started:.0f} s; {site.top}/{scenario.name}/console.log)", flush=True)
-        if not good:
-            failed.append(scenario.name)
-    print(f"{len(chosen) - len(failed)} passed, {len(failed)} failed, 0 skipped")
-    return 1 if failed else 0
+        tally.count(good, not good)
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -20,6 +20,7 @@ import accel
 import artifacts
 import machine
 import rig
+from testrig import tally
 from verdict import Point, table
 
 import image  # noqa: E402 (rig.py puts the builder's folder in the path)
@@ -366,7 +367,7 @@ def judge(scenario, outcome, answers):
 
 
 def main(arguments):
-    """Boots; returns the exit status."""
+    """Boots."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--top", default=os.path.join(rig.REPOSITORY, "build", "qemu-nic"))
     parser.add_argument("--limit", type=int, default=300, help="seconds a machine (300)")
@@ -384,23 +385,20 @@ def main(arguments):
     if os.path.exists(kept):
         os.remove(kept)
     site = Site(options.top)
-    good = total = skipped = 0
+    results = []
     for scenario in SCENARIOS:
         if options.names and scenario.name not in options.names:
             continue
         if scenario.needs and not has_device(scenario.needs):
-            print(f"\n{scenario.name}: skipped, this QEMU has no {scenario.needs}", flush=True)
-            skipped += len(scenario.points) + 1
+            tally.skip(scenario.name, f"this QEMU has no {scenario.needs}", len(scenario.points) + 1)
             continue
         outcome, answers = site.boot(scenario, options.limit)
         points = judge(scenario, outcome, answers)
-        total += len(points)
-        good += sum(point.good for point in points)
+        results += [point.good for point in points]
         print(f"\n{scenario.name}: {scenario.what}, {outcome.seconds:.0f} s\n{table(points)}",
               flush=True)
-    print(f"{good} passed, {total - good} failed, {skipped} skipped")
-    return 0 if good == total else 1
+    tally.finish(results)
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    main(sys.argv[1:])

@@ -16,7 +16,6 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import time
 
 import artifacts
@@ -26,6 +25,7 @@ from asker import condition
 from cluster import ADDRESS, COARSE_TIMERS, JOURNAL, pod
 from scenario import Terminal
 from sealing import AGENT
+from testrig import tally
 from verdict import Point, table
 
 import fleet  # of tests/cluster, where cluster has found them
@@ -233,7 +233,6 @@ class Recovery(ControlPlane):
 
 
 def main():
-    """Returns the exit status."""
     kinds = {"worker": Worker, "control-plane": ControlPlane, "recovery": Recovery}
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("kind", choices=kinds)
@@ -252,10 +251,8 @@ def main():
                 if not point.good:
                     break
     print(table(points))
-    failed = sum(not point.good for point in points)
-    print(f"{len(points) - failed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+    tally.finish(point.good for point in points)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

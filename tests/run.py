@@ -14,9 +14,8 @@ import signal
 import subprocess
 import sys
 
-from rig import schedule
+from rig import schedule, tally
 
-LINE = re.compile(r"^(?:\w+: )?(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$")
 FAILED = re.compile(r"^(?:FAIL|FAILED(?! \()|ERROR|NO|not ok)\b|\[  FAILED  \]|: error: ")
 TAIL, NAMED = 60, 8
 TIERS = {"quick": "suites", "ci": "suites-ci", "cluster": "suites-cluster", "long": "suites-long"}
@@ -28,8 +27,7 @@ def lines_of(job):
 
 def judge(job, skips):
     """[passed, failed, skipped] of a suite, and a remark. skips: how many it may have, or None for any number."""
-    found = [match for line in lines_of(job) if (match := LINE.match(line.strip()))]
-    counts = [int(number or 0) for number in found[-1].groups()] if found else [0, 0, 0]
+    counts = tally.parse("\n".join(lines_of(job))) or [0, 0, 0]
     if job.problem:
         remark = job.problem
     elif not sum(counts):

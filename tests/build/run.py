@@ -24,6 +24,8 @@ import time
 import unittest
 import unittest.mock
 
+from testrig import tally
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 DEPS = os.path.join(TOP, "agent/deps")
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "promenade/deps")
@@ -413,15 +415,8 @@ class Libraries(Case):
 
 
 def main():
-    loader = unittest.defaultTestLoader
-    long = "--libraries" in sys.argv
-    tests = unittest.TestSuite(loader.loadTestsFromTestCase(case) for case in (
-        [Libraries] if long else [Pins, Keys, Cache, Gates, Agent]))
-    result = unittest.TextTestRunner(stream=sys.stdout, verbosity=2).run(tests)
-    failed = len(result.failures) + len(result.errors)
-    skipped = len(result.skipped)
-    print(f"{max(result.testsRun - failed - skipped, 0)} passed, {failed} failed, {skipped} skipped")
-    sys.exit(1 if failed or not result.testsRun else 0)
+    tally.unittests(*([Libraries] if "--libraries" in sys.argv else [Pins, Keys, Cache, Gates, Agent]))
+    tally.finish()
 
 
 if __name__ == "__main__":

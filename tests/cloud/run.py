@@ -4,8 +4,9 @@
 root, and are skipped with the reason where there is none. usage: run.py [TEST-NAME...]"""
 import concurrent.futures
 import sys
-import time
 import unittest
+
+from testrig import tally
 
 sys.dont_write_bytecode = True
 import rig  # noqa: E402
@@ -14,22 +15,14 @@ import test_get_agent  # noqa: E402
 import test_user_data  # noqa: E402
 
 
-def tests_of(*classes):
-    """Those that the command line asks for."""
-    found = [test for each in classes for test in unittest.defaultTestLoader.loadTestsFromTestCase(each)]
-    return [test for test in found if not sys.argv[1:] or any(word in test.id() for word in sys.argv[1:])]
-
-
 def run(test):
-    """"passed", "failed" or "skipped", said at once."""
-    result, started = unittest.TestResult(), time.monotonic()
-    test.run(result)
-    texts = [text for _, text in result.failures + result.errors]
-    state = "failed" if texts else "skipped" if result.skipped else "passed"
-    why = "".join(reason for _, reason in result.skipped)
-    print(f"{'FAIL' if texts else 'skip' if why else 'ok  '} {test.id()} {time.monotonic() - started:.0f} s {why}\n{''.join(texts)}",
-          end="", flush=True)
-    return state
+    """These tests have no class fixtures, so each can run in any thread."""
+    def once():
+        result = test.run(unittest.TestResult())
+        assert result.wasSuccessful(), "".join(text for _, text in result.failures + result.errors)
+        for _, reason in result.skipped:
+            raise unittest.SkipTest(reason)
+    tally.call(test.id(), once)
 
 
 def main():
@@ -37,12 +30,11 @@ def main():
     if why_not:
         for each in (test_user_data.Schema, test_boots.Boots):
             each.setUp = lambda test: test.skipTest(why_not)
-    states = [run(test) for test in tests_of(test_get_agent.GetAgent)]
+    for test in tally.load(test_get_agent.GetAgent, words=sys.argv[1:]):
+        run(test)
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
-        states += pool.map(run, tests_of(test_boots.Boots, test_user_data.UserData, test_user_data.Schema))
-    print(", ".join(f"{states.count(state)} {state}" for state in ("passed", "failed", "skipped")))
-    sys.stdout.flush()
-    sys.exit(1 if "failed" in states or not states else 0)
+        list(pool.map(run, tally.load(test_boots.Boots, test_user_data.UserData, test_user_data.Schema, words=sys.argv[1:])))
+    tally.finish()
 
 
 if __name__ == "__main__":

@@ -427,8 +427,7 @@ def main():
     global SITE
     with tempfile.TemporaryDirectory() as folder:
         SITE = cases.Site(os.path.join(folder, "site"))
-        status_of_run = cases.run_all(sys.argv[1:])
-    os._exit(status_of_run)  # servers that still sleep are not waited for
+        cases.run_all(sys.argv[1:])
 
 
 if __name__ == "__main__":

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: MIT
 """What the suites of this folder share: cases as functions, certificates, the tool under test, and a
 token that must show nowhere."""
-import concurrent.futures
 import json
 import os
 import re
 import subprocess
 import sys
-import time
+
+from testrig import tally
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(TOP, "tests/http"))
@@ -93,23 +93,7 @@ class Site:
         return where
 
 
-def run_case(function):
-    start = time.monotonic()
-    try:
-        function()
-        return "passed", f"{time.monotonic() - start:.0f} s"
-    except Exception as why:  # a broken case is a failed one, and the others go on
-        return "failed", f"{type(why).__name__}: {why}"
-
-
 def run_all(wanted, threads=4):
-    """Runs the cases and ends the process."""
-    counts = {"passed": 0, "failed": 0, "skipped": 0}
-    cases = [c for c in CASES if not wanted or c.__name__ in wanted]
-    with concurrent.futures.ThreadPoolExecutor(threads) as pool:
-        for function, (result, why) in zip(cases, pool.map(run_case, cases)):
-            counts[result] += 1
-            print(f"{'ok  ' if result == 'passed' else 'FAIL'} {function.__name__} {why}", flush=True)
-    print(", ".join(f"{number} {word}" for word, number in counts.items()))
-    sys.stdout.flush()
-    return 1 if counts["failed"] else 0
+    """Runs the cases and exits."""
+    tally.call_all(CASES, wanted, threads)
+    tally.finish()

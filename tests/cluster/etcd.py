@@ -265,12 +265,11 @@ def main():
         if not binaries():
             cases.CASES.append(no_etcd)
         try:
-            status = cases.run_all(sys.argv[1:], 3)
+            cases.run_all(sys.argv[1:], 3)
         finally:
             for process in list(PROCESSES):  # of cases that failed
                 process.kill()
                 process.wait()
-    os._exit(status)
 
 
 def no_etcd():

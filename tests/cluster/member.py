@@ -226,10 +226,8 @@ def main():
     global SITE
     with tempfile.TemporaryDirectory() as folder:
         SITE = Site(pathlib.Path(folder))
-        status = cases.run_all(sys.argv[1:])
-        SITE.provision.close()
-    return status
+        cases.run_all(sys.argv[1:])
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -16,6 +16,7 @@ import unittest
 
 import lab
 from aging import DAY, SIGNERS, Certificates
+from testrig import tally
 from worker import TOP, openssl
 
 AGENT = TOP / "build/host/promenade-boot"  # its clock can be set: tests/fake/boot_seams.c
@@ -297,11 +298,9 @@ def main():
     subprocess.run(["sh", "-ec", ("ip link set lo up; mount -t tmpfs none /run; mount -t tmpfs none /sys/class;"
                                   "mkdir -p /sys/class/dmi/id /sys/class/net; echo A1 >/sys/class/dmi/id/product_serial")],
                    check=True)
-    result = unittest.main(exit=False, verbosity=2).result
-    failed = len(result.failures) + len(result.errors)
-    print(f"{result.testsRun - failed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+    tally.unittests(sys.modules[__name__], words=sys.argv[1:])
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

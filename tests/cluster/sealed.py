@@ -11,7 +11,6 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -20,6 +19,7 @@ import tty
 import cases
 import member
 from cases import case, expect, need
+from testrig import tally
 from worker import AGENT
 
 cases.CASES.clear()  # those of member.py
@@ -453,16 +453,10 @@ def token_and_certificate_key():
 
 
 def main():
-    if os.geteuid() != 0:
-        print(f"sealed: needs root\n0 passed, 0 failed, {len(cases.CASES)} skipped")
-        return 0
+    tally.require(os.geteuid() == 0, "needs root", len(cases.CASES))
     member.ROLE = member.ROLE.replace("installAgent: false, ", "")
-    with tempfile.TemporaryDirectory() as folder:
-        member.SITE = member.Site(pathlib.Path(folder))
-        status = cases.run_all(sys.argv[1:])
-        member.SITE.provision.close()
-    return status
+    member.main()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -12,6 +12,8 @@ import shutil
 import sys
 import tempfile
 
+from testrig import tally
+
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "ns"))
 import rig  # noqa: E402
 
@@ -89,7 +91,6 @@ def main():
     rig.enter("folder")
     index, of = (int(n) for n in (sys.argv[1] if len(sys.argv) > 1 else "0/1").split("/"))
     memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
-    passed = failed = 0
     with tempfile.TemporaryDirectory(prefix="fault-boot.", dir=memory) as folder:
         os.chmod(folder, 0o755)
         bench = Bench(folder)
@@ -107,14 +108,10 @@ def main():
                 assert bench.boot("worker").verdict
                 bench.keep()
                 prepared = True
-            problems = bench.judge(who, expected, fault)
-            passed, failed = passed + (not problems), failed + bool(problems)
-            for problem in problems:
-                print(f"{name}: {problem}", flush=True)
+            tally.add(name, bench.judge(who, expected, fault))
         bench.machine.done()
         bench.servers.stop()
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    sys.exit(1 if failed else 0)
+    tally.finish()
 
 
 if __name__ == "__main__":

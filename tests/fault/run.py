@@ -23,6 +23,8 @@ import tarfile
 import tempfile
 import threading
 
+from testrig import tally
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 AGENT = os.environ.get("FAULT_AGENT", os.path.join(TOP, "build/host/promenade-fault"))
 
@@ -240,23 +242,19 @@ def take_back(bench):
 
 
 def boots(count):
-    """(passed, failed) of each share of boot.py; they run beside each other."""
+    """The shares of boot.py run beside each other."""
     program = os.path.join(TOP, "tests/fault/boot.py")
     shares = [subprocess.Popen([sys.executable, program, f"{i}/{count}"], stdin=subprocess.DEVNULL,
                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
               for i in range(count)]
     for share in shares:
-        text = share.communicate()[0].decode(errors="replace")
-        print(text, flush=True)
-        found = re.search(r"^(\d+) passed, (\d+) failed, 0 skipped\n\Z", text, re.M)
-        yield tuple(int(n) for n in found.groups()) if found else (0, 1)
+        tally.merge("whole boots", share.communicate()[0].decode(errors="replace"))
 
 
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--every", type=int, default=1)
     every = parser.parse_args().every
-    passed = failed = 0
     # Memory: thousands of fsyncs of a disk that others write to would only cost time.
     memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
     with tempfile.TemporaryDirectory(prefix="fault.", dir=memory) as scratch:
@@ -265,9 +263,8 @@ def main():
         log = os.path.join(scratch, "effects")
         status, text = bench.apply(target, FAULT_LOG=log)
         if status != 0:
-            print(text)
-            print("the undisturbed run fails\n0 passed, 1 failed, 0 skipped")
-            sys.exit(1)
+            tally.add("the undisturbed run", f"exit status {status}: {text}")
+            tally.finish()
         expected = tree_of(target)
         with open(log, encoding="utf-8") as names:
             effects = names.read().split()
@@ -275,10 +272,7 @@ def main():
             lines = 2 * len(journal.readlines())
         again, text = bench.apply(target, FAULT_LOG=log + ".again")
         print(f"{len(effects)} effects: {dict(collections.Counter(effects).most_common(8))}")
-        for problem in take_back(bench):
-            print(problem)
-            failed += 1
-        passed += not failed
+        tally.add("take-back", take_back(bench))
         jobs = [("second-run", None)]
         jobs += [(f"fail-{n}-{effects[n - 1]}", {"FAULT_FAIL_AT": n})
                  for n in range(1, len(effects) + 1, every)]
@@ -293,13 +287,9 @@ def main():
                         f"the second run changed something or failed ({again}): {text[-500:]}"]
                 return name, judge(bench, name, expected, fault)
             for name, problems in pool.map(work, jobs):
-                passed, failed = passed + (not problems), failed + bool(problems)
-                for problem in problems:
-                    print(f"{name}: {problem}", flush=True)
-    for good, bad in boots(2):
-        passed, failed = passed + good, failed + bad
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    sys.exit(1 if failed else 0)
+                tally.add(name, problems)
+    boots(2)
+    tally.finish()
 
 
 if __name__ == "__main__":

@@ -16,6 +16,8 @@ import subprocess
 import sys
 import tempfile
 
+from testrig import tally
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.dirname(os.path.dirname(HERE))
 OUT = os.path.join(TOP, "build", "fuzz")
@@ -77,22 +79,18 @@ def fuzz(name):
 def main():
     sources = sorted(glob.glob(os.path.join(HERE, "fuzz_*.c")))
     chosen = sys.argv[1:] or [os.path.basename(s)[len("fuzz_"):-len(".c")] for s in sources]
-    if not shutil.which("clang"):
-        print(f"skipped: needs clang with libFuzzer\n0 passed, 0 failed, {len(chosen)} skipped")
-        return 0
+    tally.require(shutil.which("clang"), "needs clang with libFuzzer", len(chosen))
     subprocess.run(["make", "-s", "--no-print-directory", f"-j{os.cpu_count()}",
                     *(f"build/fuzz/fuzz_{name}" for name in chosen)], cwd=TOP, check=True)
-    failed = 0
     with concurrent.futures.ThreadPoolExecutor(1 if SECONDS else os.cpu_count()) as pool:
         for name, good in zip(chosen, pool.map(fuzz, chosen)):
-            failed += not good
+            tally.count(good, not good)
             print(f"{'ok  ' if good else 'FAIL'} {name}", flush=True)
             if not good:
                 with open(os.path.join(OUT, name + ".log"), encoding="utf-8", errors="replace") as log:
                     print("".join("    | " + line for line in log.readlines()[-30:]))
-    print(f"{len(chosen) - failed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

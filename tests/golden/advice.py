@@ -12,6 +12,8 @@ import re
 import subprocess
 import sys
 
+from testrig import tally
+
 SHA256 = "0123456789abcdef" * 4
 ROLE = f"""apiVersion: promenade/v1
 kind: Role
@@ -277,7 +279,6 @@ def try_mistake(promenade, right, wrong):
 
 def main():
     promenade, words = sys.argv[1], sys.argv[2:]
-    passed = failed = 0
     for name, (right, wrong) in {**MISTAKES, **GOOD}.items():
         if words and not any(word in name for word in words):
             continue
@@ -285,12 +286,9 @@ def main():
             problem = validate(promenade, ROLE.replace(right, wrong))
         else:
             problem = try_mistake(promenade, right, wrong)
-        passed, failed = passed + (not problem), failed + bool(problem)
-        if problem:
-            print(f"FAIL {name}: {problem}")
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+        tally.add(name, problem)
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -35,6 +35,8 @@ import subprocess
 import sys
 import tempfile
 
+from testrig import tally
+
 try:
     import jsonschema
 except ImportError as error:
@@ -236,30 +238,20 @@ def main(arguments):
     schema = json.loads((AGENT / "check.schema.json").read_text())
     jsonschema.Draft202012Validator.check_schema(schema)
     validator = jsonschema.Draft202012Validator(schema)
-    wrong = compare_codes(schema)
-    for line in wrong:
-        print(f"FAIL codes: {line}")
-    passed, failed = int(not wrong), int(bool(wrong))
+    tally.add("codes", compare_codes(schema))
     folders = sorted(path for path in CASES.iterdir()
                      if path.is_dir() and (update or (path / "expected.json").exists())
                      and (not words or any(word in path.name for word in words)))
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         complaints = pool.map(lambda folder: compare(promenade, folder, validator, update), folders)
         for folder, complaint in zip(folders, complaints):
-            if complaint:
-                print(f"FAIL {folder.name}: {complaint}")
-            failed += bool(complaint)
-            passed += not complaint
+            tally.add(folder.name, complaint)
         rows = [row for row in (CASES / "kernel-rules.txt").read_text().splitlines()
                 if row[:1] != "#" and (not words or any(word in row for word in words))]
         for row, complaint in zip(rows, pool.map(lambda row: compare_kernel(promenade, row), rows)):
-            if complaint:
-                print(f"FAIL {row}: {complaint}")
-            failed += bool(complaint)
-            passed += not complaint
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    return 1 if failed or not passed else 0
+            tally.add(row, complaint)
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    main(sys.argv[1:])

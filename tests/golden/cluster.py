@@ -17,6 +17,7 @@ import sys
 import tempfile
 
 import yaml
+from testrig import tally
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CASES = os.path.join(HERE, "cluster")
@@ -203,11 +204,8 @@ def main():
     cases["flannel"] = list(check_flannel(program))
     cases["differences"] = [f"no case meets: {table[row].strip()}" for row in sorted(set(table) - met)]
     for name, problems in cases.items():
-        for problem in problems:
-            print(f"FAIL {name}: {problem}")
-    failed = sum(1 for problems in cases.values() if problems)
-    print(f"{len(cases) - failed} passed, {failed} failed, 0 skipped")
-    sys.exit(1 if failed else 0)
+        tally.add(name, problems)
+    tally.finish()
 
 
 if __name__ == "__main__":

@@ -15,6 +15,8 @@ import shlex
 import subprocess
 import sys
 
+from testrig import tally
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 VALUED = ("--root", "--facts", "--out", "--ca", "--cluster", "--key", "--from", "--follow")
 CASES = os.path.join(TOP, "tests/golden/command")
@@ -62,9 +64,7 @@ def main():
     words = [word for word in sys.argv[1:] if word != "--accept"]
     agent = os.path.join(TOP, words[0] if words else "build/host/promenade")
     os.chdir(CASES)
-    problems = list(check_synopsis(agent))
-    print("\n".join(problems), end="\n" if problems else "")
-    passed, failed = int(not problems), int(bool(problems))
+    tally.add("synopsis", check_synopsis(agent))
     for path in sorted(glob.glob("*.txt")):
         with open(path, encoding="utf-8") as file:
             head, *cases = re.split(r"(?m)^(?=\$ )", file.read())
@@ -75,12 +75,11 @@ def main():
             cases = found
         for expected, said in zip(cases, found):
             good = expected.rstrip("\n") == said.rstrip("\n")
-            passed, failed = passed + good, failed + (not good)
+            tally.count(good, not good)
             if not good:
                 print("\n".join(difflib.unified_diff(expected.splitlines(), said.splitlines(),
                                                      path, "said now", lineterm="")))
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    sys.exit(1 if failed or not passed else 0)
+    tally.finish()
 
 
 if __name__ == "__main__":

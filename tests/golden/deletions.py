@@ -11,6 +11,8 @@ import pathlib
 import re
 import sys
 
+from testrig import tally
+
 TOP = pathlib.Path(__file__).resolve().parents[2]
 # A comment, a character, or adjacent strings with the macros between them.
 TOKEN = re.compile(
@@ -92,11 +94,11 @@ def main():
         module, name = test.split(".")
         if f"def {name}(" not in (TOP / f"tests/cluster/{module}.py").read_text():
             problems.append(f"there is no test {test}")
+    tally.count(passed)
     for problem in problems:
-        print(f"FAIL {problem}")
-    print(f"{passed} passed, {len(problems)} failed, 0 skipped")
-    return 1 if problems else 0
+        tally.add("messages", problem)
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

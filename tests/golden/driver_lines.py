@@ -14,6 +14,8 @@ import re
 import subprocess
 import sys
 
+from testrig import tally
+
 HERE = pathlib.Path(__file__).resolve().parent
 ETHERNET = "drivers/net/ethernet/broadcom/"
 SOURCES = {"tg3": ETHERNET + "tg3.c", "bnx2": ETHERNET + "bnx2.c", "bnx2x": ETHERNET + "bnx2x",
@@ -115,25 +117,18 @@ def main(words):
     folder = pathlib.Path(subprocess.run([HERE / "driver_source.sh", *suite], check=True, text=True,
                                          stdout=subprocess.PIPE).stdout.strip())
     harmless = read_harmless()
-    passed = failed = 0
     for driver in SOURCES:
         found = sorted(set(lines_of(driver, folder)))
         for (form, function, line), level in zip(found, judge(tool, driver, [line for _, _, line in found])):
             listed = form in harmless[driver]
             if show:
                 print(f"{level:5}{'*' if listed else ' '}{driver} {function}: {form}")
-            if listed != (level == "pass"):
-                print(f"FAIL {driver}, {function}(): '{form}': " + (
-                    f"driver_lines.txt lists it as harmless, but a pattern makes '{level}' of it" if listed else ADVICE))
-                failed += 1
-            else:
-                passed += 1
+            tally.add(f"{driver}, {function}(): '{form}'", listed != (level == "pass") and (
+                f"driver_lines.txt lists it as harmless, but a pattern makes '{level}' of it" if listed else ADVICE))
         if not found and driver != "bng_en":  # new in Linux 6.17
-            print(f"FAIL {driver}: no line found in {folder / SOURCES[driver]}")
-            failed += 1
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+            tally.add(driver, f"no line found in {folder / SOURCES[driver]}")
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    main(sys.argv[1:])

@@ -21,6 +21,7 @@ import time
 import tomllib
 
 import image_import
+from testrig import tally
 
 HERE = pathlib.Path(__file__).resolve().parent
 TOP = HERE.parent.parent
@@ -232,20 +233,7 @@ def start_containerd(program, text, work):
         raise AssertionError("the CRI plugin was not started")
 
 
-class Tally:
-    def __init__(self):
-        self.passed = self.failed = self.skipped = 0
-
-    def run(self, name, function, *args):
-        try:
-            function(*args)
-            self.passed += 1
-        except AssertionError as error:
-            self.failed += 1
-            print(f"FAIL {name}: {error}")
-
-
-def suite_cases(tally, suite, step_run):
+def suite_cases(suite, step_run):
     containerd, docker = fetch(suite, "containerd"), fetch(suite, "docker.io")
     for case in sorted(HERE.glob("steps/engine-*")):
         kind = case.name.split("-")[1]
@@ -253,24 +241,24 @@ def suite_cases(tally, suite, step_run):
         if kind == "none" or case.name.split("-")[2] == "broken":
             continue
         if tree is None:
-            tally.skipped += 1
+            tally.count(skipped=1)
             continue
         with tempfile.TemporaryDirectory() as tmp:
             target = apply(step_run, case, pathlib.Path(tmp))
             if kind == "docker":
-                tally.run(f"{suite} {case.name}", docker_case, tree / "usr/sbin/dockerd", suite, case,
-                          target)
+                tally.call(f"{suite} {case.name}", docker_case, tree / "usr/sbin/dockerd", suite, case,
+                           target)
                 if os.geteuid() == 0 and containerd and (case / "driver").exists():
-                    tally.run(f"{suite} {case.name} started", start_docker, tree, containerd, case, target,
-                              pathlib.Path(tmp))
+                    tally.call(f"{suite} {case.name} started", start_docker, tree, containerd, case, target,
+                               pathlib.Path(tmp))
                 continue
             program = tree / "usr/bin/containerd"
-            tally.run(f"{suite} {case.name}", containerd_case, program, suite, case, target)
+            tally.call(f"{suite} {case.name}", containerd_case, program, suite, case, target)
             starts = {"trixie": "engine-containerd-absent", "forky": "engine-containerd-v3"}
             if os.geteuid() == 0 and case.name in (starts[suite], "engine-containerd-dotted",
                                                   "engine-containerd-old-cgroup"):
-                tally.run(f"{suite} {case.name} started", start_containerd, program,
-                          configuration(target).read_text(), pathlib.Path(tmp))
+                tally.call(f"{suite} {case.name} started", start_containerd, program,
+                           configuration(target).read_text(), pathlib.Path(tmp))
 
 
 def loader_case(program, version, case, target):
@@ -290,7 +278,7 @@ def loader_case(program, version, case, target):
             equal(f"SystemdCgroup of {name}", one["options"].get("SystemdCgroup", False), want["systemd"])
 
 
-def loader_cases(tally, version, step_run):
+def loader_cases(version, step_run):
     program = fetch_loader(version)
     for case in sorted(HERE.glob("steps/engine-containerd-*")):
         status = case / "target/var/lib/dpkg/status"
@@ -298,24 +286,22 @@ def loader_cases(tally, version, step_run):
                 "-broken-" in case.name or case.name.endswith("-2.3") and version < "2.3"):
             continue
         if program is None:
-            tally.skipped += 1
+            tally.count(skipped=1)
             continue
         with tempfile.TemporaryDirectory() as tmp:
             target = apply(step_run, case, pathlib.Path(tmp), version)
-            tally.run(f"{version} {case.name}", loader_case, program, version, case, target)
+            tally.call(f"{version} {case.name}", loader_case, program, version, case, target)
 
 
 def main():
     if len(sys.argv) != 2:
         sys.exit("usage: engines.py STEP_RUN")
-    tally = Tally()
     for suite in SUITES:
-        suite_cases(tally, suite, pathlib.Path(sys.argv[1]).resolve())
-    image_import.run(tally, {suite: fetch(suite, "containerd") for suite in ("bookworm", *SUITES)})
+        suite_cases(suite, pathlib.Path(sys.argv[1]).resolve())
+    image_import.run({suite: fetch(suite, "containerd") for suite in ("bookworm", *SUITES)})
     for version in LOADERS:
-        loader_cases(tally, version, pathlib.Path(sys.argv[1]).resolve())
-    print(f"{tally.passed} passed, {tally.failed} failed, {tally.skipped} skipped")
-    sys.exit(1 if tally.failed else 0)
+        loader_cases(version, pathlib.Path(sys.argv[1]).resolve())
+    tally.finish()
 
 
 if __name__ == "__main__":

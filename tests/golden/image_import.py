@@ -13,6 +13,8 @@ import tarfile
 import tempfile
 import threading
 
+from testrig import tally
+
 AGENT = pathlib.Path(__file__).resolve().parents[2] / "build/host/promenade"
 OCI = "application/vnd.oci.image."
 ROLE = """apiVersion: promenade/v1
@@ -197,14 +199,14 @@ def check_import(tree, node):
         raise AssertionError(done.stdout + done.stderr)
 
 
-def run(tally, trees):
+def run(trees):
     """trees: suite -> folder of its package containerd."""
     with tempfile.TemporaryDirectory() as tmp:
         node = pathlib.Path(tmp) / "node"
         said = apply(node)
-        tally.run("images: warnings", check_words, said)
+        tally.call("images: warnings", check_words, said)
         for suite, tree in trees.items():
             if tree is None or os.geteuid():
-                tally.skipped += 1
+                tally.count(skipped=1)
             else:
-                tally.run(f"images: {suite}", check_import, tree, node)
+                tally.call(f"images: {suite}", check_import, tree, node)

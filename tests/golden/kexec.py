@@ -12,6 +12,8 @@ import subprocess
 import sys
 import tempfile
 
+from testrig import tally
+
 CASES = pathlib.Path(__file__).resolve().parent / "kexec"
 
 
@@ -32,19 +34,15 @@ def find(program, case, work):
 
 
 def main():
-    failed, cases = 0, sorted(path.parent for path in CASES.glob("*/kernels"))
-    for case in cases:
+    for case in sorted(path.parent for path in CASES.glob("*/kernels")):
         with tempfile.TemporaryDirectory() as work:
             found = find(os.path.abspath(sys.argv[1]), case, pathlib.Path(work))
         if os.environ.get("UPDATE"):
             (case / "expected").write_text(found)
         wanted = (case / "expected").read_text()
-        if found != wanted:
-            failed += 1
-            print(f"{case.name}:", *difflib.unified_diff(wanted.splitlines(), found.splitlines(), lineterm=""), sep="\n")
-    print(f"{len(cases) - failed} passed, {failed} failed, 0 skipped")
-    return 1 if failed or not cases else 0
+        tally.add(case.name, found != wanted and "".join(difflib.unified_diff(wanted.splitlines(True), found.splitlines(True))))
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

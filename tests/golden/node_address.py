@@ -14,6 +14,8 @@ import subprocess
 import sys
 import tempfile
 
+from testrig import tally
+
 MAC = "52:54:00:12:34:56"  # of enp0s3, which the machine booted from; enp0s4 is another NIC
 OWN_MAC = "52:54:00:aa:bb:cc"  # that the OS gives to a NIC
 V4, V6 = "192.0.2.7", "2001:db8::7"  # leases
@@ -296,14 +298,10 @@ def complaints(binary, case):
 def main():
     if len(sys.argv) < 2:
         sys.exit("usage: node_address.py STEP_RUN [CASE...]")
-    passed = failed = 0
     for name in sys.argv[2:] or CASES:
         case = CASES[name] + ("", {})[len(CASES[name]) - 3:]
-        bad = list(complaints(sys.argv[1], case))
-        passed, failed = passed + (not bad), failed + bool(bad)
-        print("\n".join([f"FAIL {name}", *bad]) if bad else f"ok   {name}")
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    sys.exit(1 if failed else 0)
+        tally.add(name, complaints(sys.argv[1], case))
+    tally.finish()
 
 
 if __name__ == "__main__":

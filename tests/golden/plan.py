@@ -10,6 +10,8 @@ import re
 import subprocess
 import sys
 
+from testrig import tally
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 CASES = os.path.join(TOP, "tests/golden/plan")
 ADVICE = re.compile(r"(?:set os\.root to| or) (\{.*?\})(?= or \{|$)", re.M)
@@ -40,7 +42,6 @@ def run_case(agent, folder):
 def main():
     words = [w for w in sys.argv[1:] if w != "--accept"]
     agent = os.path.join(TOP, words[0] if words else "build/host/promenade")
-    passed = failed = 0
     for name in sorted(os.listdir(CASES)):
         folder = os.path.join(CASES, name)
         found = run_case(agent, folder)
@@ -50,15 +51,8 @@ def main():
                 out.write(found)
         with open(path, encoding="utf-8") as text:
             expected = text.read()
-        if found == expected:
-            passed += 1
-            continue
-        failed += 1
-        print(f"{name}:")
-        print("\n".join(difflib.unified_diff(expected.splitlines(), found.splitlines(),
-                                             "expected", "found", lineterm="")))
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    sys.exit(1 if failed or not passed else 0)
+        tally.add(name, "".join(difflib.unified_diff(expected.splitlines(True), found.splitlines(True), "expected", "found")))
+    tally.finish()
 
 
 if __name__ == "__main__":

@@ -17,6 +17,8 @@ import re
 import subprocess
 import sys
 
+from testrig import tally
+
 CASES = pathlib.Path(__file__).resolve().parent / "rack"
 
 
@@ -26,20 +28,16 @@ def spread(said):
 
 
 def main():
-    logs, failed = sorted(CASES.glob("*.jsonl")), 0
-    for log in logs:
+    for log in sorted(CASES.glob("*.jsonl")):
         document = next(path for path in (log.with_suffix(".yaml"), CASES / "lab.yaml") if path.exists())
         said = subprocess.run([sys.argv[1], document], input=log.read_bytes(), stdout=subprocess.PIPE, check=True).stdout.decode()
         said = spread(said)
         if "--update" in sys.argv:
             log.with_suffix(".txt").write_text(said)
         differences = "".join(difflib.unified_diff(log.with_suffix(".txt").read_text().splitlines(True), said.splitlines(True)))
-        if differences:
-            failed += 1
-            print(f"FAIL {log.stem}\n{differences}")
-    print(f"{len(logs) - failed} passed, {failed} failed, 0 skipped")
-    return 1 if failed or not logs else 0
+        tally.add(log.stem, differences)
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -17,6 +17,7 @@ import sys
 import tempfile
 
 import yaml
+from testrig import tally
 
 AGENT = os.path.abspath(sys.argv[1])
 PARTS = ["ca.crt", "ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.pub", "sa.key",
@@ -365,20 +366,12 @@ def main():
     if not os.environ.get("RENDER_IS_OFFLINE"):  # render asks the documents' addresses whether the cluster exists
         os.environ["RENDER_IS_OFFLINE"] = "1"
         os.execvp("unshare", ["unshare", "--map-root-user", "--net", sys.executable, *sys.argv])
-    passed = failed = 0
     for name, case in sorted(globals().items()):
         if not name.startswith("case_"):
             continue
         with tempfile.TemporaryDirectory() as folder:
-            try:
-                case(folder)
-                passed += 1
-            except (AssertionError, OSError, KeyError, ValueError, StopIteration, yaml.YAMLError,
-                    subprocess.SubprocessError) as error:
-                failed += 1
-                print(f"FAIL {name[5:]}: {type(error).__name__} {error}")
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    sys.exit(1 if failed or not passed else 0)
+            tally.call(name[5:], case, folder)
+    tally.finish()
 
 
 if __name__ == "__main__":

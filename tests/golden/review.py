@@ -15,6 +15,8 @@ import tempfile
 import time
 import unittest
 
+from testrig import tally
+
 AGENT = os.path.abspath(sys.argv[1])
 CASES = pathlib.Path(__file__).resolve().with_suffix(".txt")
 # Warnings about the OS and the artifacts, which these files leave out.
@@ -92,7 +94,5 @@ class Review(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    result = unittest.main(argv=sys.argv[:1], exit=False).result
-    failed = len({getattr(test, "test_case", test).id() for test, _ in result.failures + result.errors})
-    print(f"{result.testsRun - failed} passed, {failed} failed, 0 skipped")
-    sys.exit(bool(failed))
+    tally.unittests(Review)
+    tally.finish()

@@ -20,6 +20,8 @@ import subprocess
 import sys
 import tempfile
 
+from testrig import tally
+
 try:
     import jsonschema
     import yaml
@@ -156,14 +158,10 @@ def main():
     for path in refuse:
         schema_answer = schema_says(validator, path)
         cases[path] = list(check_refuse(path, answers[path], schema_answer, update))
-    failed = 0
-    for problems in cases.values():
-        failed += bool(problems)
-        for problem in problems:
-            print("FAIL", problem)
-    print(f"{len(cases) - failed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+    for name, problems in cases.items():
+        tally.add(name, problems)
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -24,6 +24,8 @@ import subprocess
 import sys
 import tempfile
 
+from testrig import tally
+
 HERE = pathlib.Path(__file__).resolve().parent
 
 
@@ -181,7 +183,6 @@ def main():
         sys.exit("usage: steps.py STEP_RUN [CASE...]")
     binary = pathlib.Path(sys.argv[1]).resolve()
     names = sys.argv[2:] or sorted(p.name for p in (HERE / "steps").iterdir() if p.is_dir())
-    passed = failed = 0
     for name in names:
         case = HERE / "steps" / name
         expected = case / "expected"
@@ -192,13 +193,8 @@ def main():
         wanted = expected.read_text() if expected.exists() else ""
         if text != wanted:
             bad.append("differs from expected (UPDATE=1 writes it):\n" + diff(wanted, text))
-        if bad:
-            failed += 1
-            print(f"FAIL golden/steps/{name}\n" + "\n".join(bad))
-        else:
-            passed += 1
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    sys.exit(1 if failed else 0)
+        tally.add(f"golden/steps/{name}", bad)
+    tally.finish()
 
 
 def diff(wanted, got):

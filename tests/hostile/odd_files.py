@@ -14,6 +14,8 @@ import subprocess
 import sys
 import tempfile
 
+from testrig import tally
+
 TOP = pathlib.Path(__file__).resolve().parent.parent.parent
 CASES = TOP / "tests/golden/steps"
 SECONDS = 60
@@ -171,21 +173,14 @@ def rows(everything, cases):
 
 
 def main():
-    if os.geteuid() != 0:
-        print("only root makes devices\n0 passed, 0 failed, 1 skipped")
-        return
+    tally.require(os.geteuid() == 0, "only root makes devices")
     words = [word for word in sys.argv[1:] if word != "--all"]
     binary = pathlib.Path(words[0] if words else TOP / "build/host/golden/step_run").resolve()
-    passed = failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         for row, problem in pool.map(lambda row: (row, problem_of(binary, *row[1:])),
                                      rows("--all" in sys.argv, words[1:])):
-            passed += not problem
-            failed += bool(problem)
-            if problem:
-                print(f"FAIL {row[0]}: {problem}", flush=True)
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    sys.exit(1 if failed else 0)
+            tally.add(row[0], problem)
+    tally.finish()
 
 
 if __name__ == "__main__":

@@ -16,10 +16,10 @@ import stat
 import subprocess
 import sys
 import tempfile
-import threading
 import zlib
 
 import archives
+from testrig import tally
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 TOOL = os.path.abspath(sys.argv[1]) if len(sys.argv) > 1 else os.path.join(
@@ -30,24 +30,6 @@ COMPRESSIONS = {"tar": None, "gz": ["gzip", "-nc"], "bz2": ["bzip2", "-c"], "xz"
 OUTSIDE = ["/etc/evil", "/tmp/evil", "/evil"]
 # Peak of the child while a release build unpacks with the packers' usual settings, KiB.
 MEMORY_MAX = 24 * 1024
-
-passed, failed, skipped = 0, 0, 0
-counting = threading.Lock()
-
-
-def check(name, problem):
-    global passed, failed
-    with counting:
-        passed += not problem
-        failed += bool(problem)
-        if problem:
-            print(f"FAIL {name}: {problem}", flush=True)
-
-
-def skip(name, why):
-    global skipped
-    skipped += 1
-    print(f"skip {name}: {why}")
 
 
 def squeeze(data, command):
@@ -145,7 +127,7 @@ def taken(line, staging, data, work):
 
 def case_refused(work, name, kind, data, pattern):
     line, _, staging = run_tool(kind, data, work)
-    check(name, refused(line, staging, work, pattern))
+    tally.add(name, refused(line, staging, work, pattern))
 
 
 def case_made(work, name, kind, data, want, left_out):
@@ -156,12 +138,12 @@ def case_made(work, name, kind, data, want, left_out):
         problem = f"said '{line}', expected {left_out} left out"
     elif have != want:
         problem = f"made {have}"
-    check(name, problem)
+    tally.add(name, problem)
 
 
 def case_taken(work, name, kind, data, plain):
     line, _, staging = run_tool(kind, data, work)
-    check(name, taken(line, staging, plain, work))
+    tally.add(name, taken(line, staging, plain, work))
 
 
 def table_cases():
@@ -220,7 +202,7 @@ def case_advice(work, name, kind, archive):
     data = squeeze(b"", ["tar", "-C", folder, "-cf", "-", "."])
     shutil.rmtree(folder)
     second, _, _ = run_tool(kind, data, work)
-    check(name, None if line.startswith("E_") and second.startswith("ok ") else f"said '{line}', then '{second}'")
+    tally.add(name, None if line.startswith("E_") and second.startswith("ok ") else f"said '{line}', then '{second}'")
 
 
 def advice_cases():
@@ -349,13 +331,13 @@ def run_memory(work):
     global TOOL
     host, TOOL = TOOL, RELEASE if os.path.exists(RELEASE) else TOOL
     if b"__asan" in open(TOOL, "rb").read():
-        skip("memory", f"no {RELEASE}")
+        tally.skip("memory", f"no {RELEASE}")
         return
     data = archives.pack(*[archives.member(f"n{i}", os.urandom(1 << 20) + b"a" * (1 << 20))
                            for i in range(24)])
     for command in (["gzip", "-c"], ["bzip2", "-9c"], ["xz", "-6c"], ["zstd", "-qc"], ["zstd", "-19qc"]):
         line, peak, staging = run_tool("tree", squeeze(data, command), work)
-        check("memory " + " ".join(command), taken(line, staging, data, work) or (
+        tally.add("memory " + " ".join(command), taken(line, staging, data, work) or (
             f"the child took {peak} KiB" if peak > MEMORY_MAX else None))
     case_refused(work, "xz of 512 MiB", "tree", squeeze(archives.pack(archives.GOOD), [
         "xz", "--lzma2=preset=0,dict=512MiB"]), "needs more than 192 MiB of memory")
@@ -366,15 +348,15 @@ def run_users(work):
     """Root is not needed: a user of his own, and root of a user namespace."""
     name, good = "users", archives.TAKEN["tree"][1]
     if os.geteuid() != 0:
-        skip(name, "not root")
+        tally.skip(name, "not root")
         return
     try:
         subprocess.run(["unshare", "-Ur", "true"], check=True, stderr=subprocess.DEVNULL)
     except (OSError, subprocess.CalledProcessError):
-        skip(name, "no user namespaces here")
+        tally.skip(name, "no user namespaces here")
         return
     line, _, staging = run_tool("tree", good, work, prefix=["unshare", "-Urn"])
-    check("root of a user namespace", taken(line, staging, good, work))
+    tally.add("root of a user namespace", taken(line, staging, good, work))
     os.chmod(work, 0o755)
     global TOOL
     copy, TOOL = TOOL, os.path.join(work, "unpack_one")
@@ -384,7 +366,7 @@ def run_users(work):
         "sh", "-c", 'chown 65534 "$3"; exec setpriv --reuid=65534 --regid=65534 --clear-groups "$0" "$@"'])
     os.unlink(TOOL)
     TOOL = copy
-    check("user nobody", None if line.startswith("ok 2 2 ") else f"said '{line}'")
+    tally.add("user nobody", None if line.startswith("ok 2 2 ") else f"said '{line}'")
 
 
 def main():
@@ -397,8 +379,7 @@ def main():
         os.chmod(top, 0o755)
         run_memory(works.queue[0])
         run_users(works.queue[0])
-    print(f"{passed} passed, {failed} failed, {skipped} skipped")
-    sys.exit(1 if failed else 0)
+    tally.finish()
 
 
 if __name__ == "__main__":

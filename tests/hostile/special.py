@@ -11,6 +11,8 @@ import subprocess
 import sys
 import tempfile
 
+from testrig import tally
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 AGENT = os.path.abspath(sys.argv[1]) if len(sys.argv) > 1 else os.path.join(TOP, "build/host/promenade")
 
@@ -94,15 +96,10 @@ def problem_of(make):
 
 
 def main():
-    if os.geteuid() != 0:
-        print("only root makes devices and namespaces\n0 passed, 0 failed, 1 skipped")
-        return
-    problems = {make.__name__: problem_of(make) for make in (fifo, listening, device)}
-    failed = [name for name, problem in problems.items() if problem]
-    for name in failed:
-        print(f"FAIL {name}: {problems[name]}")
-    print(f"{len(problems) - len(failed)} passed, {len(failed)} failed, 0 skipped")
-    sys.exit(1 if failed else 0)
+    tally.require(os.geteuid() == 0, "only root makes devices and namespaces")
+    for make in (fifo, listening, device):
+        tally.add(make.__name__, problem_of(make))
+    tally.finish()
 
 
 if __name__ == "__main__":

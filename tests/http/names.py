@@ -17,6 +17,8 @@ import tempfile
 import threading
 import time
 
+from testrig import tally
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 AGENT = os.path.abspath(sys.argv[1]) if len(sys.argv) > 1 else os.path.join(TOP, "build/promenade")
 FETCH = os.path.join(TOP, "build/host/http/fetch_tool")
@@ -125,7 +127,6 @@ def main():
     NameServer("127.0.0.1", refuses=True)  # one that refuses all other names does no harm
     server = NameServer("127.0.0.2")
     names = [*NAMES, *SEARCHED, *OF_SITE]
-    passed = failed = 0
     for place in ("IPv4 alone", "IPv4 and IPv6"):
         if place != "IPv4 alone":
             for words in ("link add v0 type veth peer name v1", "link set v1 up",
@@ -138,14 +139,9 @@ def main():
             # A question that is dropped costs seconds, each time.
             if place == "IPv4 alone" and name.startswith("good."):
                 good = good and f"AAAA {name}" not in server.asked
-            passed, failed = passed + good, failed + (not good)
-            if not good:
-                print(f"FAIL {name} with {place}: {'found' if found else 'not found'}")
-    for good in (follows(), tells_silence()):
-        passed, failed = passed + good, failed + (not good)
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    return 1 if failed or not passed else 0
+            tally.add(f"{name} with {place}", not good and ("found" if found else "not found"))
+    tally.finish([follows(), tells_silence()])
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -6,7 +6,6 @@ print, and what must be seen on the wire and on the disk.
 
 usage: run.py [FETCH_TOOL]   (default: the host build's, with sanitizers)"""
 import base64
-import concurrent.futures
 import gzip
 import hashlib
 import http.server
@@ -27,10 +26,12 @@ import tarfile
 import tempfile
 import threading
 import time
+import unittest
 import warnings
 
 import server
 from server import Server, chunked, endless, file_of, fixed, raw
+from testrig import tally
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 TOOL = os.path.abspath(sys.argv[1]) if len(sys.argv) > 1 else os.path.join(
@@ -45,10 +46,6 @@ CASES = []
 
 
 class Failed(Exception):
-    pass
-
-
-class Skipped(Exception):
     pass
 
 
@@ -1300,7 +1297,7 @@ def artifact_cut_archive():
 @case
 def artifact_no_space():
     if os.geteuid() != 0:
-        raise Skipped("not root: no file system of its own to fill")
+        raise unittest.SkipTest("not root: no file system of its own to fill")
     big, packed = os.urandom(3 << 20), tar_of({"big": os.urandom(3 << 20)}, "xz")
     mount = 'mount -t tmpfs -o size=1m none "$ROOT" && exec "$0" "$@"'
     for kind, data, length in (("file", big, True), ("plugins", packed, True), ("file", big, False),
@@ -1330,7 +1327,7 @@ def crowded(size, *words, prepare="true", only="check=0"):
 def artifact_no_space_in_all():
     """Each fits, all of them do not: said before the first byte is fetched."""
     if os.geteuid() != 0:
-        raise Skipped("not root: no file system of its own to fill")
+        raise unittest.SkipTest("not root: no file system of its own to fill")
     where = Server()
     half = {name: os.urandom(3 << 20) for name in "abc"}
     for name, data in half.items():
@@ -1377,7 +1374,7 @@ def artifact_no_space_in_all():
 def artifact_part_of_an_earlier_role():
     """It fills the disk, and goes before the new role is refused for that."""
     if os.geteuid() != 0:
-        raise Skipped("not root: no file system of its own to fill")
+        raise unittest.SkipTest("not root: no file system of its own to fill")
     data, root = os.urandom(3 << 20), tempfile.mkdtemp(dir=SITE.folder)
     _, url = script(file_of(data))
     with open(root + ".yaml", "w", encoding="ascii") as out:
@@ -1640,7 +1637,7 @@ def artifact_trickles():
 def nginx_restarted():
     """A real server that goes away in the middle and comes back."""
     if not shutil.which("nginx"):
-        raise Skipped("no nginx here")
+        raise unittest.SkipTest("no nginx here")
     folder = tempfile.mkdtemp(dir=SITE.folder)
     for path in (os.path.dirname(SITE.folder), SITE.folder, folder):
         os.chmod(path, 0o755)  # its workers are another user
@@ -1692,33 +1689,13 @@ def nginx_restarted():
     need(target.read("/big") == data, "bytes")
 
 
-def run_case(function):
-    try:
-        function()
-        return "passed", ""
-    except Skipped as why:
-        return "skipped", str(why)
-    except Exception as why:  # a broken case is a failed one, and the others go on
-        return "failed", f"{type(why).__name__}: {why}"
-
-
 def main():
     global SITE
-    counts = {"passed": 0, "failed": 0, "skipped": 0}
-    wanted = sys.argv[2:]
     with tempfile.TemporaryDirectory() as folder:
         os.makedirs(os.path.join(folder, "site"))
         SITE = Site(os.path.join(folder, "site"))
-        cases = [c for c in CASES if not wanted or c.__name__ in wanted]
-        with concurrent.futures.ThreadPoolExecutor(4) as pool:
-            for function, (result, why) in zip(cases, pool.map(run_case, cases)):
-                counts[result] += 1
-                if result != "passed":
-                    print(f"{result.upper() if result == 'failed' else 'skip'} {function.__name__}: {why}",
-                          flush=True)
-    print(", ".join(f"{number} {word}" for word, number in counts.items()))
-    sys.stdout.flush()
-    os._exit(1 if counts["failed"] else 0)  # servers that still sleep are not waited for
+        tally.call_all(CASES, sys.argv[2:])
+    tally.finish()
 
 
 if __name__ == "__main__":

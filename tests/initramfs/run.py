@@ -8,7 +8,8 @@ Last line: N passed, N failed, N skipped."""
 import argparse
 import os
 import sys
-import unittest
+
+from testrig import tally
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "..", "initramfs"))
@@ -27,15 +28,9 @@ def main():
     parser.add_argument("--build", default="build", metavar="DIR")
     options = parser.parse_args()
     test_debian.use(options.kernel, options.build)
-    suite = unittest.TestSuite()
-    for module in (test_builder, test_debian, test_boot, test_os_image):
-        suite.addTests(unittest.defaultTestLoader.loadTestsFromModule(module))
-    result = unittest.TextTestRunner(stream=sys.stdout, verbosity=2).run(suite)
-    failed = len(result.failures) + len(result.errors)
-    skipped = len(result.skipped)
-    print(f"{result.testsRun - failed - skipped} passed, {failed} failed, {skipped} skipped")
-    return 1 if failed or result.testsRun == 0 else 0
+    tally.unittests(test_builder, test_debian, test_boot, test_os_image)
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -22,6 +22,7 @@ import zlib
 
 import disks
 from disks import MIB, rig, run
+from testrig import tally
 
 TOOL = os.path.join(rig.TOP, "build/host/install/install_one")
 WORK = pathlib.Path("/run/install")  # in the memory of these namespaces
@@ -883,20 +884,14 @@ class Boots(Site):
 
 
 def main():
-    if os.geteuid() != 0:
-        print("skipped: loop devices need root\n0 passed, 0 failed, 1 skipped")
-        return 0
+    tally.require(os.geteuid() == 0, "loop devices need root")
     rig.enter("loop")
     WORK.mkdir()
     Site.servers = rig.Servers(str(WORK))
     Site.servers.start()
-    loader = unittest.TestLoader()
-    loader.testNamePatterns = [f"*{word}*" for word in sys.argv[1:]] or None
-    result = unittest.TextTestRunner(verbosity=2).run(loader.loadTestsFromModule(sys.modules[__name__]))
-    bad = len(result.failures) + len(result.errors)
-    print(f"{result.testsRun - bad} passed, {bad} failed, 0 skipped")
-    return 1 if bad else 0
+    tally.unittests(sys.modules[__name__], words=sys.argv[1:])
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

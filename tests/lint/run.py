@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 import new_files
+from testrig import tally
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 WARNINGS = ("-Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes "
@@ -115,15 +116,13 @@ CHECKS = {
 
 def main():
     os.chdir(TOP)
-    passed = failed = 0
     for name in sys.argv[1:] or CHECKS:
         status, text = CHECKS[name]()
         print(f"{name:<14} {'FAILED' if status else 'passed'}")
         if status or name == "sizes":
             print("\n".join("    | " + line for line in text.splitlines()[-40:]))
-        passed, failed = passed + (not status), failed + bool(status)
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    sys.exit(1 if failed else 0)
+        tally.count(not status, bool(status))
+    tally.finish()
 
 
 if __name__ == "__main__":

@@ -27,6 +27,8 @@ import sys
 import tempfile
 import time
 
+from testrig import tally
+
 TOP = pathlib.Path(__file__).resolve().parents[2]
 MAC = "52:54:00:12:34:56"
 FIXED = "ip=192.0.2.33::192.0.2.1:255.255.255.0::eth0:off"
@@ -494,17 +496,12 @@ def main():
         sys.exit("usage: pin.py NETTOOL STEP_RUN [SCENARIO...]")
     cases = [(name, mode) for name in words[2:] or [*SCENARIOS, *OWN] for mode in modes(name)]
     missing = [tool for tool in ("dnsmasq", "mmdebstrap", "ip") if not shutil.which(tool)]
-    if os.geteuid() != 0 or missing:
-        print("net/pin: needs root" if os.geteuid() else f"net/pin: not installed: {missing}")
-        print(f"0 passed, 0 failed, {len(cases)} skipped")
-        return
+    tally.require(os.geteuid() == 0 and not missing, f"needs root and {missing}", len(cases))
     root = prepare_root()
     tools = [os.path.abspath(word) for word in words[:2]]
     # Each waits most of its time: for DHCP, and for addresses to be probed.
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
-        passed = sum(pool.map(lambda case: start(tools, root, *case), cases))
-    print(f"{passed} passed, {len(cases) - passed} failed, 0 skipped")
-    sys.exit(0 if passed == len(cases) else 1)
+        tally.finish(pool.map(lambda case: start(tools, root, *case), cases))
 
 
 if __name__ == "__main__":

@@ -11,9 +11,9 @@ import shutil
 import signal
 import sys
 import time
-import traceback
 
-from lab import TOOL, Failed, Lab, Late, await_that, claim, claim_soon, run
+from lab import TOOL, Lab, Late, await_that, claim, claim_soon, run
+from testrig import tally
 
 TESTS = []
 OWN = "10.77.0.1"
@@ -1574,18 +1574,14 @@ def clock_floor(lab):
         claim((f"clock_settime=0,{seconds}.000" in client.text()) == is_set, client.text())
 
 
-def run_one(function, tries=TRIES):
-    """None, or why it failed."""
-    try:
-        with Lab() as lab:
-            function(lab)
-    except Late as late:
-        return run_one(function, tries - 1) if tries > 1 else f"{TRIES} times late, now: {late}"
-    except Failed as failure:
-        return str(failure)
-    except Exception:  # pylint: disable=broad-except
-        return traceback.format_exc()
-    return None
+def run_one(function):
+    for tries_left in reversed(range(TRIES)):
+        try:
+            with Lab() as lab:
+                return function(lab)
+        except Late:
+            if not tries_left:
+                raise
 
 
 def lacking():
@@ -1603,20 +1599,12 @@ def lacking():
 def main():
     chosen = [t for t in TESTS if len(sys.argv) == 1 or t.__name__ in sys.argv[1:]]
     why = lacking()
-    if why:
-        print(f"skipped: {why}\n0 passed, 0 failed, {len(chosen)} skipped")
-        return 0
-    failed = 0
+    tally.require(not why, why, len(chosen))
     # They wait more than they work; the slow ones start first as written above.
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
-        for function, failure in zip(chosen, pool.map(run_one, chosen)):
-            print(f"{'ok  ' if failure is None else 'FAIL'} {function.__name__}", flush=True)
-            if failure is not None:
-                failed += 1
-                print("\n".join("    | " + line for line in failure.splitlines()), flush=True)
-    print(f"{len(chosen) - failed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+        list(pool.map(lambda function: tally.call(function.__name__, run_one, function), chosen))
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

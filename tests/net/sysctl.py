@@ -10,6 +10,8 @@ import subprocess
 import sys
 import tempfile
 
+from testrig import tally
+
 PROGRAM = "/usr/lib/systemd/systemd-sysctl"
 FOLDERS = ("etc/sysctl.d", "usr/local/lib/sysctl.d", "usr/lib/sysctl.d")
 FILES = ("10-a", "50-b", "90-promenade0", "91-c", "99-d", "99-e")
@@ -62,18 +64,11 @@ def differs(step_run, seed, work):
 
 def main():
     seeds = [int(sys.argv[2])] if sys.argv[2:] else range(60)
-    if os.geteuid() or not os.path.exists(PROGRAM):
-        print("0 passed, 0 failed, 1 skipped")
-        return
-    bad = 0
+    tally.require(os.geteuid() == 0 and os.path.exists(PROGRAM), f"needs root and {PROGRAM}")
     for seed in seeds:
         with tempfile.TemporaryDirectory() as work:
-            text = differs(os.path.abspath(sys.argv[1]), seed, pathlib.Path(work))
-        if text:
-            bad += 1
-            print("FAIL", text)
-    print(f"{len(seeds) - bad} passed, {bad} failed, 0 skipped")
-    sys.exit(1 if bad else 0)
+            tally.add("sysctl", differs(os.path.abspath(sys.argv[1]), seed, pathlib.Path(work)))
+    tally.finish()
 
 
 if __name__ == "__main__":

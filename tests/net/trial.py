@@ -19,6 +19,8 @@ import tempfile
 import threading
 import time
 
+from testrig import tally
+
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "cloud")]
 sys.dont_write_bytecode = True
@@ -382,15 +384,10 @@ def main():
         sys.exit("usage: trial.py AGENT [SCENARIO...]")
     names = words[1:] or list(SCENARIOS)
     missing = [tool for tool in ("mmdebstrap", "ip", "systemctl") if not shutil.which(tool)]
-    if os.geteuid() != 0 or missing:
-        print("net/trial: needs root" if os.geteuid() else f"net/trial: not installed: {missing}")
-        print(f"0 passed, 0 failed, {len(names)} skipped")
-        return
+    tally.require(os.geteuid() == 0 and not missing, f"needs root and {missing}", len(names))
     root = pin.prepare_root()
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
-        passed = sum(pool.map(lambda name: start(os.path.abspath(words[0]), root, name), names))
-    print(f"{passed} passed, {len(names) - passed} failed, 0 skipped")
-    sys.exit(0 if passed == len(names) else 1)
+        tally.finish(pool.map(lambda name: start(os.path.abspath(words[0]), root, name), names))
 
 
 if __name__ == "__main__":

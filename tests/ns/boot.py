@@ -25,6 +25,7 @@ import mounts
 import odd
 import planted
 import rig
+from testrig import tally
 
 KIND = sys.argv[1] if len(sys.argv) > 1 else "folder"
 SEED = 20240607
@@ -730,7 +731,7 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
 
 def main():
     rig.enter(KIND)
-    tests = unittest.defaultTestLoader.loadTestsFromTestCase(Boots)
+    tests = tally.load(Boots)
     # Not a test of this kind at all, rather than a skipped one.
     others = (["silent_server", "kept_role", "long_wait", "clock", "certificate", "time_server",
                "always_crashes", "newer_netboot_kernel", "asked_again", "another_machine", "of_a_cluster", "odd_files", "no_program"] if LOOP
@@ -740,11 +741,8 @@ def main():
     if "/" in wanted:
         index, of = map(int, wanted.split("/"))
         tests, wanted = tests[index::of], ""
-    tests = unittest.TestSuite(test for test in tests if wanted in test.id())
-    result = unittest.TextTestRunner(verbosity=2).run(tests)
-    bad = len(result.failures) + len(result.errors)
-    print(f"{max(result.testsRun - bad, 0)} passed, {bad} failed, {len(result.skipped)} skipped")
-    sys.exit(1 if bad else 0)
+    tally.unittests(*tests, words=[wanted])
+    tally.finish()
 
 
 if __name__ == "__main__":

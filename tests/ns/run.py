@@ -12,6 +12,8 @@ import tempfile
 import time
 import unittest
 
+from testrig import tally
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PID1 = os.path.join(TOP, "build/musl/ns/pid1")
 SECONDS = 60  # for what takes one or two
@@ -184,31 +186,22 @@ def start_boots(*words):
 
 
 def end_boots(words, output, process):
-    """Its [passed, failed, skipped]; no last line is a failure."""
     try:
         process.wait(SHARE_SECONDS)
     except subprocess.TimeoutExpired:
         process.kill()  # its output names the test that does not end
         process.wait()
     output.seek(0)
-    text = output.read().decode(errors="replace")
-    print(f"--- the real worker, {' '.join(words)}\n{text}", flush=True)
-    found = re.search(r"^(\d+) passed, (\d+) failed, (\d+) skipped\n\Z", text, re.M)
-    return [int(n) for n in found.groups()] if found else [0, 1, 0]
+    tally.merge(f"the real worker, {' '.join(words)}", output.read().decode(errors="replace"))
 
 
 def main():
     shares = [("folder",)] + [("loop", f"{i}/{SHARES}") for i in range(SHARES if os.geteuid() == 0 else 0)]
     boots = [start_boots(*words) for words in shares]
-    result = unittest.TextTestRunner(verbosity=2).run(
-        unittest.defaultTestLoader.loadTestsFromTestCase(Pid1))
-    bad = len(result.failures) + len(result.errors)
-    total = [result.testsRun - bad, bad, len(result.skipped)]
+    tally.unittests(Pid1)
     for one in boots:
-        total = [a + b for a, b in zip(total, end_boots(*one))]
-    print("{} passed, {} failed, {} skipped".format(*total))
-    bad = total[1]
-    sys.exit(1 if bad else 0)
+        end_boots(*one)
+    tally.finish()
 
 
 if __name__ == "__main__":

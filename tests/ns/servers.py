@@ -6,13 +6,13 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 import urllib.request
 
 import rig
+from testrig import tally
 
 UUID, SERIAL, MAC = "4c4c4544-0042-3510-8052-b4c04f4a3132", "CZ3101", "52:54:00:12:34:56"
 BUILD = os.path.join(rig.TOP, "tests/cluster/kube/build.sh")
@@ -160,7 +160,5 @@ class Pages(unittest.TestCase):
 
 if __name__ == "__main__":
     rig.enter("loop")
-    result = unittest.TextTestRunner(verbosity=2).run(unittest.defaultTestLoader.loadTestsFromTestCase(Pages))
-    failed = len(result.failures) + len(result.errors)
-    print(f"{result.testsRun - failed} passed, {failed} failed, 0 skipped")
-    sys.exit(1 if failed or not result.testsRun else 0)
+    tally.unittests(Pages)
+    tally.finish()

@@ -13,6 +13,8 @@ import tempfile
 import time
 from pathlib import Path
 
+from testrig import namespace, tally
+
 TOP = Path(__file__).resolve().parents[2]
 sys.path.append(str(TOP / "qemu"))
 import accel  # noqa: E402
@@ -234,20 +236,17 @@ def main():
     names = [word for word in sys.argv[1:] if word != "-v"] or list(CASES)
     if "LAB_PARTS" in os.environ:
         print(f"{names[0]}: {CASES[names[0]][0](Lab(names[0]), os.environ['LAB_PARTS']) or 'the role is accepted'}")
-        return 0
-    if os.geteuid():
-        print(f"namespaces and mounts need root\n0 passed, 0 failed, {len(names)} skipped")
-        return 0
-    kind, failed = accel.choose(str(BUILD / "vmlinuz"), artifacts.cache_dir()), 0
+        return
+    tally.require(os.geteuid() == 0, "namespaces and mounts need root", len(names))
+    kind = accel.choose(str(BUILD / "vmlinuz"), artifacts.cache_dir())
     for name in names:
         with tempfile.TemporaryDirectory(prefix="package-") as scratch:
-            failed += bool(subprocess.run(
-                ["unshare", "--net", "--mount", "--pid", "--kill-child", "--mount-proc", sys.executable, __file__, name,
-                 *{"-v"}.intersection(sys.argv)],
-                env={**os.environ, "LAB_PARTS": CASES[name][1](scratch), "LAB_ACCEL": kind}, check=False).returncode)
-    print(f"{len(names) - failed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+            is_good, said = namespace.run_again(name, *{"-v"}.intersection(sys.argv), LAB_PARTS=CASES[name][1](scratch),
+                                                LAB_ACCEL=kind)
+        print(said, end="", flush=True)
+        tally.add(name, not is_good and "see above")
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

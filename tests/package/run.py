@@ -14,6 +14,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from testrig import tally
+
 TOP = Path(__file__).resolve().parents[2]
 sys.path.append(str(TOP / "initramfs"))
 import newc  # noqa: E402
@@ -201,10 +203,8 @@ class Image(unittest.TestCase):
 
 def main():
     with SCRATCH:
-        result = unittest.main(exit=False, verbosity=2).result
-    failed = len(result.failures) + len(result.errors)
-    print(f"{max(result.testsRun - failed, 0)} passed, {failed} failed, 0 skipped")
-    sys.exit(1 if failed or not result.testsRun else 0)
+        tally.unittests(sys.modules[__name__], words=sys.argv[1:])
+    tally.finish()
 
 
 if __name__ == "__main__":

@@ -12,6 +12,8 @@ import tempfile
 import time
 import zlib
 
+from testrig import tally
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(TOP, "qemu"))
 sys.dont_write_bytecode = True
@@ -253,14 +255,10 @@ def test(case, made):
 
 def main():
     cases = [case for case in CASES if not sys.argv[1:] or any(word in case for word in sys.argv[1:])]
-    if os.geteuid():
-        print(f"skipped: only root may make the initramfs of another system\n0 passed, 0 failed, {len(cases)} skipped")
-        return 0
+    tally.require(os.geteuid() == 0, "only root may make the initramfs of another system", len(cases))
     made = initrds()
-    failed = sum(not test(case, made) for case in cases)
-    print(f"{len(cases) - failed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+    tally.finish(test(case, made) for case in cases)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -15,6 +15,8 @@ import tempfile
 import threading
 import uuid
 
+from testrig import tally
+
 sys.dont_write_bytecode = True
 from behind import LIMIT, QUIET, ROLE, TOP, accel, machine, read, rig, run, tree  # noqa: E402
 import artifacts  # noqa: E402
@@ -126,12 +128,9 @@ def main():
                 print(f"{outcome.kind} after {outcome.seconds:.0f} s: {outcome.detail[:60]}", flush=True)
                 if outcome.kind != "matched":
                     break
-    failed = tuple(told) != STORY
-    if failed:
-        print(f"the console said {told}; see {run_dir}/console.log")
-    print(f"{1 - failed} passed, {int(failed)} failed, 0 skipped")
-    return int(failed)
+    tally.add("boot order", tuple(told) != STORY and f"the console said {told}; see {run_dir}/console.log")
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -88,4 +88,4 @@ KIND = storage.Kind("virtio_scsi sd_mod nvme xhci-pci usb-storage dm-mod raid1",
                     programs=("mkfs.gfs2", "mkfs.ocfs2", f"{storage.TOP}/build/musl/install/install_one"))
 
 if __name__ == "__main__":
-    sys.exit(storage.main({"install": KIND}, "one"))
+    storage.main({"install": KIND}, "one")

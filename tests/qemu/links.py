@@ -18,6 +18,8 @@ import tempfile
 import threading
 import time
 
+from testrig import tally
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(TOP, "qemu"))
 sys.dont_write_bytecode = True
@@ -249,15 +251,11 @@ def enter():
 
 def main():
     cases = [case for case in CASES if not sys.argv[1:] or any(word in case.name for word in sys.argv[1:])]
-    if os.geteuid() or not os.path.exists("/dev/net/tun"):
-        print("skipped: only root may make network namespaces, and the switch needs /dev/net/tun\n"
-              f"0 passed, 0 failed, {len(cases)} skipped")
-        return 0
+    tally.require(os.geteuid() == 0 and os.path.exists("/dev/net/tun"), "needs root and /dev/net/tun", len(cases))
     enter()
     images = rig.find_images(None)
     chosen = accel.choose(images.kernel, os.path.join(TOP, "build", "qemu"))
     folder = tempfile.mkdtemp(prefix="links.")
-    failed = 0
     try:
         more = rig.newc.archive([
             rig.newc.regular("init", 0o755, read(os.path.join(TOP, "build", "promenade"))),
@@ -268,14 +266,11 @@ def main():
         make_disk(f"{folder}/disk", images.release)
         with Switch(folder) as switch, concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
             for case, wrong in zip(cases, pool.map(lambda case: boot(case, switch, images, chosen), cases)):
-                if wrong:
-                    failed += 1
-                    print(f"FAIL {case.name}: {wrong}")
+                tally.add(case.name, wrong)
     finally:
         shutil.rmtree(folder)
-    print(f"{len(cases) - failed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

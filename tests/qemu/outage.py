@@ -24,6 +24,7 @@ import rig
 import scenario
 import sealing
 import served
+from testrig import tally
 from verdict import Facts, Point, table
 
 HOST, SITE, LEASED, FIXED = "10.77.0.1", "10.77.0.2", "10.77.0.150", "10.77.0.11"
@@ -146,7 +147,6 @@ def netboot(vm, server, terminal):
 
 
 def main():
-    """Returns the exit status."""
     top = pathlib.Path(links.TOP, "build", "qemu-outage")
     image = served.os_image("cloud=trixie")
     if "LINKS_SPACE" not in os.environ:  # packages come from outside the namespace
@@ -183,10 +183,8 @@ def main():
             found = " ".join(Facts(outcome.facts).addresses(machine.DEFAULT_MAC))
             points.append(Point("address of the installed OS", found or outcome.kind, f"{FIXED}/24", found == f"{FIXED}/24"))
     print(table(points))
-    failed = sum(not point.good for point in points)
-    print(f"{len(points) - failed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+    tally.finish(point.good for point in points)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

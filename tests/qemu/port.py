@@ -18,6 +18,7 @@ import accel
 import rig
 import scenario
 from machine import DEFAULT_MAC
+from testrig import tally
 from verdict import Facts, Point, table
 
 VLAN = 100
@@ -76,7 +77,7 @@ def judge(site, outcome, console):
 
 
 def main():
-    """Boots; returns the exit status."""
+    """Boots."""
     links.enter()
     top, folder = os.path.join(links.TOP, "build", "qemu-port"), tempfile.mkdtemp(prefix="port.")
     with links.Switch(folder) as switch, rig.Rig(top) as site:
@@ -95,10 +96,8 @@ def main():
                                  check=False).stdout)
     shutil.rmtree(folder)
     print(table(points))
-    failed = sum(not point.good for point in points)
-    print(f"{len(points) - failed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+    tally.finish(point.good for point in points)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -18,6 +18,8 @@ import sys
 import tempfile
 import time
 
+from testrig import tally
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(TOP, "qemu"))
 sys.dont_write_bytecode = True
@@ -83,17 +85,9 @@ SPOILT = [
     ({"early": ""}, "sectors written by the agent"),
 ]
 
-passed = failed = 0
-
 
 def check(what, good):
-    """Counts; says what did not hold."""
-    global passed, failed
-    if good:
-        passed += 1
-    else:
-        failed += 1
-        print(f"FAIL {what}")
+    tally.add(what, not good and "does not hold")
 
 
 class Site:
@@ -455,9 +449,8 @@ def main():
     test_panic()
     test_lines()
     test_scripts()
-    print(f"{passed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -9,6 +9,8 @@ import shutil
 import subprocess
 import sys
 
+from testrig import tally
+
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(TOP, "qemu"))
 sys.dont_write_bytecode = True
@@ -415,8 +417,7 @@ KINDS["lvm_on_paths"] = Kind("virtio_scsi sd_mod dm-mod", "", [
 def collect(program):
     """Archive entries of a program of this machine and its libraries."""
     path = shutil.which(program, path="/usr/sbin:/usr/bin:/sbin:/bin")
-    if not path:
-        raise SystemExit(f"skipped: no {program} here\n0 passed, 0 failed, 1 skipped")
+    tally.require(path, f"no {program} here")
     listed = subprocess.run(["ldd", path], capture_output=True, text=True, check=False).stdout
     # glibc loads libgcc_s only when a thread is cancelled, as `btrfs scrub` does.
     late = [folder + "/libgcc_s.so.1" for folder in re.findall(r"(/\S+)/libc.so.6", listed) if program == "btrfs"]
@@ -501,18 +502,13 @@ def judge(case, lines):
 
 
 def main(kinds, action):
-    failed = total = 0
     for name, kind in kinds.items():
         cases = [case for case in kind.cases if not sys.argv[1:] or any(word in case.name for word in sys.argv[1:])]
-        total += len(cases)
         lines = run(name, kind, cases, action) if cases else []
         for case in cases:
-            wrong = judge(case, lines)
-            failed += wrong is not None
-            print(f"{'FAIL' if wrong else 'ok'} {name} {case.name}{': ' + wrong if wrong else ''}")
-    print(f"{total - failed} passed, {failed} failed, 0 skipped")
-    return 1 if failed else 0
+            tally.add(f"{name} {case.name}", judge(case, lines))
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main(KINDS, "volumes find root"))
+    main(KINDS, "volumes find root")

@@ -10,6 +10,7 @@ import time
 import unittest
 
 import schedule
+import tally
 
 GOOD = "echo 2 passed, 0 failed, 0 skipped"
 
@@ -93,7 +94,5 @@ class Runner(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    result = unittest.main(exit=False, verbosity=2).result
-    failed = len(result.failures) + len(result.errors)
-    print(f"{result.testsRun - failed} passed, {failed} failed, 0 skipped")
-    sys.exit(bool(failed))
+    tally.unittests(sys.modules[__name__])
+    tally.finish()

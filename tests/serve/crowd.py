@@ -20,6 +20,7 @@ import time
 import stage
 from browser import Browser
 from stage import DOCUMENT, LAB, WORK
+from testrig import namespace, tally
 
 AWAY_S = 20
 # Of all machines, in any one second of a wave. A try whose pauses have no jitter has them all.
@@ -86,14 +87,12 @@ def main():
     if sys.argv[1:2] == ["--inside"]:
         stage.enter(pathlib.Path(sys.argv[2]))
         return crowd(int(sys.argv[3]) if sys.argv[3:] else 1000)
-    if os.geteuid() != 0:
-        print("skipped: DHCP and TFTP need root\n0 passed, 0 failed, 1 skipped")
-        return 0
+    tally.require(os.geteuid() == 0, "DHCP and TFTP need root")
     with tempfile.TemporaryDirectory(prefix="serve-") as programs:
         stage.install(pathlib.Path(programs), stage.TOP / "build/promenade")
-        failed = subprocess.run([*stage.UNSHARE, sys.executable, __file__, "--inside", programs, *sys.argv[1:]], check=False).returncode != 0
-    print(f"{int(not failed)} passed, {int(failed)} failed, 0 skipped")
-    return int(failed)
+        is_good, said = namespace.run_again("--inside", programs, *sys.argv[1:])
+    print(said, end="")
+    tally.finish([is_good])
 
 
 if __name__ == "__main__":

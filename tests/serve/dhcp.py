@@ -362,4 +362,4 @@ if __name__ == "__main__":
     rig.enter("loop")
     os.umask(0o022)
     # The cases wait most of the time.
-    sys.exit(run_all(sys.argv[2:], threads=10))
+    run_all(sys.argv[2:], threads=10)

@@ -7,10 +7,8 @@ usage: run.py [PART OF A NAME]...   PROMENADE=FILE names another program than th
 import concurrent.futures
 import os
 import pathlib
-import subprocess
 import sys
 import tempfile
-import time
 
 import artifacts
 import bootstrap
@@ -22,6 +20,7 @@ import process
 import safekeeping
 import stage
 import terminal
+from testrig import namespace, tally
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
          for module in (artifacts, bootstrap, expiry, folder, machines, page, process, safekeeping, terminal)
@@ -29,10 +28,9 @@ CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
 
 
 def run_case(programs, name):
-    began = time.monotonic()
-    done = subprocess.run([*stage.UNSHARE, sys.executable, __file__, "--inside", programs, name], check=False, text=True,
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace")
-    return done.returncode == 0, f"{name} {time.monotonic() - began:.0f} s\n{done.stdout[-8000:]}".rstrip()
+    is_good, said = namespace.run_again("--inside", programs, name)
+    assert is_good, said[-8000:]
+    print(said, end="")
 
 
 def main():
@@ -41,18 +39,12 @@ def main():
         CASES[sys.argv[3]]()
         return stage.check_sanitizers()
     names = [name for name in CASES if any(word in name for word in sys.argv[1:] or [""])]
-    if os.geteuid() != 0:
-        print(f"skipped: DHCP and TFTP need root\n0 passed, 0 failed, {len(names)} skipped")
-        return 0
-    passed = 0
+    tally.require(os.geteuid() == 0, "DHCP and TFTP need root", len(names))
     with tempfile.TemporaryDirectory(prefix="serve-") as programs, concurrent.futures.ThreadPoolExecutor(4) as pool:
         stage.install(pathlib.Path(programs), os.environ.get("PROMENADE", stage.TOP / "build/host/promenade"))
-        for is_good, text in pool.map(lambda name: run_case(programs, name), names):
-            passed += is_good
-            print("ok  " if is_good else "FAIL", text, flush=True)
-    print(f"{passed} passed, {len(names) - passed} failed, 0 skipped")
-    return 0 if names and passed == len(names) else 1
+        list(pool.map(lambda name: tally.call(name, run_case, programs, name), names))
+    tally.finish()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

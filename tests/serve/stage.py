@@ -16,7 +16,6 @@ import urllib.parse
 import yaml
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
-UNSHARE = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 HOST = "10.9.0.1"
 WORK, AGENT = pathlib.Path("/run/work"), "/run/bin/promenade"
 DOCUMENT, LAB = WORK / "lab.yaml", WORK / "lab"

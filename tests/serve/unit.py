@@ -8,6 +8,8 @@ import pathlib
 import shutil
 import sys
 
+from testrig import tally
+
 sys.dont_write_bytecode = True
 import stage  # noqa: E402
 
@@ -69,9 +71,8 @@ def check(machine):
 
 
 def main():
-    if why_not := rig.enter():
-        print(f"skipped: {why_not}\n0 passed, 0 failed, 1 skipped")
-        return
+    why_not = rig.enter()
+    tally.require(not why_not, why_not)
     machine = rig.Machine(rig.site(), "serve")
     try:
         furnish(machine)
@@ -80,7 +81,7 @@ def main():
         if sys.exception() and machine.process:
             print(machine.call("journalctl", "-n", "30", "-u", UNIT))
         machine.remove()
-    print("1 passed, 0 failed, 0 skipped")
+    tally.finish([True])
 
 
 if __name__ == "__main__":

@@ -6,7 +6,8 @@ import glob
 import os
 import re
 import subprocess
-import sys
+
+from testrig import tally
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PASSED = re.compile(r"^\[  PASSED  \] (\d+) test", re.M)
@@ -20,7 +21,6 @@ def count(pattern, text):
 
 
 def main():
-    passed = failed = skipped = 0
     programs = sorted(p for p in glob.glob(os.path.join(TOP, "build/host/unit/test_*"))
                       if os.access(p, os.X_OK) and not p.endswith((".d", ".o")))
     for program in programs:
@@ -28,11 +28,9 @@ def main():
                               timeout=120, check=False)
         text = (done.stdout + done.stderr).decode(errors="replace")
         good, bad = count(PASSED, text), count(FAILED, text)
-        skipped += count(SKIPPED, text)
         if done.returncode != 0 and bad == 0:
             bad = 1
-        passed += good
-        failed += bad
+        tally.count(good, bad, count(SKIPPED, text))
         print(f"{os.path.basename(program):<28} {good:>3} passed {bad:>3} failed")
         if bad:
             lines = text.splitlines()
@@ -41,8 +39,7 @@ def main():
             causes = [f"exit status {done.returncode} after {began[-1] if began else 'no test'}",
                       *filter(WHERE.search, lines)]
             print("\n".join(f"FAIL {os.path.basename(program)}: {line}" for line in causes))
-    print(f"{passed} passed, {failed} failed, {skipped} skipped")
-    sys.exit(1 if failed or not passed else 0)
+    tally.finish()
 
 
 if __name__ == "__main__":
