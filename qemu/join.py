@@ -20,7 +20,7 @@ import machine
 import rig
 from asker import Asker, condition, ready_words
 from scenario import Terminal
-from testrig import tally
+from testrig import tally, x509
 from verdict import Facts, Point, table
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -54,7 +54,7 @@ def serve_role(site, cluster, archives):
     for word, value in {
             "NAME": NAME, "UUID": machine.DEFAULT_UUID, "URL": site.servers.url,
             "PLAIN": site.servers.plain_url, "ENDPOINT": cluster.endpoint,
-            "PIN": lab.ca_hash(cluster.pki / "ca.crt"), "ARCHIVES": "\n".join(lines),
+            "PIN": x509.pin(cluster.pki / "ca.crt"), "ARCHIVES": "\n".join(lines),
             "PAUSE": next(a["image"] for a in archives if a["name"] == "pause"),
             "KUBELET_SHA256": artifacts.sha256(site.artifact("kubelet")),
             "CNI_SHA256": artifacts.sha256(site.artifact("cni-plugins.tgz"))}.items():

@@ -18,6 +18,7 @@ import threading
 import time
 
 import accel
+from testrig import commands, wait
 
 ETHERNET = struct.Struct("!6s6sH")
 NTP_PORT = 123
@@ -156,12 +157,8 @@ class Network:
                    "-netdev", "hubport,id=outside,hubid=0,netdev=switch"]
         with open(os.path.join(self.folder, "user-network.log"), "wb") as log:
             self.user_network = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        deadline = time.monotonic() + 60
-        while not self.ports:
-            if self.user_network.poll() is not None or time.monotonic() > deadline:
-                with open(os.path.join(self.folder, "user-network.log"), encoding="utf-8") as log:
-                    raise SystemExit(f"the user network does not start: {log.read().strip()}")
-            time.sleep(0.05)
+        wait.until(lambda: "the user network starts: " + commands.tail(os.path.join(self.folder, "user-network.log")),
+                   lambda: self.ports, 60, process=self.user_network)
 
     def _run(self):
         while not self.ended.is_set():

@@ -15,6 +15,7 @@ import accel
 import artifacts
 import machine
 import servers
+from testrig import x509
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 REPOSITORY = os.path.dirname(HERE)
@@ -268,10 +269,9 @@ class Rig(Site):
             text = file.read()
         _write(role, text.replace("serial: 1\n", f"serial: 1\nnotAfter: {end}\n"))
         key = os.path.join(self.authority, "role.key")
-        if not os.path.exists(key):
-            servers.openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", key)
-        servers.openssl("dgst", "-sha256", "-sign", key, "-out", role + ".sig", role)
-        servers.openssl("ec", "-in", key, "-pubout", "-out", key + ".pub")
+        if not os.path.exists(key + ".pub"):
+            x509.new_signer(key, key + ".pub")
+        x509.sign_file(key, role)
         if tampered:
             with open(role, "a", encoding="utf-8") as file:
                 file.write("# altered\n")

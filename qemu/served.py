@@ -12,6 +12,7 @@ import artifacts
 import machine
 import rig
 import servers
+from testrig import nginx
 
 AGENT = os.path.join(rig.REPOSITORY, "build", "promenade")
 DOCUMENT = """# Without 'version' the machine is prepared, and joins no cluster.
@@ -85,7 +86,7 @@ class Served(rig.Site):
         print(f"promenade serve --write {os.path.relpath(document)}", flush=True)
         if subprocess.run([AGENT, "serve", "--write", document], stdin=subprocess.DEVNULL, check=False).returncode:
             raise SystemExit(1)
-        self.nginx = self.nginx or servers.start_nginx(str(self.folder / "serve/nginx.conf"), self.ports["httpsPort"])
+        self.nginx = self.nginx or nginx.run(self.folder / "serve")
 
     def serve_role(self, modules=False, pivot="switch-root", **words):
         """As that of the rig. All artifacts come over plain HTTP here."""
@@ -96,7 +97,7 @@ class Served(rig.Site):
         self._stop()
         site = self.folder / "serve/nginx-site.conf"
         site.write_text(site.read_text().rpartition("\nserver {")[0])
-        self.nginx = servers.start_nginx(str(self.folder / "serve/nginx.conf"), self.ports["httpPort"])
+        self.nginx = nginx.run(self.folder / "serve")
 
     def events(self):
         """What the machines have reported."""

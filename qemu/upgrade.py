@@ -25,7 +25,7 @@ from asker import condition
 from cluster import ADDRESS, COARSE_TIMERS, JOURNAL, pod
 from scenario import Terminal
 from sealing import AGENT
-from testrig import tally
+from testrig import tally, x509
 from verdict import Point, table
 
 import fleet  # of tests/cluster, where cluster has found them
@@ -117,7 +117,7 @@ class Worker(Upgrade):
             "apiVersion": "promenade/v1", "kind": "Role", "name": NAME, "match": {"uuid": machine.DEFAULT_UUID},
             **self.node_keys(release, **flags),
             "cluster": {"action": "join", "version": release.version, "endpoint": self.cluster.endpoint,
-                        "caCertHashes": [lab.ca_hash(self.cluster.pki / "ca.crt")], "timeouts": {**TIMEOUTS, "ready": ready},
+                        "caCertHashes": [x509.pin(self.cluster.pki / "ca.crt")], "timeouts": {**TIMEOUTS, "ready": ready},
                         "token": {"url": f"{self.site.servers.url}/token"},
                         "archives": self.archives(release, "pause", "busybox")}}, indent=1))
 

@@ -8,6 +8,7 @@ import sys
 import time
 
 import rows
+from testrig import netboot
 
 MEMORY_AIM_MIB = 24
 DD = "dd of=$1 bs=4M iflag=fullblock oflag=direct conv=fsync status=none"
@@ -37,7 +38,7 @@ def measure(disks, build, packed, pairs):
     scratch = pathlib.Path(build, "bench", "image")
     scratch.mkdir(parents=True, exist_ok=True)
     os.mkdir("/run/bench")
-    servers = disks.rig.Servers("/run/bench")
+    servers = netboot.Servers("/run/bench")
     servers.start()
     os.symlink(packed, f"{servers.files}/image")
     subprocess.run(["zstd", "-qd", packed, "-o", "/run/bench/plain"], check=True)
@@ -82,8 +83,8 @@ def measure(disks, build, packed, pairs):
 
 def main():
     sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "install"))
-    import disks  # pylint: disable=import-outside-toplevel; its module rig is not that of run.py
-    disks.rig.enter("loop")
+    import disks  # pylint: disable=import-outside-toplevel
+    netboot.enter("loop")
     sys.stdout.buffer.write(pickle.dumps(measure(disks, sys.argv[1], sys.argv[2], int(sys.argv[3]))))
 
 

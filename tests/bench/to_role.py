@@ -4,25 +4,23 @@
 namespaces of tests/ns. A program of its own, because it enters them.
 
 usage: to_role.py PROMENADE"""
-import os
 import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "ns"))
-import rig  # noqa: E402
+from testrig import netboot
 
 BOOTS = 9
 
 
 def main():
-    rig.enter("loop")
-    rig.AGENTS["loop"] = rig.NEW_INIT = sys.argv[1]  # no boot gets as far as the OS's init
+    netboot.enter("loop")
+    netboot.AGENTS["loop"] = netboot.NEW_INIT = sys.argv[1]  # no boot gets as far as the OS's init
     with tempfile.TemporaryDirectory() as folder:
-        servers = rig.Servers(folder)
+        servers = netboot.Servers(folder)
         servers.start()
         servers.role(label="absent")
-        machine = rig.Machine(servers, "loop")
+        machine = netboot.Machine(servers, "loop")
         try:
             for _ in range(BOOTS):
                 time.sleep(1.1)  # the kernel tells the bridge of a new carrier once in a second

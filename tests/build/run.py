@@ -6,9 +6,7 @@ several makes on one cache, the gates behind the link, and the same bytes from a
 which takes minutes. Needs no network: sources come from the cache that `make` has filled. Last line:
 N passed, N failed, N skipped."""
 import filecmp
-import functools
 import hashlib
-import http.server
 import io
 import json
 import os
@@ -19,12 +17,11 @@ import subprocess
 import sys
 import tarfile
 import tempfile
-import threading
 import time
 import unittest
 import unittest.mock
 
-from testrig import tally
+from testrig import tally, wait, web
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 DEPS = os.path.join(TOP, "agent/deps")
@@ -81,11 +78,7 @@ class Pins(Case):
         for name in ("source.sh", "snapshot.py", "pins-refresh.sh"):
             shutil.copy(os.path.join(DEPS, name), self.path(name))
         os.chmod(write(self.path("apt.sh"), APT), 0o755)
-        handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=self.path("snapshot"))
-        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), handler))
-        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
-        self.addCleanup(server.shutdown)
-        self.snapshot = f"http://127.0.0.1:{server.server_port}"
+        self.snapshot = self.enterContext(web.Server(directory=self.path("snapshot"))).base
         self.enterContext(unittest.mock.patch.dict(os.environ, APT_CONFIG=self.path("apt.conf"), DEBIAN_SNAPSHOT=""))
         self.configure_apt(f"{self.snapshot}/archive/debian/@SNAPSHOTID@/")
         self.index = ""
@@ -309,10 +302,7 @@ class Cache(Case):
     def test_a_killed_make_leaves_nothing_half_built(self):
         write(self.path("cc.slow"), "")
         process = self.make("a")
-        for _ in range(6000):
-            if self.compiled() >= 2:
-                break
-            time.sleep(0.01)
+        wait.within(60, lambda: self.compiled() >= 2, pause=0.01)
         os.killpg(process.pid, signal.SIGKILL)
         process.communicate()
         self.assertIn(self.compiled(), range(2, self.SOURCES))

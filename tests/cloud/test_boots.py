@@ -6,6 +6,7 @@ import unittest
 
 import rig
 from test_user_data import PARTS, generate
+from testrig import commands
 
 ROLE = """apiVersion: promenade/v1
 kind: Role
@@ -55,7 +56,7 @@ class Boots(unittest.TestCase):
 
     def give(self, machine, seed=(), **words):
         """User-data for its next boots."""
-        words = {"ROLE": ROLE_URL, "AGENT": AGENT_URL, "CA": rig.site().path("ca.pem"), **words}
+        words = {"ROLE": ROLE_URL, "AGENT": AGENT_URL, "CA": rig.site().ca.crt, **words}
         status, said = generate(OUT=machine.path("user-data"), **words)
         self.assertEqual(status, 0, said)
         machine.seed(USER_DATA=machine.path("user-data"), REGION="r1", ZONE="r1-a",
@@ -148,7 +149,7 @@ class Boots(unittest.TestCase):
         machine.write("etc/systemd/system/own-swap.service", unit.format("/sbin/swapon /missing"))
         machine.write("etc/systemd/system/needs.service",
                       "[Unit]\nRequires=own-swap.service\nAfter=own-swap.service\n" + unit.format("/bin/sleep infinity"))
-        rig.run("systemctl", "--root", machine.root, "enable", "own-swap.service", "needs.service")
+        commands.output("systemctl", "--root", machine.root, "enable", "own-swap.service", "needs.service")
         machine.boot()
         self.check_prepared(machine, machine.wait())
         said = machine.call("journalctl", "-b", "-u", "kubelet", "-o", "cat")
@@ -241,7 +242,7 @@ class Boots(unittest.TestCase):
         machine = self.machine(AGENT="none", ROLE=rig.site().path("role.yaml"),
                                WITH=" ".join(rig.site().path(name) for name in PARTS))
         before = contents(machine)
-        rig.run(os.path.join(rig.TOP, "cloud-init/install.sh"), machine.root, rig.AGENT)
+        commands.output(os.path.join(rig.TOP, "cloud-init/install.sh"), machine.root, rig.AGENT)
         units = "etc/systemd/system"
         self.assertEqual(sorted(set(contents(machine)) - set(before)), sorted(
             [f"{units}/{name}.service.d/10-promenade.conf" for name in (*GATED, "crio", "cri-docker")]

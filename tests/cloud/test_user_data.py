@@ -11,6 +11,7 @@ import tempfile
 import unittest
 
 import rig
+from testrig import commands, namespace
 
 GENERATOR = os.path.join(rig.TOP, "cloud-init/user_data.py")
 URLS = {"ROLE": "https://prov.example/{instance-id}.yaml", "AGENT": "https://prov.example/promenade"}
@@ -107,17 +108,17 @@ class UserData(Folder):
 
     def test_the_seed_is_a_folder_and_the_same_disk(self):
         data, _ = self.made(ROLE=self.path("role.yaml"), AGENT="inline", LIMIT=0)
-        said = rig.run(os.path.join(rig.TOP, "cloud-init/seed.sh"), f"OUT={self.path('seed')}",
+        said = commands.output(os.path.join(rig.TOP, "cloud-init/seed.sh"), f"OUT={self.path('seed')}",
                        f"USER_DATA={self.path('out')}", "HOST=node-7", "INSTANCE=i-7")
         self.assertIn("instance i-7, host name node-7", said)
         names = ["meta-data", "network-config", "user-data", "vendor-data"]
         self.assertEqual(sorted(os.listdir(self.path("seed"))), names)
         os.mkdir(self.path("disk"))
-        rig.run("mcopy", "-i", self.path("seed.img"), *[f"::{name}" for name in names], self.path("disk"))
+        commands.output("mcopy", "-i", self.path("seed.img"), *[f"::{name}" for name in names], self.path("disk"))
         for folder in ("seed", "disk"):
             with open(os.path.join(self.path(folder), "user-data"), "rb") as file:
                 self.assertEqual(file.read(), data)
-        self.assertIn("CIDATA", rig.run("mlabel", "-s", "-i", self.path("seed.img"), "::"))
+        self.assertIn("CIDATA", commands.output("mlabel", "-s", "-i", self.path("seed.img"), "::"))
 
 
 class Schema(Folder):
@@ -125,7 +126,7 @@ class Schema(Folder):
 
     def test_cloud_init_accepts_what_is_generated(self):
         site = rig.site()
-        cert = site.path("ca.pem")
+        cert = site.ca.crt
         role = self.path("role.yaml")
         self.write("role2.yaml", ROLE + "# caf\u00e9, a tab\t and a BOM \ufeff, no end of line")
         variants = [URLS, {**URLS, "ROLE": role}, {**URLS, "ROLE": self.path("role2.yaml")},
@@ -138,5 +139,5 @@ class Schema(Folder):
             os.rename(self.path("out"), files[-1])
         inside = ["sh", "-c", 'cd "$1"; shift; mount -t proc proc proc; mount -t tmpfs tmpfs tmp; cp "$@" tmp; '
                   "exec chroot . sh -c 'for f in /tmp/data-*; do cloud-init schema -c $f; done'", "sh", site.tree]
-        said = rig.run("unshare", "--mount", "--pid", "--fork", *inside, *files)
+        said = commands.output(*namespace.new("mount", "pid"), *inside, *files)
         self.assertEqual(said.count("Valid "), len(variants), said)

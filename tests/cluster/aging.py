@@ -1,32 +1,16 @@
 # SPDX-License-Identifier: MIT
 """Reads and re-signs the certificates on a control plane's disk, with openssl."""
 import base64
-import datetime
 import pathlib
 import re
-import ssl
-import tempfile
-import time
 
-from worker import openssl
+from testrig import x509
+from testrig.x509 import openssl
 
-DAY = 86400
 SIGNERS = {"pki/apiserver": "ca", "pki/apiserver-kubelet-client": "ca", "pki/front-proxy-client": "front-proxy-ca",
            "pki/etcd/server": "etcd/ca", "pki/etcd/peer": "etcd/ca", "pki/etcd/healthcheck-client": "etcd/ca",
            "pki/apiserver-etcd-client": "etcd/ca", "admin.conf": "ca", "controller-manager.conf": "ca",
            "scheduler.conf": "ca"}
-AUTHORITY = """[ca]
-default_ca = d
-[d]
-database = index
-new_certs_dir = .
-default_md = sha256
-policy = p
-rand_serial = yes
-[p]
-organizationName = optional
-commonName = supplied
-"""
 
 
 class Certificates:
@@ -61,7 +45,7 @@ class Certificates:
         return self.show(name, "-subject", "-nameopt", "compat").strip().removeprefix("subject=")
 
     def days_left(self, name):
-        return round((ssl.cert_time_to_seconds(self.show(name, "-enddate").strip().partition("=")[2]) - time.time()) / DAY)
+        return x509.days_left(self.pem(name))
 
     def server(self, name):
         return re.search(r"server: (\S+)", (self.top / name).read_text())[1]
@@ -69,19 +53,9 @@ class Certificates:
     def sign(self, name, seconds, more_names=(), subject=None):
         """Replaces a certificate by one for the same key that expires so many seconds from now."""
         names = [("IP:" if re.fullmatch(r"[0-9.]+|.*:.*", one) else "DNS:") + one for one in {*self.names(name), *more_names}]
-        signer = self.top / "pki" / SIGNERS.get(name, "ca")
-        start, end = (datetime.datetime.fromtimestamp(time.time() + offset, datetime.timezone.utc).strftime("%Y%m%d%H%M%SZ")
-                      for offset in (-1800, seconds))
-        with tempfile.TemporaryDirectory() as temporary:
-            work = pathlib.Path(temporary)
-            for path, text in {"index": "", "conf": AUTHORITY, "key": self.key(name),
-                               "ext": "extendedKeyUsage=serverAuth,clientAuth\n"
-                                      + (f"subjectAltName={','.join(names)}\n" if names else "")}.items():
-                (work / path).write_text(text)
-            openssl("req", "-new", "-key", "key", "-subj", subject or self.subject(name), "-out", "csr", cwd=work)
-            pem = openssl("ca", "-batch", "-notext", "-preserveDN", "-config", "conf", "-cert", f"{signer}.crt",
-                          "-keyfile", f"{signer}.key", "-startdate", start, "-enddate", end, "-extfile", "ext",
-                          "-in", "csr", cwd=work)
+        signer = x509.Certificate(self.top / "pki" / SIGNERS.get(name, "ca"))
+        pem = x509.certify(self.key(name), subject or self.subject(name), signer, (-1800, seconds),
+                           "extendedKeyUsage=serverAuth,clientAuth\n" + (f"subjectAltName={','.join(names)}" if names else ""))
         if name.endswith(".conf"):
             text = (self.top / name).read_text()
             (self.top / name).write_text(text.replace(self.embedded(name, "certificate"), base64.b64encode(pem.encode()).decode()))

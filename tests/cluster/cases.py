@@ -60,25 +60,10 @@ def reply(status, value, **more):
     return lambda request: request.reply(status, body, Content_Type="application/json", **more)
 
 
-class Site:
-    """Certificates: slow to make, the same for all cases."""
-
+class Site(server.Certificates):
     def __init__(self, folder):
-        self.folder = folder
         os.makedirs(folder)
-        self.ca = server.Authority(folder, "good")
-        self.ca_file = self.ca.path("good.pem")
-        other = server.Authority(folder, "other")
-        self.ok_file = self.ca.issue("ok")
-        self.client_file = self.ca.issue("client", "DNS:client")
-        self.stranger_file = other.issue("stranger", "DNS:client")
-        self.contexts = {
-            "ok": server.tls(self.ok_file),
-            "expired": server.tls(self.ca.issue("expired", end="20240201000000Z")),
-            "name": server.tls(self.ca.issue("name", "DNS:somewhere.else")),
-            "unknown": server.tls(other.issue("unknown")),
-            "mutual": server.tls(self.ok_file, self.ca_file),
-        }
+        super().__init__(folder)
         self.token_file = self.write("token", TOKEN + "\n")
 
     def write(self, name, data):

@@ -40,7 +40,7 @@ class Member:
         self.process = None
 
     def start(self, cluster="", state="new"):
-        key, cert = SITE.ca.path("ok.key"), SITE.ca.path("ok.crt")
+        key, cert = SITE.ok.key, SITE.ok.crt
         words = [self.binary, "--name", self.name, "--data-dir", self.folder + "/data",
                  "--listen-client-urls", self.client, "--advertise-client-urls", self.client,
                  "--listen-peer-urls", self.peer, "--initial-advertise-peer-urls", self.peer,

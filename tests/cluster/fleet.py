@@ -9,7 +9,6 @@ The cluster begins at OLD and can be upgraded to NEW: from the newest Kubernetes
 UPGRADE=minor from the minor and the etcd before it."""
 import contextlib
 import copy
-import ctypes
 import datetime
 import hashlib
 import http.client
@@ -22,18 +21,19 @@ import ssl
 import subprocess
 import tempfile
 import threading
-import time
 import unittest
 import uuid
 
 import images
 import lab
 import yaml
-from worker import TOP, Provision
+from testrig import commands, namespace, x509
+from testrig.commands import run
+from testrig.disk import FAULT, Disk
+from testrig.site import Provision, own_mac
+from testrig.wait import until
 
-AGENT = pathlib.Path(os.environ.get("PROMENADE_AGENT", TOP / "build/host/promenade"))
-FAULT = TOP / "build/host/promenade-fault"  # tests/fake/sys_fault.c
-CLONE_NEWNET = 0x40000000
+AGENT = Disk.agent
 HUB = "192.0.2.1"
 KUBELET = "usr/local/bin/kubelet"
 DOCUMENT = """apiVersion: promenade/v1
@@ -43,16 +43,6 @@ endpoint: https://192.0.2.11:6443
 exposeCAKeys: true
 machines:
 {machines}"""
-
-
-def until(what, look, limit=120):
-    """What look() gives as soon as that is true."""
-    deadline = time.monotonic() + limit
-    while not (found := look()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"not after {limit} s: {what}")
-        time.sleep(0.2)
-    return found
 
 
 def sha256(data):
@@ -85,26 +75,19 @@ class Release:
         return images.describe(name, image, path)
 
 
-class Machine:
+class Machine(Disk):
     """role is what its next boot gets; a test changes it."""
 
     def __init__(self, fleet, name, number):
         self.fleet, self.name, self.address = fleet, name, f"192.0.2.{number}"
-        self.folder = fleet.folder / name
-        self.root = self.folder / "root"
+        super().__init__(fleet.folder, name)
         self.processes, self.kubelet = {}, None
         self.pods = lab.COMPONENTS
-        self.make_disk()
         (self.folder / "boot_id").write_text("")
-        self.holder = subprocess.Popen(
-            ["unshare", "--net", "--mount", "sh", "-ec", 'mount --bind "$1" /proc/sys/kernel/random/boot_id; '
-             "mount -t tmpfs run /run; ip link set lo up; echo ready; exec sleep 86400", "sh", self.folder / "boot_id"],
-            stdout=subprocess.PIPE, text=True, preexec_fn=lab.die_with_parent)
-        if self.holder.stdout.readline() != "ready\n":
-            raise lab.LabError("no namespaces: these tests need root and the package iproute2")
-        subprocess.run(["sh", "-ec", f"ip link add {name} type veth peer name eth0 netns {self.holder.pid};"
-                        f"ip link set {name} master br0 up"], check=True)
-        subprocess.run(self.inside("sh", "-ec", f"ip addr add {self.address}/24 dev eth0; ip link set eth0 up"), check=True)
+        self.host = namespace.Host("mount")
+        self.host.run("sh", "-ec", 'mount --bind "$0" /proc/sys/kernel/random/boot_id; mount -t tmpfs run /run',
+                      self.folder / "boot_id")
+        self.host.plug(name, "br0", f"{self.address}/24")
         is_worker = not name.startswith("cp")
         credential = next((fleet.folder / "out/credentials").glob(f"{name}.*"))
         self.role = {
@@ -119,14 +102,6 @@ class Machine:
                         "credential": {"url": fleet.provision.serve(f"/{credential.name}", credential.read_text())},
                         **({} if is_worker else {"exposeCAKeys": True, "advertiseAddress": self.address})}}
         self.ask_for(fleet.old)
-
-    def make_disk(self):
-        shutil.rmtree(self.root, ignore_errors=True)
-        modules = f"lib/modules/{os.uname().release}"
-        for sub in ("etc", "var/lib", "usr/local/bin", "usr/lib/systemd/system", "usr/share/ca-certificates", modules):
-            (self.root / sub).mkdir(parents=True)
-        (self.root / modules / "modules.dep").touch()
-        (self.root / "etc/os-release").write_text("ID=debian\nVERSION_ID=13\n")
 
     def bring(self, name, url, digest):
         self.role["artifacts"] = [*(a for a in self.role["artifacts"] if not a["path"].endswith(f"/{name}")),
@@ -146,26 +121,11 @@ class Machine:
         if self.role["cluster"]["role"] != "worker":
             self.role["cluster"]["images"] = {"etcd": release.etcd}
 
-    def inside(self, *words):
-        return ["nsenter", f"--target={self.holder.pid}", "--net", "--mount", "--", *map(str, words)]
-
-    def begin(self, *words, agent=AGENT, **env):
-        """Starts a command of the agent on this machine's root."""
-        return subprocess.Popen(
-            self.inside(agent, *words, "--root", self.root, "--ca", self.fleet.folder / "https.crt"),
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            env={**os.environ, "FAULT_EXE": "/bin/true", **{key: str(value) for key, value in env.items()}},
-            preexec_fn=lab.die_with_parent)
-
     def finish(self, process, status=0, limit=300):
         """What it has said. status None: any."""
-        try:
-            said = process.communicate(timeout=limit)[0]
-        except subprocess.TimeoutExpired:
-            process.kill()
-            said = process.communicate()[0]
-        if status not in (None, process.returncode) or "Sanitizer" in said or "PRIVATE KEY" in said:
-            raise AssertionError(f"{self.name}: exit status {process.returncode}\n{said}")
+        found, said = self.outcome(process, limit)
+        if status not in (None, found):
+            raise AssertionError(f"{self.name}: exit status {found}\n{said}")
         return said
 
     def run(self, *words, status=0, **how):
@@ -212,9 +172,7 @@ class Machine:
         return ["false"]  # nobody has that image
 
     def start_pod(self, name):
-        with (self.folder / f"{name}.log").open("ab") as log:
-            self.processes[name] = subprocess.Popen(self.inside(*self.pod(name)), stdin=subprocess.DEVNULL, stdout=log,
-                                                    stderr=log, preexec_fn=lab.die_with_parent)
+        self.processes[name] = commands.start(*self.inside(*self.pod(name)), log=self.folder / f"{name}.log")
 
     def start(self, pods=None):
         """Servers that end are started again, as kubelet does it, but for those that stop_pod() has ended."""
@@ -289,18 +247,6 @@ class Machine:
              f"--cert={pki}/healthcheck-client.crt", f"--key={pki}/healthcheck-client.key", *map(str, words)],
             capture_output=True, text=True, check=check, timeout=60).stdout
 
-    def exists(self, path):
-        return os.path.lexists(self.root / path)
-
-    def read(self, path):
-        return (self.root / path).read_text()
-
-    def edit(self, path, old, new):
-        text = self.read(path)
-        if old not in text:
-            raise AssertionError(f"no '{old}' in {path}")
-        (self.root / path).write_text(text.replace(old, new, 1))
-
     @contextlib.contextmanager
     def other_role(self):
         """The role is as before afterwards."""
@@ -312,9 +258,7 @@ class Machine:
 
     def close(self):
         self.stop()
-        self.holder.kill()
-        self.holder.wait()
-        self.holder.stdout.close()
+        self.host.close()
 
 
 class Fleet:
@@ -330,17 +274,15 @@ class Fleet:
         self.releases, self.lock, self.machines = [self.old, self.new], threading.Lock(), {}
         self.control_planes = sum(name.startswith("cp") for name in names)
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="fleet."))
-        facts = subprocess.run([AGENT, "facts"], capture_output=True, text=True, check=True).stdout
-        self.mac = re.search("mac=(.*)", facts).group(1)
+        self.mac = own_mac(AGENT)
         (self.folder / "cluster.yaml").write_text(DOCUMENT.format(version=self.old.version, machines="".join(
             f"- {{name: {name}, match: {{serial: {name}}}, role: {'control-plane' if name.startswith('cp') else 'worker'}, "
             f"bootstrap: {str(name == 'cp1').lower()}}}\n" for name in names)))
-        self.pin = lab.ca_hash(self.render("out") / "pki/ca.crt")
+        self.pin = x509.pin(self.render("out") / "pki/ca.crt")
         (self.folder / "admin.pem").write_bytes(lab.client_of(self.folder / "out/admin.conf"))
-        self.home = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
-        if ctypes.CDLL(None).unshare(CLONE_NEWNET):
-            raise lab.LabError("no network namespace: these tests need root")
-        subprocess.run(["sh", "-ec", f"ip link set lo up; ip link add br0 up type bridge; ip addr add {HUB}/24 dev br0;"
+        self.hub, self.stack = namespace.Host(), contextlib.ExitStack()
+        self.stack.enter_context(self.hub.entered())
+        subprocess.run(["sh", "-ec", f"ip link add br0 up type bridge; ip addr add {HUB}/24 dev br0;"
                         "ip link set br0 address 02:00:00:00:00:01"], check=True)
         self.provision = Provision(self.folder, HUB)
         for i, name in enumerate(names):
@@ -348,8 +290,7 @@ class Fleet:
 
     def render(self, name):
         """Makes keys and credentials of a cluster of these machines, and returns their folder."""
-        subprocess.run([AGENT, "render", "--cluster", self.folder / "cluster.yaml", "--out", self.folder / name],
-                       check=True, capture_output=True)
+        run(AGENT, "render", "--cluster", self.folder / "cluster.yaml", "--out", self.folder / name)
         return self.folder / name
 
     def request(self, method, path, body=None, *, at=None, pem=None, limit=20):
@@ -377,8 +318,8 @@ class Fleet:
         for machine in self.machines.values():
             machine.close()
         self.provision.close()
-        ctypes.CDLL(None).setns(self.home, CLONE_NEWNET)
-        os.close(self.home)
+        self.stack.close()
+        self.hub.close()
         shutil.rmtree(self.folder)
 
 

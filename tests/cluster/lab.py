@@ -12,8 +12,6 @@ Needs no root. Every wait is bounded, every process has a log, and processes are
 import argparse
 import base64
 import contextlib
-import ctypes
-import hashlib
 import http.client
 import ipaddress
 import json
@@ -26,7 +24,9 @@ import socket
 import ssl
 import subprocess
 import sys
-import time
+
+from testrig import commands, wait, x509
+from testrig.commands import die_with_parent, tail
 
 HERE = pathlib.Path(__file__).resolve().parent
 GUEST_HOST = "10.0.2.2"
@@ -34,7 +34,6 @@ COMPONENTS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-schedul
 SETS = ("newest", "older")
 USUAL_PORTS = (6443, 2379, 2380, 2381, 10257, 10259)
 PORTS = range(10500, 32768)  # net.ipv4.ip_local_port_range begins behind it
-PR_SET_PDEATHSIG = 1
 CONFIG = """apiVersion: kubeadm.k8s.io/v1beta4
 kind: InitConfiguration
 bootstrapTokens:
@@ -94,27 +93,8 @@ def start_time(pid):
     return None if words[0] == "Z" else int(words[19])
 
 
-def die_with_parent():
-    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
-
-
-def tail(path, lines=15):
-    try:
-        return "\n".join(path.read_text(errors="replace").splitlines()[-lines:])
-    except OSError:
-        return f"(no {path})"
-
-
 def host_port(address, port):
     return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
-
-
-def ca_hash(certificate):
-    """kubeadm's pin: SHA-256 of the certificate's public key."""
-    der = subprocess.run(["openssl", "x509", "-in", certificate, "-noout", "-pubkey"],
-                         capture_output=True, check=True).stdout
-    body = b"".join(der.splitlines()[1:-1])
-    return "sha256:" + hashlib.sha256(base64.b64decode(body)).hexdigest()
 
 
 def key_pieces(rendered):
@@ -171,7 +151,7 @@ class Lab:
         """What a joining machine is told, and what a test needs."""
         return {"endpoint": self.endpoint, "local_endpoint": self.local_endpoint,
                 "admin_conf": str(self.admin_conf), "token": self.token,
-                "ca": str(self.pki / "ca.crt"), "ca_hash": ca_hash(self.pki / "ca.crt"),
+                "ca": str(self.pki / "ca.crt"), "ca_hash": x509.pin(self.pki / "ca.crt"),
                 "certificate_key": self.certificate_key, "pki": str(self.pki), "bin": str(self.bin),
                 "etcd": f"https://{host_port(self.address, self.etcd_port)}", "version": self.version(),
                 "logs": str(self.folder / "log")}
@@ -327,42 +307,26 @@ class Lab:
         if pid is not None:
             os.kill(pid, signal.SIGCONT)
             os.kill(pid, signal.SIGTERM)
-            deadline = time.monotonic() + limit
-            while self.pid(component) is not None:
-                if time.monotonic() > deadline:
-                    os.kill(pid, signal.SIGKILL)
-                time.sleep(0.05)
+            if not wait.within(limit, lambda: self.pid(component) is None):
+                os.kill(pid, signal.SIGKILL)
+                wait.until(f"{component} exits", lambda: self.pid(component) is None)
         (self.folder / "pid" / component).unlink(missing_ok=True)
         self.children.pop(component, None)
 
     def wait(self, component, path, limit=180):
         """Until the API server answers PATH with ok. Says which process died, with its last words."""
-        deadline = time.monotonic() + limit
-        said = ""
-        while time.monotonic() < deadline:
-            if self.pid(component) is None:
-                raise LabError(f"{component} ended: {tail(self.folder / 'log' / (component + '.log'))}")
-            done = subprocess.run([self.bin / "kubectl", "--kubeconfig", self.folder / "super-admin.conf",
-                                   "--request-timeout=5s", "get", "--raw", path], capture_output=True,
-                                  text=True)
-            if done.returncode == 0:
-                return
-            said = done.stderr
-            time.sleep(0.25)
-        log = tail(self.folder / "log" / (component + ".log"))
-        raise LabError(f"{component} is not ready after {limit} s: {said}{log}")
+        ask = [self.bin / "kubectl", "--kubeconfig", self.folder / "super-admin.conf", "--request-timeout=5s", "get", "--raw", path]
+        wait.within(limit, lambda: self.pid(component) is None or commands.output(*ask, status=None) == "ok", pause=0.25)
+        if (said := commands.output(*ask, status=None)) != "ok":
+            raise LabError(f"{component} is not ready: {said}{tail(self.folder / 'log' / (component + '.log'))}")
 
     def wait_cluster_info(self, limit=120, token=None, signed=True):
         """Until the controller manager has signed cluster-info for the token (the lab's): nobody can
         join with it earlier. Not signed: until it has taken that off again."""
-        deadline = time.monotonic() + limit
         key = "jws-kubeconfig-" + (token or self.token).split(".", maxsplit=1)[0]
-        while time.monotonic() < deadline:
-            if (key in self.objects("-n", "kube-public", "configmap", "cluster-info")["data"]) == signed:
-                return
-            time.sleep(0.2)
-        raise LabError(f"cluster-info is {'not' if signed else 'still'} signed: "
-                       + tail(self.folder / "log/kube-controller-manager.log"))
+        wait.until(lambda: f"cluster-info {'gets' if signed else 'loses'} its signature: "
+                   + tail(self.folder / "log/kube-controller-manager.log"),
+                   lambda: (key in self.objects("-n", "kube-public", "configmap", "cluster-info")["data"]) == signed, limit, pause=0.2)
 
     def start(self):
         """Makes the cluster on first use, starts its processes, and returns when machines can join."""

@@ -6,7 +6,6 @@ test_bootstrap.py and test_join.py do the same on real ones.
 
 usage: member.py [CASE]..."""
 import hashlib
-import os
 import pathlib
 import re
 import shutil
@@ -17,9 +16,11 @@ import tempfile
 import cases
 import debian  # noqa: F401 (finds image_import)
 import image_import
-import lab
 from cases import case, expect, need, reply, server
-from worker import AGENT, Provision, openssl
+from testrig import x509
+from testrig.disk import Disk
+from testrig.site import Provision
+from worker import AGENT
 
 OWN, PATCH, BACK, NEXT, FAR = "1.36.8", "1.36.9", "1.35.1", "1.37.2", "1.99.0"
 API_SERVER = "etc/kubernetes/manifests/kube-apiserver.yaml"
@@ -77,18 +78,13 @@ class Site:
         subprocess.run([AGENT, "render", "--cluster", folder / "cluster.yaml", "--out", folder / "out"],
                        check=True, capture_output=True)
         self.pki = folder / "out/pki"
-        self.pin = lab.ca_hash(self.pki / "ca.crt")
+        self.pin = x509.pin(self.pki / "ca.crt")
         self.provision = Provision(folder)
 
     def api_server(self, version):
         """One that lets w1 join, with a certificate of the cluster's."""
-        key = pathlib.Path(tempfile.mkdtemp(dir=self.folder)) / "api.pem"
-        request = openssl("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout",
-                          key, "-subj", "/CN=kube-apiserver", "-addext", "subjectAltName=IP:127.0.0.1")
-        with key.open("a") as file:
-            file.write(openssl("x509", "-req", "-copy_extensions", "copy", "-days", "2", "-CA", self.pki / "ca.crt",
-                               "-CAkey", self.pki / "ca.key", text=request))
-        where = server.Server(server.tls(str(key)))
+        made = x509.Certificate(self.pki / "ca").issue(f"{tempfile.mkdtemp(dir=self.folder)}/kube-apiserver")
+        where = server.Server(x509.server_context(made.pem))
         node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "w1"}}
         config = {"apiVersion": "v1", "kind": "ConfigMap", "data": {
             "kubelet": "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"}}
@@ -99,19 +95,10 @@ class Site:
         return where
 
 
-class Machine:
+class Machine(Disk):
     def __init__(self, name, cluster):
         self.name, self.cluster = name, cluster
-        self.folder = pathlib.Path(tempfile.mkdtemp(dir=SITE.folder))
-        self.root = self.folder / "root"
-        modules = f"lib/modules/{os.uname().release}/modules.dep"
-        for path, text in ((modules, ""), ("etc/os-release", "ID=debian\nVERSION_ID=13\n"),
-                           ("usr/lib/systemd/system/x", "")):
-            self.write(path, text)
-
-    def write(self, path, text):
-        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
-        (self.root / path).write_text(text)
+        super().__init__(SITE.folder)
 
     def kubelet(self):
         return (self.root / "usr/local/bin/kubelet").read_text()

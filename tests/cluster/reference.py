@@ -7,13 +7,13 @@ for a certificate: Debian 13's containerd answers. It runs no pods: hosts that h
 away are good enough."""
 import contextlib
 import json
-import os
 import shutil
 import subprocess
-import time
 
 import debian
 import lab
+from testrig import commands, namespace, wait, x509
+from testrig.x509 import openssl
 
 # $1 root, then the command. The mounts end with the namespace. kubelet looks for the mount that its folder
 # is on.
@@ -27,12 +27,6 @@ exec chroot "$root" "$@"
 """
 CONF = "etc/kubernetes/kubelet.conf"
 CURRENT = "var/lib/kubelet/pki/kubelet-client-current.pem"
-
-
-def namespace():
-    """unshare's words: mounts of our own, as root of a user namespace where we are nobody."""
-    mine = [] if os.geteuid() == 0 else ["--map-root-user"]
-    return ["unshare", "--mount", "--propagation", "private", *mine]
 
 
 def make_root(root, programs):
@@ -49,9 +43,9 @@ def make_root(root, programs):
 def kubeadm_join(cluster, root, name, watch=None):
     """kubeadm's phase kubelet-start in ROOT (make_root()): discovery, kubelet's configuration,
     bootstrap-kubelet.conf. watch is called with the process, which becomes kubeadm itself."""
-    command = [*namespace(), "sh", "-c", IN_ROOT, "sh", root, "/usr/bin/kubeadm", "join", "phase",
+    command = [*namespace.new("mount"), "sh", "-c", IN_ROOT, "sh", root, "/usr/bin/kubeadm", "join", "phase",
                "kubelet-start", cluster.local_endpoint.removeprefix("https://"), "--token", cluster.token,
-               "--discovery-token-ca-cert-hash", lab.ca_hash(cluster.pki / "ca.crt"), "--node-name", name,
+               "--discovery-token-ca-cert-hash", x509.pin(cluster.pki / "ca.crt"), "--node-name", name,
                "--cri-socket", "unix:///run/containerd/containerd.sock"]
     process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT, text=True, env=lab.KUBEADM_ENV)
@@ -89,15 +83,11 @@ def container_engine(root, limit=60):
     program = debian.package("trixie", "containerd") / "usr/bin/containerd"
     config, log = root / "containerd.toml", root / "containerd.log"
     config.write_text(CONTAINERD.format(root=root))
-    with log.open("wb") as out:
-        process = subprocess.Popen([program, "--config", config], stdin=subprocess.DEVNULL, stdout=out,
-                                   stderr=out, preexec_fn=lab.die_with_parent)
+    log.unlink(missing_ok=True)
+    process = commands.start(program, "--config", config, log=log)
     try:
-        deadline = time.monotonic() + limit
-        while b"containerd successfully booted" not in log.read_bytes():
-            if process.poll() is not None or time.monotonic() > deadline:
-                raise lab.LabError(f"containerd does not start: {lab.tail(log)}")
-            time.sleep(0.1)
+        wait.until(lambda: f"containerd starts: {lab.tail(log)}",
+                   lambda: b"containerd successfully booted" in log.read_bytes(), limit, process=process)
         yield
     finally:
         process.kill()
@@ -116,17 +106,13 @@ def kubelet(root, name):
     original = config.read_text()
     config.write_text(original + HERE_ONLY)
     with log.open("wb") as out:
-        command = [*namespace(), "--fork", "--kill-child", "sh", "-c", IN_ROOT, "sh", root,
+        command = [*namespace.new("mount"), "--fork", "--kill-child", "sh", "-c", IN_ROOT, "sh", root,
                    "/usr/bin/kubelet", *kubelet_flags(root, name)]
         process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=out,
                                    preexec_fn=lab.die_with_parent)
 
     def until(what, happened, limit=180):
-        deadline = time.monotonic() + limit
-        while not happened():
-            if process.poll() is not None or time.monotonic() > deadline:
-                raise lab.LabError(f"kubelet: {what}: not seen: {lab.tail(log, 30)}")
-            time.sleep(0.1)
+        wait.until(lambda: f"kubelet: {what}: {lab.tail(log, 30)}", happened, limit, process=process, pause=0.1)
     try:
         yield until
     finally:
@@ -163,17 +149,12 @@ def join_worker(cluster, root, name):
 # OpenSSL's view of what they made
 
 
-def openssl(*words, data=None):
-    return subprocess.run(["openssl", *map(str, words)], input=data, capture_output=True, check=True,
-                          text=True).stdout
-
-
 def subject_of_request(encoded):
     """Subject of a CSR as the API has it (base64 of PEM): "O = system:nodes, CN = ..."."""
     pem = subprocess.run(["base64", "-d"], input=encoded, capture_output=True, text=True, check=True).stdout
-    return openssl("req", "-noout", "-subject", data=pem).strip().removeprefix("subject=").strip()
+    return openssl("req", "-noout", "-subject", text=pem).strip().removeprefix("subject=").strip()
 
 
 def text_of_request(encoded):
     pem = subprocess.run(["base64", "-d"], input=encoded, capture_output=True, text=True, check=True).stdout
-    return openssl("req", "-noout", "-text", data=pem)
+    return openssl("req", "-noout", "-text", text=pem)

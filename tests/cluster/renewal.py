@@ -14,10 +14,9 @@ import sys
 import tempfile
 import unittest
 
-import lab
-from aging import DAY, SIGNERS, Certificates
-from testrig import tally
-from worker import TOP, openssl
+from aging import SIGNERS, Certificates
+from testrig import TOP, namespace, os_tree, tally, x509
+from testrig.x509 import DAY, openssl
 
 AGENT = TOP / "build/host/promenade-boot"  # its clock can be set: tests/fake/boot_seams.c
 ENDPOINT = "https://192.0.2.11:6443"
@@ -42,14 +41,11 @@ class Disk(unittest.TestCase):
         self.root, self.out = self.folder / "root", self.folder / "out"
         self.certificates = Certificates(self.root)
         self.render()
-        pin = lab.ca_hash(self.out / "pki/ca.crt")
-        for path, text in {
-                "usr/lib/systemd/system/x.target": "", "usr/bin/kubelet": "", "etc/os-release": "ID=debian\n",
-                f"lib/modules/{os.uname().release}/modules.dep": "", "var/lib/etcd/member/wal/0.wal": "",
-                "var/lib/kubelet/config.yaml": (self.out / "review/kubelet-config.yaml").read_text(),
-                "etc/promenade/bootstrap": f"machine=A1\nnode=cp1\naddress=192.0.2.11\ncaCertHash={pin}\n"}.items():
-            (self.root / path).parent.mkdir(parents=True, exist_ok=True)
-            (self.root / path).write_text(text)
+        pin = x509.pin(self.out / "pki/ca.crt")
+        os_tree.write(self.root, {
+            **os_tree.MINIMAL, "usr/bin/kubelet": "", "var/lib/etcd/member/wal/0.wal": "",
+            "var/lib/kubelet/config.yaml": (self.out / "review/kubelet-config.yaml").read_text(),
+            "etc/promenade/bootstrap": f"machine=A1\nnode=cp1\naddress=192.0.2.11\ncaCertHash={pin}\n"})
         shutil.copytree(self.out / "review/cp1/etc", self.root / "etc", dirs_exist_ok=True)
         shutil.copytree(self.out / "pki", self.root / "etc/kubernetes/pki")
         self.boot()
@@ -162,8 +158,7 @@ class Disk(unittest.TestCase):
 
     def test_keeps_names_under_a_new_ca(self):
         self.certificates.sign("pki/etcd/peer", 300 * DAY, ["etcd.example.test"], "/CN=other")
-        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=new",
-                "-days", 999, "-keyout", "ca.key", "-out", "ca.crt", cwd=self.certificates.top / "pki/etcd")
+        x509.create(self.certificates.top / "pki/etcd/ca", subject="/CN=new", valid=(0, 999 * DAY))
         self.command("certificates", "renew")
         self.assertIn("etcd.example.test", self.certificates.names("pki/etcd/peer"))
         self.assertEqual(self.certificates.subject("pki/etcd/peer"), "/CN=cp1")
@@ -292,10 +287,8 @@ class Disk(unittest.TestCase):
 
 
 def main():
-    if "RENEWAL_NAMESPACE" not in os.environ:
-        os.execvpe("unshare", ["unshare", *(["--map-root-user"] if os.geteuid() else []), "--net", "--mount", sys.executable,
-                               *sys.argv], {**os.environ, "RENEWAL_NAMESPACE": "1"})
-    subprocess.run(["sh", "-ec", ("ip link set lo up; mount -t tmpfs none /run; mount -t tmpfs none /sys/class;"
+    namespace.enter("net", "mount")
+    subprocess.run(["sh", "-ec", ("mount -t tmpfs none /run; mount -t tmpfs none /sys/class;"
                                   "mkdir -p /sys/class/dmi/id /sys/class/net; echo A1 >/sys/class/dmi/id/product_serial")],
                    check=True)
     tally.unittests(sys.modules[__name__], words=sys.argv[1:])

@@ -17,9 +17,11 @@ import time
 import tty
 
 import cases
+import lab
 import member
 from cases import case, expect, need
-from testrig import tally
+from testrig import namespace, nginx, tally, x509
+from testrig.wait import until
 from worker import AGENT
 
 cases.CASES.clear()  # those of member.py
@@ -32,24 +34,13 @@ TWINS = ("04e848da38434e9f71ce34418acce2c6f578912f222fd76c514129b6bc03f94e04"
          "045ec5d9e6a27780117a4433e93dc3c1f1b01820ae71aad68db4b5274bb4dab872"
          "ef7c6984a6a37cc9231c56719669055442f12ce0d3141535af4f7545504a4a19")
 # The default log of nginx has User-Agent, and so the key.
-NGINX = """daemon off;
-user root;
-pid {folder}/nginx.pid;
-error_log {folder}/error.log;
-events {{}}
-http {{
-	access_log {folder}/access.log;
-	client_body_temp_path {folder}/tmp; proxy_temp_path {folder}/tmp; fastcgi_temp_path {folder}/tmp;
-	uwsgi_temp_path {folder}/tmp; scgi_temp_path {folder}/tmp;
-	server {{
-		listen 127.0.0.1:{port} ssl;
-		ssl_certificate {site}/https.crt;
-		ssl_certificate_key {site}/https.key;
-		root {folder}/www;
-		autoindex on;
-	}}
-}}
-"""
+NGINX = """server {{
+	listen 127.0.0.1:{port} ssl;
+	ssl_certificate {site}/https.crt;
+	ssl_certificate_key {site}/https.key;
+	root {folder}/www;
+	autoindex on;
+}}"""
 # A machine's own /run, which ends with its boot, and its TPM $0, or none.
 BOOT = """set -e
 dev=$(mktemp -d)
@@ -78,11 +69,9 @@ class Server:
         self.www.mkdir()
         self.lab = self.folder / "lab"
         shutil.copytree(member.SITE.folder / "out", self.lab)
-        port = member.lab.free_ports("127.0.0.1", 1)[0]
+        port = lab.free_ports("127.0.0.1", 1)[0]
         self.base = f"https://127.0.0.1:{port}"
-        (self.folder / "nginx.conf").write_text(NGINX.format(folder=self.folder, port=port, site=member.SITE.folder))
-        self.children = [subprocess.Popen(["nginx", "-c", self.folder / "nginx.conf", "-p", self.folder])]
-        self.until(self.log.exists)
+        self.children = [nginx.start(self.folder, NGINX.format(folder=self.folder, port=port, site=member.SITE.folder))]
         self.said = self.folder / "said"
         if follow:
             self.follow()
@@ -104,20 +93,12 @@ class Server:
             child.terminate()
             child.wait()
 
-    @staticmethod
-    def until(condition, seconds=30):
-        end = time.monotonic() + seconds
-        while not (found := condition()):
-            need(time.monotonic() < end, "waited in vain")
-            time.sleep(0.1)
-        return found
-
     def stop_following(self):
         self.seal.terminate()
         self.seal.wait()
 
     def says(self, pattern):
-        return self.until(lambda: re.search(pattern, self.said.read_text()))
+        return until(pattern, lambda: re.search(pattern, self.said.read_text()))
 
     def type(self, text):
         self.seal.stdin.write(text + "\n")
@@ -136,7 +117,7 @@ class Machine(member.Machine):
 
     def promenade(self, *words):
         with (self.folder / "console").open("w") as console:
-            status = subprocess.run(["unshare", "-m", "sh", "-c", BOOT, self.tpm, AGENT, *words], stdin=subprocess.DEVNULL,
+            status = subprocess.run([*namespace.new("mount"), "sh", "-c", BOOT, self.tpm, AGENT, *words], stdin=subprocess.DEVNULL,
                                     stdout=console, stderr=subprocess.STDOUT, check=False).returncode
         said = (self.folder / "console").read_text()
         need("Sanitizer" not in said, said)
@@ -150,7 +131,7 @@ class Machine(member.Machine):
         boot = threading.Thread(target=self.get, args=(member.OWN,))
         boot.start()
         try:
-            yield Server.until(lambda: CODE.search((self.folder / "console").read_text())).group(3)
+            yield until("a code", lambda: CODE.search((self.folder / "console").read_text())).group(3)
         finally:
             boot.join()
 
@@ -190,14 +171,6 @@ def add_line(log, path, key=None):
         file.write(line_of(path, key))
 
 
-def key_of_thief():
-    """A public key of P-256, and its file."""
-    pem = member.openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout")
-    der = subprocess.run(["openssl", "ec", "-pubout", "-outform", "DER"], input=pem.encode(), capture_output=True,
-                         check=True).stdout
-    return der[-65:].hex()
-
-
 def code_of(key):
     """As a console shows it."""
     code = f"{int(hashlib.sha256(bytes.fromhex(key)).hexdigest()[:8], 16) % 10**8:08}"
@@ -216,7 +189,7 @@ def worker():
         name, what, code = CODE.search(said).groups()
         need((name, what) == ("w1", "credential") and "machine-key" not in said, said)
         server.says(f"w1: sealed to the key {code}")
-        stolen = server.ask("/w1.pem", key_of_thief())
+        stolen = server.ask("/w1.pem", x509.new_public_point())
         need(stolen[0] == 4 and b"CERTIFICATE" not in stolen, stolen)
         server.says("w1: REFUSED a second key: ")
         need(server.ask("/w1.pem") == stolen, "sealed anew for a thief")
@@ -235,7 +208,7 @@ def code_is_compared():
     """A control plane's keys are sealed when the code of its console is typed, and to no other key."""
     with Server() as server:
         machine = control_plane(server, "  credential: {{url: \"{}/cp1.json\"}}")
-        server.ask("/cp1.json", key_of_thief())
+        server.ask("/cp1.json", x509.new_public_point())
         server.says("cp1 asks for the control plane's keys")
         with machine.boots() as code:
             need(not any(server.www.iterdir()), "sealed without a code")
@@ -244,7 +217,7 @@ def code_is_compared():
             server.type(code.replace(" ", ""))
             server.says(f"cp1: sealed to the key {code}")
         expect(machine.said(), HAS_KEYS)
-        server.ask("/cp1.json", key_of_thief())
+        server.ask("/cp1.json", x509.new_public_point())
         server.says("cp1: REFUSED a second key: ")
 
 
@@ -263,7 +236,7 @@ def many_keys_in_one_name():
         (server.lab / "credentials/w2.pem").write_text("")
         server.ask("/w2.pem", TWINS[0])
         for _ in range(31):
-            server.ask("/w2.pem", key := key_of_thief())
+            server.ask("/w2.pem", key := x509.new_public_point())
         server.says("w2: 32 keys have asked in its name, and no code is taken for it any more")
         server.type("w2 " + code_of(key))
         server.says("REFUSED the code .*: too many keys have asked in this machine's name")
@@ -276,7 +249,7 @@ def many_keys_in_one_name():
 def keys_of_the_past():
     """A key that has asked before the start is not the first; what was released stays so for a new follower."""
     with Server(follow=False) as server:
-        lost, key, thief = (key_of_thief() for _ in range(3))
+        lost, key, thief = (x509.new_public_point() for _ in range(3))
         add_line(server.log, "/w1.pem", lost)
         server.follow()
         need(not any(server.www.iterdir()), "sealed to a key that may be lost")
@@ -301,7 +274,7 @@ def log_moves():
     with Server() as server:
         for name in ("w2", "w3", "w4"):
             (server.lab / f"credentials/{name}.pem").write_text("")
-        add_line(server.log, "/w1.pem", key := key_of_thief())
+        add_line(server.log, "/w1.pem", key := x509.new_public_point())
         text = server.log.read_text()
         server.log.write_text("")
         with server.log.open("a") as log:
@@ -330,7 +303,7 @@ def log_moves():
 def worker_becomes_control_plane():
     """A key that nobody has compared, sealed to by hand or for the first who asked, gets no CA keys later."""
     with Server() as server:
-        first, by_hand = key_of_thief(), key_of_thief()
+        first, by_hand = x509.new_public_point(), x509.new_public_point()
         for name in ("w1", "w2"):
             (server.lab / f"credentials/{name}.pem").write_text("")
         subprocess.run([AGENT, "seal", "w2", by_hand, "--from", server.lab, "--out", server.www], check=True,
@@ -355,7 +328,7 @@ def log_is_a_pipe():
             time.sleep(1)
             with pipe.open("w") as log:
                 seal.stdout.readline()
-                log.write(line_of("/w1.pem", key_of_thief()))
+                log.write(line_of("/w1.pem", x509.new_public_point()))
                 log.flush()
                 expect(seal.stdout.readline(), "w1: sealed")
         need(seal.returncode == 0 and out.stat().st_mode & 0o777 == 0o755, oct(out.stat().st_mode))
@@ -366,8 +339,8 @@ def thief_reads_all():
     """Who reaches the server reads every file that it has, and what he guesses, and gets no key."""
     with Server() as server:
         shutil.copytree(server.lab / "roles", server.www / "roles")
-        server.ask("/w1.pem", key_of_thief())
-        server.ask("/cp1.json", key := key_of_thief())
+        server.ask("/w1.pem", x509.new_public_point())
+        server.ask("/cp1.json", key := x509.new_public_point())
         server.says("cp1 asks")
         server.type(code_of(key))
         server.says("(?s)w1: sealed.*cp1: sealed")
@@ -378,7 +351,7 @@ def thief_reads_all():
             if path.endswith("/"):
                 todo += [path + name for name in re.findall(r'href="([^."][^"]*)"', found[path].decode())]
         need({"/cp1.json", "/w1.pem", "/roles/cp1.yaml"} <= found.keys(), found.keys())
-        pieces = [piece.encode() for piece in member.lab.key_pieces(server.lab)]
+        pieces = [piece.encode() for piece in lab.key_pieces(server.lab)]
         need(len(pieces) > 7 and pieces[-1] in (server.lab / "credentials/cp1.json").read_bytes(), pieces)
         need(not [path for path, text in found.items() for piece in pieces if piece in text], "a key is served")
 
@@ -393,7 +366,7 @@ def no_secrets():
         expect(done.stderr, f"open '{folder}/credentials', which 'promenade render' makes .*: No such file")
         os.mkdir(folder + "/credentials")
         for out in (folder, folder + "/credentials"):  # the web server would serve them
-            done = subprocess.run([AGENT, "seal", "w1", key_of_thief(), "--from", folder, "--out", out], capture_output=True,
+            done = subprocess.run([AGENT, "seal", "w1", x509.new_public_point(), "--from", folder, "--out", out], capture_output=True,
                                   text=True, check=False)
             expect(done.stderr, f"'{out}' holds the secrets: name another directory by --out")
 
@@ -444,7 +417,7 @@ def token_and_certificate_key():
         (server.www / "cp2.certificateKey").unlink()
         server.log.write_text("")
         with machine.boots() as code:
-            key = server.until(lambda: re.search("key/([0-9a-f]{130})", server.log.read_text())).group(1)
+            key = until("a key", lambda: re.search("key/([0-9a-f]{130})", server.log.read_text())).group(1)
             words = ["--from", server.lab, "--out", server.www]
             said = subprocess.run([AGENT, "seal", "cp2", key, *words], capture_output=True, text=True, check=True).stdout
             need(said == f"cp2: sealed to the key {code}\n", said)

@@ -15,8 +15,9 @@ import debian
 import fleet
 import lab
 from fleet import until
+from testrig import TOP, container, os_tree
 
-AGENT = fleet.TOP / "build/promenade"  # the static one, because it installs itself
+AGENT = TOP / "build/promenade"  # the static one, because it installs itself
 # $1 the root. Nothing of the host can be changed: /proc/sys is read-only, and kubelet finds the values that it would set.
 # $2 the MAC address that the roles match. A veth has no device, without which the agent takes it for no NIC.
 INIT = r"""
@@ -58,10 +59,8 @@ class Machine(fleet.Machine):
 
     def __init__(self, system, name, number):
         super().__init__(system, name, number)
-        self.process = None
+        self.os = None
         subprocess.run(self.inside("ip", "route", "add", "default", "via", fleet.HUB), check=True)
-        mounts = [line.split() for line in pathlib.Path("/proc/self/mounts").read_text().splitlines()]
-        self.cgroup = pathlib.Path(next(words[1] for words in mounts if words[2] == "cgroup2"), f"{system.folder.name}.{name}")
         self.role["node"]["engine"] = {"name": "containerd", "sandboxImage": system.old.archive("pause")["image"]}
         self.role["node"]["kubelet"]["extraArgs"].update({"cgroups-per-qos": "false", "enforce-node-allocatable": "none"})
         self.role["cni"] = {"config": {"name": "10-none.conflist", "content": json.dumps(NETWORK)}}
@@ -76,11 +75,8 @@ class Machine(fleet.Machine):
         self.folder.mkdir(exist_ok=True)
         subprocess.run(["cp", "-a", self.fleet.tree, root], check=True)
         subprocess.run(["cp", "-a", *(f"{package}/usr" for package in self.fleet.packages), root], check=True)
-        (root / f"lib/modules/{os.uname().release}").mkdir(parents=True)
-        for path, text in {f"lib/modules/{os.uname().release}/modules.dep": "", "etc/cloud/cloud-init.disabled": "",
-                           "usr/local/sbin/runc": RUNC, "etc/hostname": self.name}.items():
-            (root / path).write_text(text)
-        (root / "usr/local/sbin/runc").chmod(0o755)
+        os_tree.write(root, {f"lib/modules/{os.uname().release}/modules.dep": "", "etc/cloud/cloud-init.disabled": "",
+                             "usr/local/sbin/runc": RUNC, "etc/hostname": self.name})
         subprocess.run(["systemctl", "--quiet", "--root", root, "mask", "console-getty", "ssh", "systemd-networkd"], check=True)
 
     def ask_for(self, release):
@@ -96,47 +92,34 @@ class Machine(fleet.Machine):
 
     def start(self):
         (self.folder / "boot_id").write_text(f"{uuid.uuid4()}\n")
-        self.cgroup.mkdir()
-        self.process = subprocess.Popen(
-            self.inside("sh", "-ec", 'echo 0 >"$0/cgroup.procs"; exec "$@"', self.cgroup, "unshare", "--pid", "--mount",
-                        "--uts", "--ipc", "--cgroup", "--kill-child", "sh", "-ec", INIT, "sh", self.root, self.fleet.mac),
-            stdin=subprocess.DEVNULL, preexec_fn=lab.die_with_parent)
+        self.os = container.Container(self.host, self.root, self.fleet.mac, script=INIT)
 
     def call(self, *words):
         """Runs a command in the OS, which must succeed. Returns what it has said."""
-        init = pathlib.Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text().strip()
-        done = subprocess.run(["nsenter", "--target", init, "--all", *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, env=ENV, timeout=900, check=False)
-        if done.returncode:
-            raise lab.LabError(f"{self.name}: {' '.join(words)}: {done.stdout[-4000:]}")
-        return done.stdout
+        return self.os.call(*words, env=ENV)
 
     def halt(self):
         """Shuts the OS down."""
         self.call("systemctl", "--no-block", "poweroff")
-        self.process.wait(600)
+        self.os.process.wait(600)
         self.stop()
 
     def stop(self):
         """Cuts the power."""
-        if self.process:
-            (self.cgroup / "cgroup.kill").write_text("1")
-            self.process.wait()
-            until("its processes end", lambda: "populated 0" in (self.cgroup / "cgroup.events").read_text())
-            for folder, _, _ in os.walk(self.cgroup, topdown=False):
-                os.rmdir(folder)
-        self.process = None
+        if self.os:
+            self.os.cut_power()
+        self.os = None
 
     def await_reboot(self, limit=300):
         """Until the OS reboots by itself. The machine is off then."""
-        until(f"{self.name} reboots", lambda: self.process.poll() is not None, limit)
+        until(f"{self.name} reboots", lambda: self.os.process.poll() is not None, limit)
         # So ends the first process of a PID namespace that calls for a restart (reboot(2)).
-        if self.process.returncode != -signal.SIGHUP:
-            raise AssertionError(f"{self.name} has ended with status {self.process.returncode}, not by a reboot")
+        if self.os.process.returncode != -signal.SIGHUP:
+            raise AssertionError(f"{self.name} has ended with status {self.os.process.returncode}, not by a reboot")
         self.stop()
 
     def has_api(self):
-        return self.name.startswith("cp") and self.process is not None
+        return self.name.startswith("cp") and self.os is not None
 
     def runs(self, release):
         """True when kubelet has reported in this boot, with all static pods of the version ready."""
@@ -166,7 +149,7 @@ class System(fleet.Fleet):
     MACHINE = Machine
 
     def __init__(self, *names):
-        self.tree = subprocess.run([fleet.TOP / "tests/cloud/tree.sh"], stdout=subprocess.PIPE, text=True, check=True).stdout.split()[-1]
+        self.tree = subprocess.run([TOP / "tests/cloud/tree.sh"], stdout=subprocess.PIPE, text=True, check=True).stdout.split()[-1]
         self.packages, self.served = [debian.package("trixie", name) for name in ("containerd", "runc")], {}
         super().__init__(*names)
 
@@ -174,8 +157,7 @@ class System(fleet.Fleet):
         """The keys of a role for a file."""
         if path not in self.served:
             digest = fleet.sha256(path.read_bytes())
-            self.provision.answers[f"/{digest}"] = lambda: (200, path.read_bytes())
-            self.served[path] = {"url": self.provision.url(f"/{digest}"), "sha256": digest}
+            self.served[path] = {"url": self.provision.serve(f"/{digest}", path), "sha256": digest}
         return dict(self.served[path])
 
     def get(self, path):

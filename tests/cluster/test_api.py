@@ -16,6 +16,7 @@ import unittest
 
 import lab
 from cases import tool
+from testrig import wait
 from worker import AGENT
 
 ONCE = ("deadline_ms=0",)  # one round: it ends with the server's answer, however late
@@ -69,10 +70,7 @@ class RealTest(unittest.TestCase):
 
     def until(self, ask, pattern, limit=120):
         """Asks until the answer has the pattern."""
-        end = time.monotonic() + limit
-        while not re.search(pattern, said := ask()):
-            self.assertLess(time.monotonic(), end, said)
-            time.sleep(1)
+        wait.until(ask, lambda: re.search(pattern, ask()), limit, pause=1)
 
     def apply(self, value, **more):
         return self.call("apply", self.write("object.json", value), **more)

@@ -3,11 +3,8 @@
 the processes of its static pods go on with the same data. All in a network namespace: the ports are those
 of a real control plane. Needs root."""
 import base64
-import contextlib
-import ctypes
 import fcntl
 import hashlib
-import http.server
 import json
 import os
 import pathlib
@@ -15,13 +12,16 @@ import re
 import shutil
 import signal
 import socket
-import ssl
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 import unittest
+
+from testrig import namespace, x509
+from testrig.disk import CLOCK, Candidate
+from testrig.site import Provision, own_mac
+from testrig.wait import until, within
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE), str(HERE / "images")]
@@ -30,11 +30,8 @@ import lab  # noqa: E402  (beside us, not installed)
 
 TOP = HERE.parent.parent
 AGENT = pathlib.Path(os.environ.get("PROMENADE_AGENT", TOP / "build/promenade"))
-FAULT = TOP / "build/host/promenade-fault"  # tests/fake/sys_fault.c
-CLOCK = TOP / "build/host/promenade-boot"  # tests/fake/boot_seams.c
 YEAR = 365 * 86400
 ADDRESS = "192.0.2.10"
-CLONE_NEWNET = 0x40000000
 PARTS = ("ca.crt", "ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.pub", "sa.key", "etcd/ca.crt",
          "etcd/ca.key")
 ROLE = """apiVersion: promenade/v1
@@ -92,109 +89,17 @@ spec:
 """
 
 
-class Network:
-    """A network namespace, held by a process. It has the node's address only while the static pods run: a
-    bootstrap comes before the installed OS, which may have another address than the initramfs."""
-
-    def __init__(self):
-        setup = "ip link set lo up && echo ready && exec sleep 86400"
-        self.holder = subprocess.Popen(["unshare", "--net", "sh", "-c", setup], stdout=subprocess.PIPE,
-                                       text=True, preexec_fn=lab.die_with_parent)
-        if self.holder.stdout.readline() != "ready\n":
-            raise lab.LabError("no network namespace: these tests need root and the package iproute2")
-
-    def inside(self, *words):
-        return ["nsenter", f"--net=/proc/{self.holder.pid}/ns/net", "--", *map(str, words)]
-
-    def ip(self, *words):
-        subprocess.run(self.inside("ip", *words), check=True)
-
-    @contextlib.contextmanager
-    def entered(self):
-        """This thread, and what it starts, is in the namespace."""
-        libc = ctypes.CDLL(None, use_errno=True)
-        with open("/proc/self/ns/net", "rb") as ours, \
-                open(f"/proc/{self.holder.pid}/ns/net", "rb") as theirs:
-            if libc.setns(theirs.fileno(), CLONE_NEWNET):
-                raise OSError(ctypes.get_errno(), "setns")
-            try:
-                yield
-            finally:
-                libc.setns(ours.fileno(), CLONE_NEWNET)
-
-    def listen(self):
-        """A listening socket of the namespace: a socket stays where it was made."""
-        with self.entered():
-            sock = socket.socket()
-            sock.bind(("127.0.0.1", 0))
-            sock.listen(16)
-        return sock
-
-    def close(self):
-        self.holder.kill()
-        self.holder.wait()
-        self.holder.stdout.close()
-
-
-class Provision:
-    """An HTTPS server in the namespace: texts and files by path, and how often each was asked for."""
-
-    def __init__(self, folder, network):
-        self.folder, self.content, self.asked = folder, {}, []
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                        "ec_paramgen_curve:P-256", "-nodes", "-days", "3650", "-keyout", folder / "https.key",
-                        "-out", folder / "https.crt", "-subj", "/CN=prov", "-addext",
-                        "subjectAltName=IP:127.0.0.1"], check=True, capture_output=True)
-        outer = self
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_GET(self):
-                outer.asked.append(self.path)
-                found = outer.content.get(self.path)
-                body = found.read_bytes() if isinstance(found, pathlib.Path) else (found or "").encode()
-                self.send_response(200 if found else 403)
-                self.send_header("Content-Length", str(len(body)))
-                self.end_headers()
-                self.wfile.write(body)
-
-            def log_message(self, *_):
-                pass
-
-        sock = network.listen()
-        self.port = sock.getsockname()[1]
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(folder / "https.crt", folder / "https.key")
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler, bind_and_activate=False)
-        self.server.socket.close()
-        self.server.socket = context.wrap_socket(sock, server_side=True)
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
-
-    def serve(self, path, content):
-        self.content[path] = content
-        return f"https://127.0.0.1:{self.port}{path}"
-
-    def close(self):
-        self.server.shutdown()
-        self.server.server_close()
-
-
 def sha256(path):
     with open(path, "rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 
-class Node:
+class Node(Candidate):
     """One machine: a root, its role, and the agent on it."""
 
     def __init__(self, tests, **more):
-        self.tests = tests
-        self.folder = pathlib.Path(tempfile.mkdtemp(dir=tests.folder))
-        self.root = self.folder / "root"
-        for sub in ("etc", "var/lib", "usr/lib/systemd/system", "usr/share/ca-certificates",
-                    f"lib/modules/{os.uname().release}"):
-            (self.root / sub).mkdir(parents=True)
-        (self.root / "etc/os-release").write_text("ID=debian\nVERSION_ID=13\n")
-        (self.root / f"lib/modules/{os.uname().release}/modules.dep").touch()
+        super().__init__(tests)
+        self.host = tests.network
         (self.root / "etc/hosts").write_text("203.0.113.1 cp1\n")
         (self.root / "etc/resolv.conf").write_text("nameserver 203.0.113.53\n")
         self.write_role(**more)
@@ -207,11 +112,7 @@ class Node:
         (self.folder / "role.yaml").write_text(ROLE.format(**values))
 
     def start(self, agent=AGENT, **env):
-        return subprocess.Popen(
-            self.tests.network.inside(agent, "apply", "--ca", self.tests.folder / "https.crt", "--root",
-                                      self.root, self.folder / "role.yaml"),
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            env={**os.environ, "FAULT_EXE": "/bin/true", **{key: str(value) for key, value in env.items()}})
+        return self.begin("apply", self.folder / "role.yaml", agent=agent, **env)
 
     def start_inside(self):
         """The agent on "/": this root is the one that it runs on, as on a cloud VM."""
@@ -222,38 +123,8 @@ class Node:
                   'mount --rbind /sys sys; mount --rbind /dev dev; '
                   'exec chroot . /agent apply --ca /https.crt /role.yaml')
         return subprocess.Popen(
-            self.tests.network.inside("unshare", "--mount", "sh", "-ec", script, "sh", self.root),
+            self.tests.network.inside(*namespace.new("mount"), "sh", "-ec", script, "sh", self.root),
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-
-    def finish(self, process, limit=600):
-        said = process.communicate(timeout=limit)[0]
-        self.tests.assertNotIn("Sanitizer", said)
-        self.tests.no_secrets(said)
-        return process.returncode, said
-
-    def good(self, **how):
-        status, said = self.finish(self.start(**how))
-        self.tests.assertEqual(status, 0, said)
-        return said
-
-    def killed(self, **how):
-        """By the fault agent, at a point that the environment names."""
-        status, said = self.finish(self.start(FAULT, **how))
-        self.tests.assertIn(status, (-signal.SIGKILL, 128 + signal.SIGKILL), said)
-
-    def refused(self, *patterns, **how):
-        status, said = self.finish(self.start(**how))
-        self.tests.assertNotEqual(status, 0, said)
-        last = said.strip().splitlines()[-1]
-        for pattern in patterns:
-            self.tests.assertRegex(last, pattern, said)
-        return last
-
-    def read(self, path):
-        return (self.root / path).read_text()
-
-    def exists(self, path):
-        return (self.root / path).exists()
 
     def holds(self, path, word):
         """A file, or one of a folder, is there and has the word in it."""
@@ -288,22 +159,20 @@ class Pods:
             stdin=subprocess.DEVNULL, preexec_fn=lab.die_with_parent))
 
     def __enter__(self):
-        self.node.tests.network.ip("addr", "replace", f"{ADDRESS}/32", "dev", "lo")
+        self.node.tests.network.run("ip", "addr", "replace", f"{ADDRESS}/32", "dev", "lo")
         self.start("etcd")
         self.start("kube-apiserver")
         conf = self.node.root / "etc/kubernetes/admin.conf"
-        deadline = time.monotonic() + 180
-        while self.kubectl("get", "--raw", "/readyz", conf=conf, check=False).returncode:
-            if time.monotonic() > deadline or any(p.poll() is not None for p in self.processes):
-                raise lab.LabError("the static pods do not serve: " + lab.tail(self.node.folder / "pods.log"))
-            time.sleep(0.5)
+        until(lambda: "the static pods serve: " + lab.tail(self.node.folder / "pods.log"),
+              lambda: not self.kubectl("get", "--raw", "/readyz", conf=conf, check=False).returncode, 180,
+              process=self.processes[-1], pause=0.5)
         return self
 
     def __exit__(self, *_):
         for process in reversed(self.processes):
             process.terminate()
             process.wait()
-        self.node.tests.network.ip("addr", "del", f"{ADDRESS}/32", "dev", "lo")
+        self.node.tests.network.run("ip", "addr", "del", f"{ADDRESS}/32", "dev", "lo")
         self.log.close()
 
     def kubectl(self, *words, conf=None, check=True):
@@ -326,17 +195,19 @@ class BootstrapCase(unittest.TestCase):
     def setUpClass(cls):
         cls.folder = pathlib.Path(tempfile.mkdtemp(prefix="bootstrap."))
         cls.bin = lab.binaries().resolve()
-        cls.network = Network()
-        cls.provision = Provision(cls.folder, cls.network)
+        # It has the node's address only while the static pods run: a bootstrap comes before the installed OS, which
+        # may have another address than the initramfs.
+        cls.network = namespace.Host()
+        with cls.network.entered():
+            cls.provision = Provision(cls.folder)
         done = subprocess.run([cls.bin / "kube-apiserver", "--version"], capture_output=True, text=True,
                               check=True)
         cls.version = done.stdout.split()[-1].removeprefix("v")
         done = subprocess.run([cls.bin / "etcd", "--version"], capture_output=True, text=True, check=True)
         cls.etcd_image = f"registry.k8s.io/etcd:{re.search('[0-9.]+', done.stdout).group()}-0"
-        facts = subprocess.run([AGENT, "facts"], capture_output=True, text=True, check=True).stdout
-        cls.match = f"match: {{mac: {re.search('mac=(.*)', facts).group(1)}}}"
+        cls.match = f"match: {{mac: {own_mac(AGENT)}}}"
         cls.make_authorities(cls.folder / "pki")
-        cls.pin = lab.ca_hash(cls.folder / "pki/ca.crt")
+        cls.pin = x509.pin(cls.folder / "pki/ca.crt")
         cls.secrets = [(cls.folder / "pki" / name).read_text().splitlines()[2]
                        for name in PARTS if name.endswith(".key")]
         cls.credential = cls.provision.serve("/credential/cp1.json", cls.secret_of(cls.folder / "pki"))
@@ -433,9 +304,7 @@ class BootstrapCase(unittest.TestCase):
 
     def await_end(self, limit=60):
         """Of the servers of an agent that was killed."""
-        deadline = time.monotonic() + limit
-        while self.servers() and time.monotonic() < deadline:
-            time.sleep(0.05)
+        within(limit, lambda: not self.servers())
         self.assertEqual(self.servers(), [], "servers outlive the agent")
 
     def servers(self):
@@ -448,10 +317,10 @@ class BootstrapCase(unittest.TestCase):
 
     def processes(self):
         """Id -> name of all in our network namespace but the one that holds it."""
-        found, ours = {}, os.readlink(f"/proc/{self.network.holder.pid}/ns/net")
+        found, ours = {}, os.readlink(f"/proc/{self.network.pid}/ns/net")
         for entry in pathlib.Path("/proc").glob("[0-9]*"):
             try:
-                if os.readlink(entry / "ns/net") == ours and int(entry.name) != self.network.holder.pid:
+                if os.readlink(entry / "ns/net") == ours and int(entry.name) != self.network.pid:
                     found[int(entry.name)] = (entry / "comm").read_text().strip()
             except OSError:
                 pass
@@ -565,9 +434,7 @@ class Bootstrap(BootstrapCase):
             server = self.wait_for(process, "kube-apiserver", node, "var/log/promenade/kube-apiserver.log")
             etcd = self.wait_for(process, "etcd", node, "var/log/promenade/etcd.log")
             os.kill(etcd, signal.SIGSTOP)
-            deadline = time.monotonic() + 170
-            while server in self.processes() and time.monotonic() < deadline:
-                time.sleep(0.1)
+            within(170, lambda: server not in self.processes())
             os.kill(etcd, signal.SIGCONT)
             again = self.wait_for(process, "kube-apiserver", node, "var/log/promenade/kube-apiserver.log")
             self.assertNotEqual(again, server)
@@ -581,12 +448,7 @@ class Bootstrap(BootstrapCase):
 
     def wait_for(self, process, name, node, path, limit=300):
         """Id of a server that runs and has made a file."""
-        deadline = time.monotonic() + limit
-        while process.poll() is None and time.monotonic() < deadline:
-            if node.exists(path) and name in self.server_ids():
-                return self.server_ids()[name]
-            time.sleep(0.01)
-        return self.fail(f"{name} does not run")
+        return until(f"{name} runs", lambda: node.exists(path) and self.server_ids().get(name), limit, process=process, pause=0.01)
 
     @staticmethod
     def undo_the_end(node):
@@ -612,7 +474,7 @@ class Bootstrap(BootstrapCase):
         """In a running OS, whose clock is not the agent's business: nothing is made by it."""
         node = Node(self)
         node.refused("not valid yet|not yet valid", "this machine's clock", agent=CLOCK, BOOT_CLOCK=-YEAR)
-        node.refused(rf"clock is 315\d+ s ahead of that of 'https://127.0.0.1:{self.provision.port}/'",
+        node.refused(rf"clock is 315\d+ s ahead of that of '{self.provision.url('/')}'",
                      "NTP client", agent=CLOCK, BOOT_CLOCK=YEAR)
         self.assertFalse(node.exists("etc/kubernetes/pki"))
         self.assertFalse(node.exists("var/lib/etcd"))
@@ -621,7 +483,7 @@ class Bootstrap(BootstrapCase):
         """The second attempt takes the CA from the root: the URL would refuse."""
         node = Node(self, credential=self.provision.serve("/once.json", self.secret_of(self.folder / "pki")))
         self.kill_when(node, "var/log/promenade/etcd.log", b"", set())
-        del self.provision.content["/once.json"]
+        self.provision.serve("/once.json", 403)
         node.good()
         self.check_root(node)
 
@@ -677,8 +539,8 @@ class Bootstrap(BootstrapCase):
         node = Node(self)
         role = (node.folder / "role.yaml").read_text()
         (node.folder / "role.yaml").write_text(role.replace(f"  advertiseAddress: {ADDRESS}\n", ""))
-        self.network.ip("addr", "add", f"{ADDRESS}/32", "dev", "lo")
-        self.network.ip("route", "add", "default", "dev", "lo")
+        self.network.run("ip", "addr", "add", f"{ADDRESS}/32", "dev", "lo")
+        self.network.run("ip", "route", "add", "default", "dev", "lo")
         with self.network.entered():
             other = socket.create_server(("127.0.0.1", 2379))
         status, said = node.finish(node.start_inside())
@@ -686,7 +548,7 @@ class Bootstrap(BootstrapCase):
         self.assertNotEqual(status, 0, said)
         self.assertRegex(said, "port 2379 of this machine is taken: a control plane runs here already")
         status, said = node.finish(node.start_inside())
-        self.network.ip("route", "del", "default")
+        self.network.run("ip", "route", "del", "default")
         self.assertEqual(status, 0, said)
         self.assertIn(f"--node-ip={ADDRESS}", node.read("var/lib/kubelet/kubeadm-flags.env"))
         self.check_root(node)

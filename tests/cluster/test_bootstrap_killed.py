@@ -6,6 +6,7 @@ import subprocess
 import unittest
 
 import test_bootstrap
+from testrig.disk import FAULT
 
 POINTS = 12
 
@@ -14,7 +15,7 @@ class Killed(test_bootstrap.BootstrapCase):
     def at_the_bootstrap(self):
         """A machine of which all is done but the cluster."""
         node = test_bootstrap.Node(self)
-        node.good(agent=test_bootstrap.FAULT)
+        node.good(agent=FAULT)
         lines = node.read("var/lib/promenade/journal").splitlines()
         begin = next(i for i, line in enumerate(lines, 1) if "step=cluster state=begin" in line)
         node = test_bootstrap.Node(self)
@@ -30,7 +31,7 @@ class Killed(test_bootstrap.BootstrapCase):
 
     def test_before_changes_of_the_root(self):
         start, log = self.at_the_bootstrap(), self.folder / "effects"
-        self.copy(start).good(agent=test_bootstrap.FAULT, FAULT_LOG=log)
+        self.copy(start).good(agent=FAULT, FAULT_LOG=log)
         count = len(log.read_text().splitlines())
         self.assertGreater(count, POINTS)
         for at in range(count - 1, 0, -(count // POINTS)):

@@ -16,6 +16,8 @@ import lab
 import reference
 import test_bootstrap
 from test_bootstrap import ADDRESS, AGENT
+from testrig import namespace
+from testrig.x509 import openssl
 
 DOCUMENT = """apiVersion: promenade/v1
 kind: Cluster
@@ -51,7 +53,7 @@ class Kubeadm(test_bootstrap.BootstrapCase):
     def kubeadm(self, root, *words):
         """kubeadm as a person runs it on the machine: ROOT is its /."""
         done = subprocess.run(
-            self.network.inside(*reference.namespace(), "sh", "-c", reference.IN_ROOT, "sh", root,
+            self.network.inside(*namespace.new("mount"), "sh", "-c", reference.IN_ROOT, "sh", root,
                                 "/usr/bin/kubeadm", *words),
             stdin=subprocess.DEVNULL, capture_output=True, text=True, env=lab.KUBEADM_ENV, check=False)
         self.assertEqual(done.returncode, 0, f"kubeadm {' '.join(map(str, words))}: {done.stdout}{done.stderr}")
@@ -124,7 +126,7 @@ class Kubeadm(test_bootstrap.BootstrapCase):
             request, joined = reference.join_worker(cluster, root, "w1")
         self.assertIn("Approved", [c["type"] for c in request["status"]["conditions"]])
         pem = root / str((root / reference.CURRENT).readlink()).lstrip("/")
-        self.assertIn("CN = system:node:w1", reference.openssl("x509", "-noout", "-subject", "-in", pem))
+        self.assertIn("CN = system:node:w1", openssl("x509", "-noout", "-subject", "-in", pem))
         self.assertEqual(joined["metadata"]["labels"]["kubernetes.io/hostname"], "w1")
         config = (root / "var/lib/kubelet/config.yaml").read_text()
         self.assertIn("- 10.96.0.10", config)
@@ -143,7 +145,7 @@ class Kubeadm(test_bootstrap.BootstrapCase):
         ours, theirs = (where / "etc/kubernetes" for where in (node.root, root))
         for name in test_bootstrap.PARTS:
             self.assertEqual((theirs / "pki" / name).read_text(), (ours / "pki" / name).read_text(), name)
-        reference.openssl("verify", "-CAfile", ours / "pki/ca.crt", theirs / "pki/apiserver.crt")
+        openssl("verify", "-CAfile", ours / "pki/ca.crt", theirs / "pki/apiserver.crt")
         self.assertTrue((theirs / "manifests/kube-apiserver.yaml").exists())
 
     def join_control_plane(self, pods):

@@ -13,10 +13,12 @@ import unittest
 import fleet
 import lab
 import system
-from aging import DAY, SIGNERS, Certificates
+from aging import SIGNERS, Certificates
 from fleet import until
+from testrig import TOP
+from testrig.x509 import DAY
 
-CLOCKED = fleet.TOP / "build/host/promenade-boot"  # its clock can be set: tests/fake/boot_seams.c
+CLOCKED = TOP / "build/host/promenade-boot"  # its clock can be set: tests/fake/boot_seams.c
 MAPS = "/api/v1/namespaces/default/configmaps"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
 INFO = "/api/v1/namespaces/kube-public/configmaps/cluster-info"

@@ -3,9 +3,7 @@
 made; then the processes of its static pods run, and `promenade promote` gives its etcd the vote. Every
 machine is a network namespace, the ports are the usual ones. Needs root."""
 import base64
-import ctypes
 import json
-import os
 import pathlib
 import re
 import shutil
@@ -13,21 +11,22 @@ import signal
 import subprocess
 import tempfile
 import threading
-import time
 import unittest
 
 import lab
-from worker import TOP, Provision, openssl
+from testrig import namespace, x509
+from testrig.commands import run
+from testrig.disk import CLOCK, FAULT, Candidate, Disk
+from testrig.site import Provision
+from testrig.wait import until
+from testrig.x509 import openssl
 
-AGENT = pathlib.Path(os.environ.get("PROMENADE_AGENT", TOP / "build/host/promenade"))
-FAULT = TOP / "build/host/promenade-fault"  # tests/fake/sys_fault.c
-CLOCK = TOP / "build/host/promenade-boot"  # tests/fake/boot_seams.c
+AGENT = Disk.agent
 YEAR = 366 * 86400
 FIRST, SECOND = "192.0.2.10", "192.0.2.11"
 # A connection to an address of the own machine comes from that address, and etcd compares it with the
 # certificate: each has them all.
 EXTRAS = ("192.0.2.22", "192.0.2.23", "192.0.2.24")
-CLONE_NEWNET = 0x40000000
 PARTS = ("ca.crt", "ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.pub", "sa.key", "etcd/ca.crt",
          "etcd/ca.key")
 ROLE = """apiVersion: promenade/v1
@@ -67,53 +66,6 @@ def hear(process, words, limit=240):
     raise AssertionError(f"never said '{words}': {''.join(said)}")
 
 
-def enter(pid):
-    """This thread, and what it starts, into the network namespace of a process."""
-    libc = ctypes.CDLL(None, use_errno=True)
-    with open(f"/proc/{pid}/ns/net", "rb") as namespace:
-        if libc.setns(namespace.fileno(), CLONE_NEWNET):
-            raise OSError(ctypes.get_errno(), "setns")
-
-
-class Network:
-    """Two machines on one wire, held by processes. The first one's namespace is a bridge too."""
-
-    def __init__(self):
-        self.home = os.open("/proc/self/ns/net", os.O_RDONLY)
-        self.holders = [self.hold(), self.hold()]
-        first, second = self.holders
-        self.setup(first, "ip link set lo up; ip link add br0 type bridge; ip link set br0 up;"
-                   f"ip addr add {FIRST}/24 dev br0; ip link add wire type veth peer name eth0 netns {second.pid};"
-                   "ip link set wire master br0; ip link set wire up")
-        self.setup(second, f"ip link set lo up; ip addr add {SECOND}/24 dev eth0; ip link set eth0 up")
-
-    @staticmethod
-    def hold():
-        holder = subprocess.Popen(["unshare", "--net", "sh", "-c", "echo ready && exec sleep 86400"],
-                                  stdout=subprocess.PIPE, text=True, preexec_fn=lab.die_with_parent)
-        if holder.stdout.readline() != "ready\n":
-            raise lab.LabError("no network namespace: these tests need root and the package iproute2")
-        return holder
-
-    def setup(self, holder, script):
-        subprocess.run([*self.inside(holder), "sh", "-ec", script], check=True)
-
-    @staticmethod
-    def inside(holder):
-        return ["nsenter", f"--net=/proc/{holder.pid}/ns/net", "--"]
-
-    def second(self, *words):
-        return [*self.inside(self.holders[1]), *map(str, words)]
-
-    def close(self):
-        ctypes.CDLL(None).setns(self.home, CLONE_NEWNET)
-        os.close(self.home)
-        for holder in self.holders:
-            holder.kill()
-            holder.wait()
-            holder.stdout.close()
-
-
 class Extra:
     """A further etcd member at an address of the first machine, made by etcdctl."""
 
@@ -122,15 +74,8 @@ class Extra:
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=tests.folder))
         self.process = None
         subprocess.run(["ip", "addr", "replace", f"{address}/32", "dev", "lo"], check=True)
-        pki = tests.cluster.pki / "etcd"
-        openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", self.folder / "key")
-        openssl("req", "-new", "-key", self.folder / "key", "-subj", f"/CN={name}", "-out",
-                self.folder / "csr")
-        (self.folder / "ext").write_text("extendedKeyUsage=clientAuth,serverAuth\n"
-                                         f"subjectAltName={','.join(f'IP:{a}' for a in (FIRST, *EXTRAS))}\n")
-        openssl("x509", "-req", "-in", self.folder / "csr", "-CA", pki / "ca.crt", "-CAkey", pki / "ca.key",
-                "-CAcreateserial", "-CAserial", self.folder / "srl", "-days", 9, "-extfile",
-                self.folder / "ext", "-out", self.folder / "crt")
+        self.certificate = x509.Certificate(tests.cluster.pki / "etcd/ca").issue(
+            self.folder / name, ",".join(f"IP:{one}" for one in (FIRST, *EXTRAS)), extensions="extendedKeyUsage=clientAuth,serverAuth")
 
     def join(self):
         """Added as a learner, started, and promoted."""
@@ -139,24 +84,18 @@ class Extra:
         self.cluster = re.search('ETCD_INITIAL_CLUSTER="(.*)"', said).group(1)
         self.start()
         tests.addCleanup(self.leave)
-        deadline = time.monotonic() + 180
-        while True:
-            member = tests.member(self.name)
-            done = tests.etcdctl("member", "promote", f"{member['ID']:x}", check=False) if member else None
-            if done is not None and done.returncode == 0:
-                return self
-            if time.monotonic() > deadline:
-                raise lab.LabError(f"{self.name} gets no vote: {lab.tail(self.folder / 'log')}")
-            time.sleep(0.5)
+        until(lambda: f"{self.name} gets a vote: {lab.tail(self.folder / 'log')}", lambda: (member := tests.member(self.name))
+              and not tests.etcdctl("member", "promote", f"{member['ID']:x}", check=False).returncode, 180, pause=0.5)
+        return self
 
     def start(self):
         pki, urls = self.tests.cluster.pki / "etcd", f"https://{self.address}"
         flags = {"name": self.name, "data-dir": self.folder / "data", "listen-client-urls": urls + ":2379",
                  "advertise-client-urls": urls + ":2379", "listen-peer-urls": urls + ":2380",
                  "initial-advertise-peer-urls": urls + ":2380", "initial-cluster": self.cluster,
-                 "initial-cluster-state": "existing", "cert-file": self.folder / "crt",
-                 "key-file": self.folder / "key", "trusted-ca-file": pki / "ca.crt", "client-cert-auth": "true",
-                 "peer-cert-file": self.folder / "crt", "peer-key-file": self.folder / "key",
+                 "initial-cluster-state": "existing", "cert-file": self.certificate.crt,
+                 "key-file": self.certificate.key, "trusted-ca-file": pki / "ca.crt", "client-cert-auth": "true",
+                 "peer-cert-file": self.certificate.crt, "peer-key-file": self.certificate.key,
                  "peer-trusted-ca-file": pki / "ca.crt", "peer-client-cert-auth": "true"}
         with (self.folder / "log").open("ab") as log:
             self.process = subprocess.Popen(
@@ -178,18 +117,12 @@ class Extra:
         self.stop()
 
 
-class Node:
+class Node(Candidate):
     """The second machine: a root to be prepared, and the agent that does it."""
 
     def __init__(self, tests):
-        self.tests = tests
-        self.folder = pathlib.Path(tempfile.mkdtemp(dir=tests.folder))
-        self.root = self.folder / "root"
-        modules = f"lib/modules/{os.uname().release}"
-        for sub in ("etc", "var/lib", "usr/lib/systemd/system", "usr/share/ca-certificates", modules):
-            (self.root / sub).mkdir(parents=True)
-        (self.root / modules / "modules.dep").touch()
-        (self.root / "etc/os-release").write_text("ID=debian\nVERSION_ID=13\n")
+        super().__init__(tests)
+        self.host = tests.second
 
     def start(self, agent=AGENT, env=None, secret=None, **more):
         values = {"version": self.tests.version, "first": FIRST, "second": SECOND, "pin": self.tests.pin,
@@ -198,44 +131,18 @@ class Node:
         if secret:
             values["secret"] = "".join(f'  {key}: {{url: "{url}"}}\n' for key, url in secret.items())
         (self.folder / "role.yaml").write_text(ROLE.format(**values))
-        return subprocess.Popen(
-            self.tests.network.second(agent, "apply", "--ca", self.tests.folder / "https.crt", "--root",
-                                      self.root, self.folder / "role.yaml"),
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            env={**os.environ, "FAULT_EXE": "/bin/true", **(env or {})})
+        return self.begin("apply", self.folder / "role.yaml", agent=agent, **(env or {}))
 
     def killed(self, point):
         """By the fault agent, before it opens a file: N:TEXT, the N-th with TEXT in its path."""
-        status, said = self.finish(self.start(agent=FAULT, env={"FAULT_KILL_OPEN": point}))
-        self.tests.assertIn(status, (-signal.SIGKILL, 128 + signal.SIGKILL), said)
-
-    def finish(self, process, limit=600):
-        said = process.communicate(timeout=limit)[0]
-        self.tests.assertNotIn("Sanitizer", said)
-        self.tests.no_secrets(said)
-        return process.returncode, said
-
-    def good(self, **more):
-        status, said = self.finish(self.start(**more))
-        self.tests.assertEqual(status, 0, said)
-        return said
+        super().killed(env={"FAULT_KILL_OPEN": point})
 
     def refused(self, *patterns, **more):
         """Ends badly, with one line that has all the patterns, and has no place in etcd."""
-        status, said = self.finish(self.start(**more))
-        last = said.strip().splitlines()[-1]
-        self.tests.assertNotEqual(status, 0, said)
-        for pattern in patterns:
-            self.tests.assertRegex(last, pattern, said)
-        self.tests.assertFalse(list(self.root.glob("etc/kubernetes/manifests/*")), said)
-        self.tests.assertFalse(self.exists(RECORD), said)
+        last = super().refused(*patterns, **more)
+        self.tests.assertFalse(list(self.root.glob("etc/kubernetes/manifests/*")), last)
+        self.tests.assertFalse(self.exists(RECORD), last)
         return last
-
-    def exists(self, path):
-        return (self.root / path).exists() or (self.root / path).is_symlink()
-
-    def read(self, path):
-        return (self.root / path).read_text()
 
     def state(self):
         """Every file that matters after the pivot, with its mode and time."""
@@ -246,7 +153,7 @@ class Node:
     def promote(self):
         """What the unit runs, with the root for /."""
         self.tests.assertIn("ExecStart=/usr/local/sbin/promenade promote\n", self.read(UNIT))
-        return subprocess.Popen(self.tests.network.second(AGENT, "promote", "--root", self.root),
+        return subprocess.Popen(self.tests.second.inside(AGENT, "promote", "--root", self.root),
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                 text=True)
 
@@ -267,7 +174,7 @@ class Pods:
     def start(self, name):
         with (self.node.folder / f"{name}.log").open("ab") as log:
             self.processes[name] = subprocess.Popen(
-                self.node.tests.network.second(*self.command(name)), stdin=subprocess.DEVNULL, stdout=log,
+                self.node.tests.second.inside(*self.command(name)), stdin=subprocess.DEVNULL, stdout=log,
                 stderr=log, preexec_fn=lab.die_with_parent)
 
     def stop(self, name):
@@ -297,8 +204,12 @@ class ControlPlane(unittest.TestCase):
     def setUpClass(cls):
         cls.folder = pathlib.Path(tempfile.mkdtemp(prefix="control-plane."))
         cls.bin = lab.binaries().resolve()
-        cls.network = Network()
-        enter(cls.network.holders[0].pid)
+        first, cls.second = namespace.Host(), namespace.Host()
+        cls.addClassCleanup(first.close)
+        cls.addClassCleanup(cls.second.close)
+        cls.enterClassContext(first.entered())
+        run("sh", "-ec", f"ip link add br0 up type bridge; ip address add {FIRST}/24 dev br0")
+        cls.second.plug("wire", "br0", f"{SECOND}/24")
         cls.provision = Provision(cls.folder, FIRST)
         cls.cluster = lab.Lab(cls.folder / "lab", cls.bin, address=FIRST, scheduler=False, keys="ECDSA-P256",
                               sans=("api.example", *EXTRAS), usual_ports=True).start()
@@ -316,7 +227,6 @@ class ControlPlane(unittest.TestCase):
     def tearDownClass(cls):
         cls.cluster.stop()
         cls.provision.close()
-        cls.network.close()
         shutil.rmtree(cls.folder)
 
     def setUp(self):
@@ -336,17 +246,16 @@ class ControlPlane(unittest.TestCase):
 
     def etcdctl(self, *words, check=True, limit=180):
         """Its output; tried again while etcd wants its voters connected for 5 s. check: else its result."""
-        pki, deadline = self.cluster.pki / "etcd", time.monotonic() + limit
-        while True:
-            done = subprocess.run(
+        pki, tries = self.cluster.pki / "etcd", []
+
+        def succeeds():
+            tries.append(subprocess.run(
                 [self.bin / "etcdctl", f"--endpoints=https://{FIRST}:2379", f"--cacert={pki}/ca.crt",
                  f"--cert={pki}/healthcheck-client.crt", f"--key={pki}/healthcheck-client.key",
-                 "--command-timeout=20s", *words], capture_output=True, text=True, check=False)
-            if not check or not done.returncode:
-                return done.stdout if check else done
-            if time.monotonic() > deadline:
-                raise lab.LabError(f"etcdctl {' '.join(words)}: {done.stderr}")
-            time.sleep(0.5)
+                 "--command-timeout=20s", *words], capture_output=True, text=True, check=False))
+            return not check or not tries[-1].returncode
+        until(lambda: f"etcdctl {' '.join(words)}: {tries[-1].stderr}", succeeds, limit, pause=0.5)
+        return tries[-1].stdout if check else tries[-1]
 
     def members(self):
         return json.loads(self.etcdctl("member", "list", "-w", "json"))["members"]
@@ -442,13 +351,11 @@ class ControlPlane(unittest.TestCase):
 
     def wait_second(self, pods):
         """The static pod's API server, which kubelet starts again when it ends."""
-        deadline = time.monotonic() + 240
-        while self.second_kubectl("get", "--raw", "/readyz", check=False) != "ok":
+        def serves():
             if pods.processes["kube-apiserver"].poll() is not None:
                 pods.start("kube-apiserver")
-            if time.monotonic() > deadline:
-                raise lab.LabError(lab.tail(pods.node.folder / "kube-apiserver.log"))
-            time.sleep(0.5)
+            return self.second_kubectl("get", "--raw", "/readyz", check=False) == "ok"
+        until(lambda: lab.tail(pods.node.folder / "kube-apiserver.log"), serves, 240, pause=0.5)
 
     def compare_servers(self):
         self.cluster.kubectl("create", "configmap", "by-first", "--from-literal=a=1")
@@ -767,12 +674,9 @@ class ControlPlane(unittest.TestCase):
         node.good()
         pki = node.root / "etc/kubernetes/pki"
         (pki / "apiserver-etcd-client.crt").unlink()
-        openssl("req", "-new", "-key", pki / "front-proxy-client.key", "-subj", "/CN=front-proxy-client", "-out",
-                node.folder / "csr")
-        (node.folder / "ext").write_text("extendedKeyUsage=clientAuth\n")
-        openssl("x509", "-req", "-in", node.folder / "csr", "-CA", pki / "front-proxy-ca.crt", "-CAkey",
-                pki / "front-proxy-ca.key", "-CAcreateserial", "-CAserial", node.folder / "srl", "-days", 5,
-                "-extfile", node.folder / "ext", "-out", pki / "front-proxy-client.crt")
+        (pki / "front-proxy-client.crt").write_text(x509.certify(
+            (pki / "front-proxy-client.key").read_text(), "/CN=front-proxy-client", x509.Certificate(pki / "front-proxy-ca"),
+            (0, 5 * x509.DAY), "extendedKeyUsage=clientAuth"))
         before, asked = node.state(), len(self.provision.asked)
         node.good()
         after = node.state()

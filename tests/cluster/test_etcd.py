@@ -10,26 +10,20 @@ import subprocess
 import time
 
 import fleet
-import lab
 from fleet import until
+from testrig import commands, nginx
 
 POD, BACKUPS = "etc/kubernetes/manifests/etcd.yaml", "var/lib/promenade/etcd/backups"
 MEMBER, ASIDE = "var/lib/etcd/member", "var/lib/etcd/promenade/aside"
 MAPS = "/api/v1/namespaces/default/configmaps"
 STORE = f"https://{fleet.HUB}:8443/backups"
-NGINX = """daemon off; master_process off; user root; pid {0}/nginx.pid; error_log {0}/nginx.log;
-events {{}}
-http {{
-    access_log off; client_body_temp_path {0}/body;
-    server {{
-        listen {1}:8443 ssl; ssl_certificate {0}/https.crt; ssl_certificate_key {0}/https.key;
-        location /backups/ {{
-            root {0}; dav_methods PUT; create_full_put_path on; client_max_body_size 0;
-            if ($arg_key != "s3cret") {{ return 403; }}
-        }}
+NGINX = """server {{
+    listen {1}:8443 ssl; ssl_certificate {0}/https.crt; ssl_certificate_key {0}/https.key;
+    location /backups/ {{
+        root {0}; dav_methods PUT; create_full_put_path on; client_max_body_size 0;
+        if ($arg_key != "s3cret") {{ return 403; }}
     }}
-}}
-"""
+}}"""
 
 
 class EtcdCase(fleet.FleetCase):
@@ -44,11 +38,7 @@ class EtcdCase(fleet.FleetCase):
             machine.pods = ("etcd", "kube-apiserver")
             machine.role["cluster"]["backup"] = {"url": f"{STORE}?key=s3cret", "keep": 2}
             setattr(cls, name, machine)
-        folder = cls.fleet.folder
-        (folder / "nginx.conf").write_text(NGINX.format(folder, fleet.HUB))
-        nginx = subprocess.Popen(["nginx", "-e", folder / "nginx.log", "-c", folder / "nginx.conf"], preexec_fn=lab.die_with_parent)
-        cls.addClassCleanup(nginx.wait)
-        cls.addClassCleanup(nginx.kill)
+        cls.addClassCleanup(commands.kill, nginx.start(cls.fleet.folder, NGINX.format(cls.fleet.folder, fleet.HUB)))
         for name in cls.MACHINES[:3]:
             cls.fleet.machines[name].join()
 

@@ -5,16 +5,15 @@ import contextlib
 import json
 import shutil
 import socket
-import ssl
 import subprocess
 import threading
-import time
 import unittest
 
 import fleet
 import test_etcd
 from fleet import until
 from test_etcd import BACKUPS, MAPS, POD
+from testrig import x509
 
 API_POD, SECRETS = "etc/kubernetes/manifests/kube-apiserver.yaml", "/api/v1/namespaces/default/secrets"
 KEY = base64.b64encode(bytes(range(32))).decode()
@@ -180,14 +179,7 @@ class Listeners(unittest.TestCase):
 
     def certificate(self, ca):
         """It has expired, and has none of the server's names."""
-        folder, ca = self.fleet.folder, self.fleet.folder / ca
-        script = """openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout old.key -subj /CN=old |
-            openssl x509 -req -CA "$0.crt" -CAkey "$0.key" -set_serial 7 -days 0 -out old.crt"""
-        subprocess.run(["sh", "-ec", script, ca], cwd=folder, check=True, capture_output=True)
-        time.sleep(1)
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(folder / "old.crt", folder / "old.key")
-        return context
+        return x509.server_context(x509.Certificate(self.fleet.folder / ca).issue(self.fleet.folder / "old", "", valid=(-60, -1)).pem)
 
     @contextlib.contextmanager
     def listener(self, port, ca=None):

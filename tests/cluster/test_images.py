@@ -3,14 +3,11 @@
 node, and the programs in them run.
 
 containerd runs in a mount namespace of its own, with all that it writes in memory. As root only."""
-import functools
-import http.server
 import os
 import pathlib
 import re
 import subprocess
 import tempfile
-import threading
 import time
 import unittest
 
@@ -18,6 +15,7 @@ import debian
 import image_import
 import images
 import lab
+from testrig import namespace, os_tree, web
 
 AGENT = pathlib.Path(os.environ.get("PROMENADE_AGENT", lab.HERE.parents[1] / "build/host/promenade"))
 CONFIG = 'version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri"]\n'
@@ -50,7 +48,6 @@ mkdir -p /run/image
 ctr -n k8s.io images mount --rw "$image" /run/image >&2
 chroot /run/image "$@" 2>&1
 """
-
 
 ROLE = image_import.ROLE + '  version: "{version}"\n'
 # What `kubeadm init` asks the engine by CRI before it would pull anything.
@@ -118,7 +115,7 @@ class Engine(unittest.TestCase):
     def with_containerd(self, *command, config=None, node=None):
         """Output of a command beside a fresh containerd."""
         log = self.work / f"containerd-{time.monotonic_ns()}.log"
-        done = subprocess.run(["unshare", "-m", "--propagation", "private", "sh", "-c", WITH_CONTAINERD, "sh",
+        done = subprocess.run([*namespace.new("mount"), "sh", "-c", WITH_CONTAINERD, "sh",
                                self.containerd, config or self.work / "config.toml", log, *command],
                               capture_output=True, text=True, timeout=300,
                               env={**os.environ, "NODE": str(node or ""), "LISTED": str(self.work / "listed")})
@@ -181,27 +178,19 @@ class NodeTest(Engine):
         super().setUpClass()
         cls.version = images.kubeadm_version(cls.programs)
         cls.node = cls.work / "node"
-        modules = cls.node / "lib/modules" / os.uname().release
-        for folder in (cls.node / "etc", cls.node / "usr/lib/systemd/system", modules):
-            folder.mkdir(parents=True)
-        (modules / "modules.dep").touch()
-        (cls.node / "etc/os-release").write_text("ID=debian\nVERSION_ID=13\n")
+        os_tree.write(cls.node)
         cls.apply()
 
     @classmethod
     def apply(cls):
         folder = pathlib.Path(next(iter(cls.archives.values()))["path"]).parent
-        handler = functools.partial(Quiet, directory=folder)
-        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
-            threading.Thread(target=server.serve_forever, daemon=True).start()
-            base = f"http://127.0.0.1:{server.server_address[1]}"
-            lines = [f'    - {{url: "{base}/{os.path.basename(row["path"])}", sha256: "{row["sha256"]}"}}'
+        with web.Server(directory=folder) as server:
+            lines = [f'    - {{url: "{server.base}/{os.path.basename(row["path"])}", sha256: "{row["sha256"]}"}}'
                      for row in cls.archives.values()]
             role = cls.work / "role.yaml"
             role.write_text(ROLE.format(version=cls.version.lstrip("v"), archives="\n".join(lines)))
             done = subprocess.run([AGENT, "apply", "--root", cls.node, role], capture_output=True, text=True,
                                   timeout=300, check=False)
-            server.shutdown()
         if done.returncode:
             raise lab.LabError(f"promenade apply: {done.stdout}{done.stderr}")
 
@@ -266,13 +255,6 @@ class NodeTest(Engine):
         for line in lines:
             _, digest, name = line.split()
             self.assertRegex(said, f"(?m)^{re.escape(name)} .*{digest} ")
-
-
-class Quiet(http.server.SimpleHTTPRequestHandler):
-    """Serves without talking."""
-
-    def log_message(self, *_):
-        pass
 
 
 class ArchiveTest(unittest.TestCase):

@@ -15,7 +15,11 @@ import time
 import unittest
 
 import lab
-from worker import AGENT, FILES, TOP, Provision, SlowDoor, Worker, make_credential, openssl
+from testrig import TOP, namespace
+from testrig.site import Provision
+from testrig.wait import until
+from testrig.x509 import openssl
+from worker import AGENT, FILES, SlowDoor, Worker, make_credential
 
 # The same agent: killed before a chosen effect, with another clock (tests/fake).
 FAULT, CLOCK = TOP / "build/host/promenade-fault", TOP / "build/host/promenade-boot"
@@ -93,13 +97,7 @@ class Join(unittest.TestCase):
         """Deletes a token, and returns when the API server refuses it."""
         ident = token.split(".", maxsplit=1)[0]
         self.cluster.kubectl("-n", "kube-system", "delete", "secret", "bootstrap-token-" + ident)
-        self.until(lambda: self.cluster.request("/api", token=token)[0] == 401)
-
-    def until(self, happened, limit=120):
-        end = time.monotonic() + limit
-        while not happened():
-            self.assertLess(time.monotonic(), end, "it does not happen")
-            time.sleep(0.1)
+        until("what the test awaits", lambda: self.cluster.request("/api", token=token)[0] == 401)
 
     @contextlib.contextmanager
     def without(self, component):
@@ -121,7 +119,7 @@ class Join(unittest.TestCase):
 
     def credential(self, node, pki=None, **more):
         """A worker's credential for this cluster, by its CA or that of pki."""
-        return make_credential(self.folder, pki or self.cluster.pki, node, **more) + (
+        return make_credential(pki or self.cluster.pki, node, **more) + (
             self.cluster.pki / "ca.crt").read_text()
 
     def other_pki(self):
@@ -183,7 +181,7 @@ class Join(unittest.TestCase):
                 f"{{apiVersion: promenade/v1, kind: Role, name: again, cluster: {{action: join, caCertHashes: ['{self.pin}'], "
                 f"endpoint: '{self.cluster.endpoint}', token: {{url: 'https://prov.example/'}}, timeouts: {{api: 10}}}}, os: "
                 f"{{install: {{image: {{url: '{self.provision.url('/no-image')}', sha256: '{'ab' * 32}'}}, {destroy}}}}}}}")
-            return subprocess.run(["unshare", "--mount", "sh", "-c", 'mount --bind "$1" "$2/dev/vda" && exec "$0" "$2" "$2/role"',
+            return subprocess.run([*namespace.new("mount"), "sh", "-c", 'mount --bind "$1" "$2/dev/vda" && exec "$0" "$2" "$2/role"',
                                    TOP / "build/host/install/install_one", loop, system],
                                   stdout=subprocess.PIPE, text=True, check=False).stdout
 
@@ -296,7 +294,7 @@ class Join(unittest.TestCase):
             self.forget(old)
             url = self.serve_token(old, self.token())
             process = worker.start("token", url, api=120, certificate=120)
-            self.until(lambda: self.provision.asked.count(f"/token/{self._testMethodName}") > 1)
+            until("what the test awaits", lambda: self.provision.asked.count(f"/token/{self._testMethodName}") > 1)
         status, said = worker.finish(process)
         self.assertEqual(status, 0, said)
         self.check_joined(worker)
@@ -337,7 +335,7 @@ class Join(unittest.TestCase):
         self.cluster.signal("kube-apiserver", signal.SIGSTOP)
         try:
             process = worker.start("credential", url, api=300)
-            self.until(lambda: f"/credential/{self._testMethodName}" in self.provision.asked)
+            until("what the test awaits", lambda: f"/credential/{self._testMethodName}" in self.provision.asked)
             time.sleep(3)  # so long at least, however late the question comes
         finally:
             self.cluster.signal("kube-apiserver", signal.SIGCONT)
@@ -380,12 +378,12 @@ class Join(unittest.TestCase):
         def is_changed():
             return "server auth" in self.cluster.kubectl("create", "--dry-run=server", "-o", "json", "-f", "-", text=probe)
         try:
-            self.until(is_changed)
+            until("what the test awaits", is_changed)
             self.refuse_pending("was changed on its way into the cluster", "admission webhook",
                                 "kubectl certificate approve node-csr-")
         finally:
             self.cluster.kubectl("delete", "mutatingadmissionpolicybinding,mutatingadmissionpolicy", "--all")
-            self.until(lambda: not is_changed())  # the others need requests as they are
+            until("what the test awaits", lambda: not is_changed())  # the others need requests as they are
 
     def test_without_controller_manager(self):
         """Nobody answers the requests of three machines; a person approves one and denies another."""
@@ -411,7 +409,7 @@ class Join(unittest.TestCase):
         return [name for name in names if name.startswith(f"node-csr-{worker.name}-")]
 
     def request_of(self, worker):
-        self.until(lambda: self.requests_of(worker))
+        until("what the test awaits", lambda: self.requests_of(worker))
         return self.requests_of(worker)[0]
 
     # What is refused

@@ -18,7 +18,10 @@ import yaml
 
 import lab
 import reference
-from worker import AGENT, Provision, Worker, make_credential
+from testrig import x509
+from testrig.site import Provision
+from testrig.x509 import openssl
+from worker import AGENT, Worker, make_credential
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "golden"))
 import cluster as golden  # noqa: E402  (tests/golden/cluster.py)
@@ -98,7 +101,7 @@ class ControlPlaneTest(LabTest):
         self.assertEqual(version["clientVersion"]["gitVersion"], self.lab.version())
 
     def test_certificates_have_the_name_guests_use(self):
-        text = reference.openssl("x509", "-in", self.lab.pki / "apiserver.crt", "-noout", "-text")
+        text = openssl("x509", "-in", self.lab.pki / "apiserver.crt", "-noout", "-text")
         self.assertIn(f"IP Address:{lab.GUEST_HOST}", text)
         self.assertIn("IP Address:127.0.0.1", text)
 
@@ -130,8 +133,8 @@ class TwoLabsTest(LabTest):
     def test_two_beside_each_other(self):
         with lab.Lab(self.folder / "other", keys="ECDSA-P256", scheduler=False) as other:
             self.assertNotEqual(other.port, self.lab.port)
-            self.assertNotEqual(lab.ca_hash(other.pki / "ca.crt"), lab.ca_hash(self.lab.pki / "ca.crt"))
-            self.assertIn("id-ecPublicKey", reference.openssl("x509", "-in", other.pki / "apiserver.crt",
+            self.assertNotEqual(x509.pin(other.pki / "ca.crt"), x509.pin(self.lab.pki / "ca.crt"))
+            self.assertIn("id-ecPublicKey", openssl("x509", "-in", other.pki / "apiserver.crt",
                                                               "-noout", "-text"))
             other.kubectl("get", "--raw", "/readyz")
 
@@ -150,9 +153,9 @@ class WorkerJoinTest(WorkerTest):
 
     def test_certificate_is_the_node_s(self):
         link, current = (self.theirs.root / reference.CURRENT).readlink(), self.theirs.pem()
-        subject = reference.openssl("x509", "-in", current, "-noout", "-subject", "-nameopt", "RFC2253")
+        subject = openssl("x509", "-in", current, "-noout", "-subject", "-nameopt", "RFC2253")
         self.assertEqual(subject.strip(), f"subject=CN=system:node:{self.theirs.name},O=system:nodes")
-        reference.openssl("verify", "-CAfile", self.lab.pki / "ca.crt", "-purpose", "sslclient", current)
+        openssl("verify", "-CAfile", self.lab.pki / "ca.crt", "-purpose", "sslclient", current)
         self.assertEqual(current.read_text().count("-----BEGIN "), 2)
         self.assertTrue(str(link).startswith("/var/lib/kubelet/pki/kubelet-client-2"))
         self.assertEqual(stat.S_IMODE(current.stat().st_mode), 0o600)
@@ -209,7 +212,7 @@ class OursTest(WorkerTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.cluster, cls.pin = cls.lab, lab.ca_hash(cls.lab.pki / "ca.crt")
+        cls.cluster, cls.pin = cls.lab, x509.pin(cls.lab.pki / "ca.crt")
         cls.provision = Provision(cls.folder)
         cls.addClassCleanup(cls.provision.close)
 
@@ -267,7 +270,7 @@ class OursTest(WorkerTest):
         for key in ("signerName", "username", "groups"):
             self.assertEqual(ours["spec"][key], theirs["spec"][key], key)
         self.assertEqual(set(ours["spec"]["usages"]), {*theirs["spec"]["usages"], "key encipherment"})
-        told = [reference.openssl("x509", "-in", pem, "-noout", "-issuer", "-ext", self.EXTENSIONS)
+        told = [openssl("x509", "-in", pem, "-noout", "-issuer", "-ext", self.EXTENSIONS)
                 for pem in (worker.path(reference.CURRENT), self.theirs.pem())]
         self.assertEqual(told[0].replace(", Key Encipherment", ""), told[1].replace(", Key Encipherment", ""))
 
@@ -310,7 +313,7 @@ class OursTest(WorkerTest):
     def test_by_credential(self):
         """One that is good for an hour more: kubelet renews it by itself, as soon as it runs."""
         def credential(name):
-            return (make_credential(self.folder, self.lab.pki, name, hours=(-23, 1))
+            return (make_credential(self.lab.pki, name, hours=(-23, 1))
                     + (self.lab.pki / "ca.crt").read_text())
         worker = self.join("credential", credential)
         old = worker.read(reference.CURRENT)  # a new file may have the old one's name, which is the second
@@ -318,6 +321,6 @@ class OursTest(WorkerTest):
             until("a new certificate", lambda: worker.read(reference.CURRENT) != old)
             until("Ready by kubelet", lambda: self.ready(worker)[1].startswith("Kubelet"))
         new = worker.path(reference.CURRENT)
-        reference.openssl("verify", "-CAfile", self.lab.pki / "ca.crt", "-purpose", "sslclient", new)
-        reference.openssl("x509", "-in", new, "-noout", "-checkend", str(30 * 86400))
+        openssl("verify", "-CAfile", self.lab.pki / "ca.crt", "-purpose", "sslclient", new)
+        openssl("x509", "-in", new, "-noout", "-checkend", str(30 * 86400))
         self.assertEqual(self.requests(worker)[0]["spec"]["username"], f"system:node:{worker.name}")

@@ -6,10 +6,10 @@ import subprocess
 import unittest
 
 import fleet
-import lab
 import test_update
 from fleet import until
 from test_etcd import BACKUPS, MEMBER, POD, EtcdCase
+from testrig import x509
 
 NODES = "/api/v1/nodes/"
 OF_A_MEMBER = ("etc/kubernetes/*.conf", "etc/kubernetes/*/*", "var/lib/etcd/*", "var/lib/promenade/etcd/*",
@@ -50,7 +50,7 @@ class Leave(LeaveCase):
         cls.second = cls.fleet.render("second")
 
     def hand_over(self, machine, action):
-        pin, name = lab.ca_hash(self.second / "pki/ca.crt"), "cp1" if action == "bootstrap" else machine.name
+        pin, name = x509.pin(self.second / "pki/ca.crt"), "cp1" if action == "bootstrap" else machine.name
         credential = next(self.second.glob(f"credentials/{name}.*")).read_text()
         machine.role["cluster"].pop("backup")
         machine.role["cluster"].update(

@@ -7,9 +7,9 @@ import unittest
 
 import fleet
 import images
-import lab
 import system
 from fleet import until
+from testrig import TOP, namespace, x509
 
 NAME, VIRTUAL = "api.lab.internal", "192.0.2.10"
 KUBELET_IMAGE = "example.org/kubelet:v{}"
@@ -55,7 +55,7 @@ class Hosts(fleet.FleetCase):
         pem = machine.root / (machine.root / "var/lib/kubelet/pki/kubelet-client-current.pem").readlink().relative_to("/")
         conf = machine.folder / "kubelet.conf"
         conf.write_text(machine.read("etc/kubernetes/kubelet.conf").replace("/var/lib/kubelet/pki/kubelet-client-current.pem", str(pem)))
-        return subprocess.run(machine.inside("unshare", "--mount", "sh", "-ec", script, machine.root, self.fleet.old.program("kubectl"),
+        return subprocess.run(machine.inside(*namespace.new("mount"), "sh", "-ec", script, machine.root, self.fleet.old.program("kubectl"),
                                              "--kubeconfig", conf, "get", "--raw", f"/api/v1/nodes/{machine.name}"),
                               env={}, capture_output=True, timeout=120, check=False).returncode == 0
 
@@ -87,7 +87,7 @@ class Hosts(fleet.FleetCase):
     def test_3_the_first_one_leaves(self):
         self.cp1.stop()
         with self.cp1.other_role() as role:
-            role["cluster"].update(caCertHashes=[lab.ca_hash((second := self.fleet.render("second")) / "pki/ca.crt")],
+            role["cluster"].update(caCertHashes=[x509.pin((second := self.fleet.render("second")) / "pki/ca.crt")],
                                    credential={"url": self.fleet.provision.serve("/second", (second / "credentials/cp1.json").read_text())},
                                    leave={"caCertHash": self.fleet.pin})
             self.assertIn("its nodes have this address in /etc/hosts", self.cp1.apply(status=3))
@@ -142,7 +142,7 @@ class Rack(unittest.TestCase):
             machine.join()
 
     def owners(self):
-        return [one for one in self.planes if one.process and f" {VIRTUAL}/" in one.call("ip", "-o", "address")]
+        return [one for one in self.planes if one.os and f" {VIRTUAL}/" in one.call("ip", "-o", "address")]
 
     def await_owner(self, but=None):
         """Until one machine has the address, and kubectl from outside is answered there."""
@@ -175,7 +175,7 @@ class Rack(unittest.TestCase):
         before = w1.call("systemctl", "show", "--property=MainPID", "kubelet")
         w1.call("flock", "--timeout", "60", "/var/run/lock/kubelet.lock", "true")
         self.assertNotEqual(w1.call("systemctl", "show", "--property=MainPID", "kubelet"), before)
-        table = (fleet.TOP / "agent/man/promenade-role.5").read_text().replace("\\-", "-")
+        table = (TOP / "agent/man/promenade-role.5").read_text().replace("\\-", "-")
         gone = re.findall(r"(?m)^(--\S+) +gone:", table)
         self.assertEqual(len(gone), 6)
         for flag in gone:

@@ -4,7 +4,6 @@
 No systemd runs there, so that the command says "reboot the machine yourself", and the test does so."""
 import concurrent.futures
 import contextlib
-import http.server
 import itertools
 import json
 import signal
@@ -17,6 +16,7 @@ import yaml
 
 import fleet
 from fleet import KUBELET, until
+from testrig import namespace, web
 
 NOTE, REBOOTS = "etc/promenade/turn", "reboot the machine yourself"
 MAPS = "/api/v1/namespaces/kube-system/configmaps/"
@@ -33,11 +33,11 @@ def enable_resolved(machine):
     (wants / "systemd-resolved.service").symlink_to(f"/{unit}")
 
 
-class FleetLock(http.server.BaseHTTPRequestHandler):
+class FleetLock(web.Handler):
     """Answers as poseidon/fleetlock did on a real cluster. The server has ids, those of the Nodes, and holders."""
 
     def do_POST(self):
-        asker = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["client_params"]
+        asker = json.loads(self.read_body())["client_params"]
         holders, status = self.server.holders, 200
         if self.headers["fleet-lock-protocol"] != "true":
             status = 400
@@ -49,12 +49,7 @@ class FleetLock(http.server.BaseHTTPRequestHandler):
             status = 500
         else:
             holders.pop(asker["group"], None)
-        self.send_response(status)
-        self.send_header("Content-Length", "0")
-        self.end_headers()
-
-    def log_message(self, *_):
-        pass
+        self.reply(status)
 
 
 class UpdateCase(fleet.FleetCase):
@@ -319,16 +314,14 @@ class Turns(UpdateCase):
     def test_5_fleet_lock(self):
         w1, w2 = self.w1, self.w2
         self.cp1.run("update")
-        server = http.server.HTTPServer((fleet.HUB, 0), FleetLock)
+        server = self.enterContext(web.Server(FleetLock, fleet.HUB))
         server.holders, server.ids = {}, []
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.addCleanup(lambda: (server.shutdown(), server.server_close()))
         for machine in (w1, w2):
             (machine.root / "etc/machine-id").write_text(f"{uuid.uuid4().hex}\n")
             server.ids.append(subprocess.run(
-                ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc; systemd-id128 machine-id -a "$1"',
+                [*namespace.new("mount"), "sh", "-ec", 'mount --bind "$0" /etc; systemd-id128 machine-id -a "$1"',
                  machine.root / "etc", "de35106b6ec24688b63afddaa156679b"], capture_output=True, text=True, check=True).stdout.strip())
-        keys = {"fleetLock": f"http://{fleet.HUB}:{server.server_port}", "group": "rack-1"}
+        keys = {"fleetLock": server.base, "group": "rack-1"}
         with self.rolled(w1, fleetLock=f"http://{fleet.HUB}:1"):
             self.waits(w1, "cluster.update.fleetLock: ").kill()
         self.roll(w1, **keys)

@@ -174,7 +174,7 @@ class One(UpgradeCase):
         small = w1.folder / "small"
         small.mkdir()
         subprocess.run(w1.inside("sh", "-ec", 'mount -t tmpfs -o size=4m small "$1"; cp -a "$0/." "$1"', root, small), check=True)
-        w1.root = pathlib.Path(f"/proc/{w1.holder.pid}/root{small}")
+        w1.root = pathlib.Path(f"/proc/{w1.host.pid}/root{small}")
         self.addCleanup(w1.start)
         self.addCleanup(setattr, w1, "root", root)
         self.addCleanup(w1.stop)

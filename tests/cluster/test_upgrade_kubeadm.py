@@ -17,6 +17,7 @@ import test_objects
 from fleet import until
 from test_manifests import cluster as golden
 from test_upgrade import DNS, MAPS, PROXY, UpgradeCase, files_of
+from testrig import namespace
 
 # The role knows nothing of these networks, flags and volumes.
 CONFIG = """apiVersion: kubeadm.k8s.io/v1beta4
@@ -73,7 +74,7 @@ class Kubeadm(UpgradeCase):
 
     def kubeadm(self, root, *words):
         done = subprocess.run(
-            self.cp1.inside(*reference.namespace(), "sh", "-c", reference.IN_ROOT, "sh", root, "/usr/bin/kubeadm", *words),
+            self.cp1.inside(*namespace.new("mount"), "sh", "-c", reference.IN_ROOT, "sh", root, "/usr/bin/kubeadm", *words),
             stdin=subprocess.DEVNULL, capture_output=True, text=True, env=lab.KUBEADM_ENV, timeout=120, check=False)
         self.assertEqual(done.returncode, 0, f"kubeadm {' '.join(words)}: {done.stdout[-3000:]}{done.stderr[-3000:]}")
         return done.stdout + done.stderr

@@ -10,7 +10,9 @@ import fleet
 import system
 from fleet import until
 from test_update import LOCK, NOTE, PODS
-from worker import Provision, openssl
+from testrig import x509
+from testrig.site import Provision
+from testrig.x509 import openssl
 
 BACKUP = r"backups/cp1-\w+\.db' has \d+ MiB; restored, it has [1-9]\d\d+ keys"
 
@@ -46,12 +48,11 @@ class Timers(unittest.TestCase):
         self.folder = folder = self.fleet.folder / "roles"
         folder.mkdir()
         for name in ("signer", "client"):
-            openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}",
-                    "-keyout", folder / f"{name}.key", "-out", folder / f"{name}.crt")
+            x509.create(folder / name)
         self.roles = Provision(folder, fleet.HUB)
         self.addCleanup(self.roles.close)
-        self.roles.server.socket.context.load_verify_locations(folder / "client.crt")
-        self.roles.server.socket.context.verify_mode = ssl.CERT_REQUIRED
+        self.roles.server.context.load_verify_locations(folder / "client.crt")
+        self.roles.server.context.verify_mode = ssl.CERT_REQUIRED
         for machine in self.fleet.machines.values():
             machine.role.update(serial=1, notAfter="2099-01-01T00:00:00Z", report={"url": self.fleet.provision.serve("/events", "")})
             machine.role["cluster"]["update"] = {"everyMinutes": 1}

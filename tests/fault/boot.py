@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""The effects of a whole boot, mount, network and pivot included, in the machine of tests/ns/rig.py:
+"""The effects of a whole boot, mount, network and pivot included, in the machine of tests/rig/netboot.py:
 fails the N-th of the worker's in a first boot, kills the worker before the N-th of a boot of a
 prepared machine, and fails the N-th of PID 1's. Each time the machine gets to its new init by itself,
 with the same tree, and what it holds for names the step.
@@ -12,10 +12,9 @@ import shutil
 import sys
 import tempfile
 
-from testrig import tally
+from testrig import netboot, os_tree, tally
+from testrig.commands import run
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "ns"))
-import rig  # noqa: E402
 
 # Minutes for a person, two seconds here; DHCP and TLS still have time to answer.
 SPEED = 100
@@ -25,15 +24,15 @@ class Bench:
     """One folder disk, put back before each point to what it was when keep() was called."""
 
     def __init__(self, folder):
-        self.servers = rig.Servers(folder)
+        self.servers = netboot.Servers(folder)
         self.servers.role()
         self.servers.start()
-        self.machine = rig.Machine(self.servers, "folder")
+        self.machine = netboot.Machine(self.servers, "folder")
         self.saved = os.path.join(folder, "saved")
 
     def keep(self):
         shutil.rmtree(self.saved, ignore_errors=True)
-        rig.run("cp", "-a", self.machine.path("disk"), self.saved)
+        run("cp", "-a", self.machine.path("disk"), self.saved)
 
     def put_back(self):
         disk = self.machine.path("disk")
@@ -43,7 +42,7 @@ class Bench:
                 shutil.rmtree(full)
             else:
                 os.remove(full)
-        rig.run("cp", "-a", self.saved + "/.", disk)
+        run("cp", "-a", self.saved + "/.", disk)
 
     def boot(self, who, **fault):
         # A put-back disk has new inodes, so a stale role could not do without the server.
@@ -65,7 +64,7 @@ class Bench:
         problems = []
         if "what happened:" in said and not re.search(r"what happened: \w[\w ]*[:']", said):
             problems.append("no step named: " + re.search("what happened:.*", said)[0])
-        odd = rig.difference(self.machine.tree(), expected)
+        odd = os_tree.difference(self.machine.tree(), expected)
         if odd:
             problems.append("another tree: " + odd[:600])
         return problems
@@ -88,7 +87,7 @@ def points(bench, expected):
 
 
 def main():
-    rig.enter("folder")
+    netboot.enter("folder")
     index, of = (int(n) for n in (sys.argv[1] if len(sys.argv) > 1 else "0/1").split("/"))
     memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
     with tempfile.TemporaryDirectory(prefix="fault-boot.", dir=memory) as folder:

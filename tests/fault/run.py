@@ -9,45 +9,29 @@ usage: run.py [--every N]   N > 1 takes every N-th point of apply only"""
 import argparse
 import collections
 import concurrent.futures
-import functools
 import hashlib
-import http.server
-import io
 import os
 import re
 import shutil
 import signal
 import subprocess
 import sys
-import tarfile
 import tempfile
-import threading
 
-from testrig import tally
+from testrig import namespace, os_tree, tally, web
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 AGENT = os.environ.get("FAULT_AGENT", os.path.join(TOP, "build/host/promenade-fault"))
 
-# An installed Debian as far as the steps look at it.
 TREE = {
-    "etc/os-release": 'ID=debian\nVERSION_ID="13"\nPRETTY_NAME="Debian 13"\n',
+    **os_tree.DEBIAN,
     "etc/fstab": "UUID=1 / ext4 defaults 0 1\nUUID=2 none swap sw 0 0\n/swapfile none swap sw 0 0\n",
-    "etc/hosts": "127.0.0.1 localhost\n127.0.1.1 debian\n",
-    "etc/hostname": "debian\n",
-    "etc/docker/daemon.json": '{\n  "log-driver": "json-file",\n  "storage-driver": "aufs"\n}\n',
-    "etc/systemd/zram-generator.conf": "[zram0]\nzram-size = ram / 2\n",
     "etc/initramfs-tools/conf.d/resume": "RESUME=UUID=2\n",
-    "usr/lib/systemd/system/docker.service": "[Service]\nExecStart=/usr/sbin/dockerd -H fd://\n",
     "usr/lib/systemd/system/zramswap.service": "[Service]\nExecStart=/bin/true\n",
     "usr/lib/systemd/systemd": "#!/bin/true\n",
-    "usr/sbin/dockerd": "#!/bin/true\n",
-    "opt/cni/bin/operators-own": "kept\n",
     "usr/local/bin/tool": "#!/bin/true the operator's\n",
     "etc/motd": "the operator's\n",
-    "var/lib/dpkg/status": "Package: docker.io\nStatus: install ok installed\nVersion: 26.1.5\n\n",
 }
-DIRECTORIES = ["etc/systemd/network", "etc/systemd/system", "proc", "sys", "dev", "run", "tmp",
-               "root", "var/log"]
 
 ROLE = """apiVersion: promenade/v1
 kind: Role
@@ -97,63 +81,9 @@ node: {swap: keep, installAgent: false, pinAddress: false}
 STAYS = re.compile(r"etc/\.?host(name|s)\b|opt/cni/bin/(bridge|loopback)$|(etc|var/lib)/promenade\b")
 
 
-def plugins_archive():
-    out = io.BytesIO()
-    with tarfile.open(fileobj=out, mode="w:gz", format=tarfile.PAX_FORMAT) as tar:
-        for name in ("bridge", "loopback"):
-            data = f"#!/bin/true {name}\n".encode() * 400
-            info = tarfile.TarInfo("./" + name)
-            info.size, info.mode = len(data), 0o755
-            tar.addfile(info, io.BytesIO(data))
-    return out.getvalue()
-
-
-class Quiet(http.server.SimpleHTTPRequestHandler):
-    """Serves without talking."""
-
-    def log_message(self, *_):
-        pass
-
-
-def serve(folder):
-    server = http.server.ThreadingHTTPServer(
-        ("127.0.0.1", 0), functools.partial(Quiet, directory=folder))
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    return f"http://127.0.0.1:{server.server_address[1]}"
-
-
 def make_target(path):
-    for name in DIRECTORIES:
-        os.makedirs(os.path.join(path, name), exist_ok=True)
-    for name, text in TREE.items():
-        full = os.path.join(path, name)
-        os.makedirs(os.path.dirname(full), exist_ok=True)
-        with open(full, "w", encoding="utf-8") as out:
-            out.write(text)
-        if text.startswith("#!"):
-            os.chmod(full, 0o755)
-    os.makedirs(os.path.join(path, "sbin"), exist_ok=True)
+    os_tree.write(path, TREE)
     os.symlink("/usr/lib/systemd/systemd", os.path.join(path, "sbin/init"))
-
-
-def tree_of(path):
-    """path -> kind, mode, content of everything but journals and stamps (their times differ)."""
-    found = {}
-    for folder, names, files in os.walk(path):
-        for name in names + files:
-            full = os.path.join(folder, name)
-            key = os.path.relpath(full, path)
-            if key.startswith(("var/lib/promenade/journal", "var/lib/promenade/artifacts/")):
-                continue
-            info = os.lstat(full)
-            if os.path.islink(full):
-                found[key] = ("link", os.readlink(full))
-            elif os.path.isdir(full):
-                found[key] = ("dir", oct(info.st_mode))
-            else:
-                with open(full, "rb") as data:
-                    found[key] = ("file", oct(info.st_mode), hashlib.sha256(data.read()).hexdigest())
-    return found
 
 
 class Bench:
@@ -163,7 +93,7 @@ class Bench:
         self.scratch = scratch
         files = os.path.join(scratch, "files")
         os.makedirs(files)
-        contents = {"tool": b"#!/bin/true\n" * 3000, "cni.tgz": plugins_archive()}
+        contents = {"tool": b"#!/bin/true\n" * 3000, "cni.tgz": os_tree.plugins_archive()}
         contents["tree.tgz"] = contents["cni.tgz"]
         for name, data in contents.items():
             with open(os.path.join(files, name), "wb") as out:
@@ -172,7 +102,7 @@ class Bench:
         self.tool = os.path.join(files, "tool")
         self.role = os.path.join(scratch, "role.yaml")
         with open(self.role, "w", encoding="utf-8") as out:
-            out.write(ROLE.format(base=serve(files),
+            out.write(ROLE.format(base=web.Server(directory=files).base,
                                   tool=hashlib.sha256(contents["tool"]).hexdigest(),
                                   plugins=hashlib.sha256(contents["cni.tgz"]).hexdigest()))
 
@@ -182,7 +112,7 @@ class Bench:
                "UBSAN_OPTIONS": "print_stacktrace=1",
                "FAULT_EXE": self.tool, **{k: str(v) for k, v in fault.items()}}
         done = subprocess.run(
-            ["unshare", "--mount", "--propagation", "private", "sh", "-c",
+            [*namespace.new("mount"), "sh", "-c",
              'mount -t tmpfs none /run && mount --bind /dev/null /dev/kmsg && exec "$@"', "sh",
              AGENT, "apply", "--root", target, role or self.role],
             env=env, stdin=subprocess.DEVNULL, capture_output=True, timeout=120, check=False)
@@ -210,12 +140,8 @@ def judge(bench, name, expected, fault):
     status, text = bench.apply(target)
     if status != 0:
         problems.append(f"the next run fails with {status}: {text[-600:]}")
-    else:
-        after = tree_of(target)
-        odd = [f"{k}: {after.get(k)} not {expected.get(k)}"
-               for k in sorted(set(after) | set(expected)) if after.get(k) != expected.get(k)]
-        if odd:
-            problems.append("another tree: " + "; ".join(odd[:5]))
+    elif odd := os_tree.difference(os_tree.snapshot(target), expected):
+        problems.append("another tree: " + odd[:600])
     shutil.rmtree(target, ignore_errors=True)
     return problems
 
@@ -226,7 +152,7 @@ def take_back(bench):
 
     def look():
         return {key: (seen, seen[0] == "file" and os.lstat(os.path.join(target, key)).st_ino)
-                for key, seen in tree_of(target).items() if not STAYS.match(key)}
+                for key, seen in os_tree.snapshot(target).items() if not STAYS.match(key)}
 
     before = look()
     nothing = os.path.join(bench.scratch, "nothing.yaml")
@@ -265,7 +191,7 @@ def main():
         if status != 0:
             tally.add("the undisturbed run", f"exit status {status}: {text}")
             tally.finish()
-        expected = tree_of(target)
+        expected = os_tree.snapshot(target)
         with open(log, encoding="utf-8") as names:
             effects = names.read().split()
         with open(os.path.join(target, "var/lib/promenade/journal"), encoding="utf-8") as journal:
@@ -283,7 +209,7 @@ def main():
             def work(job):
                 name, fault = job
                 if fault is None:
-                    return name, [] if again == 0 and tree_of(target) == expected else [
+                    return name, [] if again == 0 and os_tree.snapshot(target) == expected else [
                         f"the second run changed something or failed ({again}): {text[-500:]}"]
                 return name, judge(bench, name, expected, fault)
             for name, problems in pool.map(work, jobs):

@@ -17,11 +17,10 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 import tomllib
 
 import image_import
-from testrig import tally
+from testrig import namespace, tally, wait
 
 HERE = pathlib.Path(__file__).resolve().parent
 TOP = HERE.parent.parent
@@ -191,14 +190,10 @@ def start_docker(tree, containerd, case, target, work):
               f"--config-file {target}/etc/docker/daemon.json --data-root {target}/var/lib/docker "
               "--host unix:///run/docker.sock --iptables=false --ip6tables=false --bridge=none")
     with log.open("w") as out:
-        process = subprocess.Popen(["unshare", "--mount", "--net", "--pid", "--fork", "--mount-proc",
-                                    "--kill-child", "sh", "-c", script], stdout=out, stderr=out,
+        process = subprocess.Popen([*namespace.new("mount", "net", "proc"), "sh", "-c", script], stdout=out, stderr=out,
                                    env={**os.environ, "PATH": path})
     try:
-        for _ in range(300):
-            time.sleep(0.1)
-            if "Docker daemon" in log.read_text() or process.poll() is not None:
-                break
+        wait.within(30, lambda: "Docker daemon" in log.read_text(), process)
     finally:
         process.kill()
         process.wait()
@@ -216,12 +211,9 @@ def start_containerd(program, text, work):
     script = ("set -e; for d in /opt /var/lib /run /etc/cni; do mkdir -p $d; mount -t tmpfs none $d; done;"
               f"exec {program} --config {config}")
     with log.open("w") as out:
-        process = subprocess.Popen(["unshare", "-m", "sh", "-c", script], stdout=out, stderr=out)
+        process = subprocess.Popen([*namespace.new("mount"), "sh", "-c", script], stdout=out, stderr=out)
     try:
-        for _ in range(100):
-            time.sleep(0.1)
-            if "containerd successfully booted" in log.read_text() or process.poll() is not None:
-                break
+        wait.within(10, lambda: "containerd successfully booted" in log.read_text(), process)
     finally:
         process.kill()
         process.wait()

@@ -3,7 +3,6 @@
 script that the agent leaves on the node. For engines.py."""
 import gzip
 import hashlib
-import http.server
 import io
 import json
 import os
@@ -11,9 +10,8 @@ import pathlib
 import subprocess
 import tarfile
 import tempfile
-import threading
 
-from testrig import tally
+from testrig import namespace, os_tree, tally, web
 
 AGENT = pathlib.Path(__file__).resolve().parents[2] / "build/host/promenade"
 OCI = "application/vnd.oci.image."
@@ -153,30 +151,19 @@ CASES = (
 )
 
 
-class Server(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):  # noqa: N802 (http.server's name)
-        data = CASES[int(self.path[1:])][0]
-        self.send_response(200)
-        self.send_header("Content-Length", str(len(data)))
-        self.end_headers()
-        self.wfile.write(data)
-
-    def log_message(self, *_):
-        pass
+class Archives(web.Handler):
+    def do_GET(self):
+        self.reply(200, CASES[int(self.path[1:])][0])
 
 
 def apply(node):
     """What the agent says of all archives."""
-    for folder in ("etc/containerd", "usr/bin"):
-        (node / folder).mkdir(parents=True)
-    (node / "etc/os-release").write_text("ID=debian\nVERSION_ID=13\n")
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Server) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        lines = [f'    - {{url: "http://127.0.0.1:{server.server_address[1]}/{i}", '
+    os_tree.write(node, {"etc/containerd": None, "usr/bin": None, "etc/os-release": os_tree.MINIMAL["etc/os-release"]})
+    with web.Server(Archives) as server:
+        lines = [f'    - {{url: "{server.base}/{i}", '
                  f'sha256: "{hashlib.sha256(case[0]).hexdigest()}"}}' for i, case in enumerate(CASES)]
         (node / "role.yaml").write_text(ROLE.format(archives="\n".join(lines)))
         done = subprocess.run([AGENT, "apply", "--root", node, node / "role.yaml"], capture_output=True, text=True)
-        server.shutdown()
     if done.returncode:
         raise AssertionError(done.stdout + done.stderr)
     return done.stdout + done.stderr
@@ -189,7 +176,7 @@ def check_words(said):
 
 
 def check_import(tree, node):
-    done = subprocess.run(["unshare", "--mount", "--propagation", "private", "sh", "-c", IMPORT, "sh", node],
+    done = subprocess.run([*namespace.new("mount"), "sh", "-c", IMPORT, "sh", node],
                           capture_output=True, text=True, timeout=300,
                           env={**os.environ, "PATH": f"{tree / 'usr/bin'}:{os.environ['PATH']}"})
     rows = [line.split() for line in done.stdout.splitlines()[1:]]

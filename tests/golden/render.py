@@ -17,7 +17,8 @@ import sys
 import tempfile
 
 import yaml
-from testrig import tally
+from testrig import namespace, tally, x509
+from testrig.x509 import openssl
 
 AGENT = os.path.abspath(sys.argv[1])
 PARTS = ["ca.crt", "ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.pub", "sa.key",
@@ -60,12 +61,6 @@ def run(*words, text=None, timeout=120):
     done = subprocess.run(words, input=text.encode() if text else None, timeout=timeout, check=False,
                           stdin=None if text else subprocess.DEVNULL, capture_output=True)
     return done.returncode, done.stdout.decode(), done.stderr.decode()
-
-
-def openssl(*words):
-    status, out, err = run("openssl", *words)
-    assert status == 0, f"openssl {words[0]}: {err}"
-    return out
 
 
 def render(folder, *words, text=None, out="out"):
@@ -156,8 +151,7 @@ def case_keys_to_snapshots(folder):
 
 
 def case_signed(folder):
-    openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", f"{folder}/key")
-    openssl("ec", "-in", f"{folder}/key", "-pubout", "-out", f"{folder}/pub")
+    x509.new_signer(f"{folder}/key", f"{folder}/pub")
     good(folder, "--key", f"{folder}/key")
     for name in ("cp-01", "worker-01"):
         path = f"{folder}/out/roles/{name}.yaml"
@@ -363,9 +357,7 @@ def case_renewal(folder):
 
 
 def main():
-    if not os.environ.get("RENDER_IS_OFFLINE"):  # render asks the documents' addresses whether the cluster exists
-        os.environ["RENDER_IS_OFFLINE"] = "1"
-        os.execvp("unshare", ["unshare", "--map-root-user", "--net", sys.executable, *sys.argv])
+    namespace.enter("user", "net")  # render asks the documents' addresses whether the cluster exists
     for name, case in sorted(globals().items()):
         if not name.startswith("case_"):
             continue

@@ -12,10 +12,10 @@ import re
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
-from testrig import tally
+from testrig import namespace, tally
+from testrig.wait import until
 
 AGENT = os.path.abspath(sys.argv[1])
 CASES = pathlib.Path(__file__).resolve().with_suffix(".txt")
@@ -32,7 +32,7 @@ machines:
 - {name: w1, match: {serial: B}}
 """
 GOOD, TOO_SMALL, ONE_NODE, OVER_LINK = "10.244.0.0/16", "10.244.0.0/25", "10.244.0.0/24", "10.7.128.0/17"
-ISOLATED = ["unshare", "-rn", "sh", "-ec", """PATH=$PATH:/usr/sbin:/sbin; ip link add lan type veth peer name far
+ISOLATED = [*namespace.new("user", "net"), "sh", "-ec", """PATH=$PATH:/usr/sbin:/sbin; ip link add lan type veth peer name far
             ip address add 10.7.0.1/16 dev lan; ip link set lan up; ip link set far up; exec "$@" """, "sh"]
 
 
@@ -76,10 +76,7 @@ class Review(unittest.TestCase):
         file, log = self.folder / "lab.yaml", self.folder / "log"
 
         def wait_for(pattern):
-            end = time.monotonic() + 30
-            while not re.search(pattern, log.read_text(), re.DOTALL):
-                self.assertLess(time.monotonic(), end, log.read_text())
-                time.sleep(0.1)
+            until(log.read_text, lambda: re.search(pattern, log.read_text(), re.DOTALL), 30)
 
         file.write_text(LAB % GOOD)
         with log.open("w") as out:

@@ -19,7 +19,7 @@ import tempfile
 import zlib
 
 import archives
-from testrig import tally
+from testrig import namespace, tally
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 TOOL = os.path.abspath(sys.argv[1]) if len(sys.argv) > 1 else os.path.join(
@@ -351,11 +351,11 @@ def run_users(work):
         tally.skip(name, "not root")
         return
     try:
-        subprocess.run(["unshare", "-Ur", "true"], check=True, stderr=subprocess.DEVNULL)
+        subprocess.run([*namespace.new("user"), "true"], check=True, stderr=subprocess.DEVNULL)
     except (OSError, subprocess.CalledProcessError):
         tally.skip(name, "no user namespaces here")
         return
-    line, _, staging = run_tool("tree", good, work, prefix=["unshare", "-Urn"])
+    line, _, staging = run_tool("tree", good, work, prefix=namespace.new("user", "net"))
     tally.add("root of a user namespace", taken(line, staging, good, work))
     os.chmod(work, 0o755)
     global TOOL

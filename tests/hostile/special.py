@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 
-from testrig import tally
+from testrig import namespace, tally
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 AGENT = os.path.abspath(sys.argv[1]) if len(sys.argv) > 1 else os.path.join(TOP, "build/host/promenade")
@@ -80,7 +80,7 @@ def problem_of(make):
             make(os.path.join(target, name))
         try:
             done = subprocess.run(
-                ["unshare", "--mount", "--propagation", "private", "sh", "-c",
+                [*namespace.new("mount"), "sh", "-c",
                  'mount -t tmpfs none /run && exec "$@"', "sh", AGENT, "apply", "--root", target, role],
                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                 errors="replace", timeout=60, check=False)

@@ -7,7 +7,6 @@ server moves to another address while it is asked.
 
 usage: names.py [PROMENADE]"""
 import concurrent.futures
-import http.server
 import os
 import socket
 import struct
@@ -17,7 +16,7 @@ import tempfile
 import threading
 import time
 
-from testrig import tally
+from testrig import namespace, tally, web
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 AGENT = os.path.abspath(sys.argv[1]) if len(sys.argv) > 1 else os.path.join(TOP, "build/promenade")
@@ -91,16 +90,11 @@ def tells_silence():
 
 def follows():
     """Whether the next try asks for the name anew: its first address is that of nobody."""
-    class Server(http.server.BaseHTTPRequestHandler):
+    class Anything(web.Handler):
         def do_GET(self):
-            self.send_response(200)
-            self.end_headers()
+            self.reply(200)
 
-        def log_message(self, *_):
-            pass
-
-    server = http.server.HTTPServer(("127.0.0.1", 8080), Server)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
+    web.Server(Anything, port=8080)
     done = subprocess.run([FETCH, "retries=2", "retry_ms=200", "stream", "http://moved.none.example:8080/", "/dev/null"],
                           stdout=subprocess.PIPE, text=True, timeout=60, check=False)
     if not done.stdout.startswith("ok"):
@@ -110,11 +104,7 @@ def follows():
 
 def enter():
     """Runs this program again in namespaces, unless it is there."""
-    if "IN_NAMES" not in os.environ:
-        user = ["--user", "--map-root-user"] if os.getuid() else []
-        os.execvpe("unshare", ["unshare", *user, "--mount", "--net", sys.executable, *sys.argv],
-                   {**os.environ, "IN_NAMES": "1"})
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    namespace.enter("mount", "net")
     with tempfile.NamedTemporaryFile("w", suffix=".conf") as conf:
         conf.write("nameserver 127.0.0.1\nnameserver 127.0.0.2\noptions timeout:2 attempts:3\n"
                    f"search {SEARCH}\n")

@@ -8,7 +8,6 @@ usage: run.py [FETCH_TOOL]   (default: the host build's, with sanitizers)"""
 import base64
 import gzip
 import hashlib
-import http.server
 import io
 import json
 import os
@@ -31,7 +30,7 @@ import warnings
 
 import server
 from server import Server, chunked, endless, file_of, fixed, raw
-from testrig import tally
+from testrig import commands, namespace, nginx, tally, wait, web, x509
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 TOOL = os.path.abspath(sys.argv[1]) if len(sys.argv) > 1 else os.path.join(
@@ -77,24 +76,7 @@ def sha(data):
     return hashlib.sha256(data).hexdigest()
 
 
-class Site:
-    """What all cases share: certificates are slow to make."""
-
-    def __init__(self, folder):
-        self.folder = folder
-        self.ca = server.Authority(folder, "good")
-        other = server.Authority(folder, "other")
-        self.ca_file = self.ca.path("good.pem")
-        self.contexts = {
-            "ok": server.tls(self.ca.issue("ok", "IP:127.0.0.1,DNS:localhost")),
-            "expired": server.tls(self.ca.issue("expired", end="20240201000000Z")),
-            "future": server.tls(self.ca.issue("future", start="20980101000000Z")),
-            "name": server.tls(self.ca.issue("name", "DNS:somewhere.else")),
-            "unknown": server.tls(other.issue("unknown")),
-        }
-        self.ok_file = self.ca.path("ok.both")
-        self.client_file = self.ca.issue("client", "DNS:client")
-
+class Site(server.Certificates):
     def https(self, which="ok"):
         return Server(self.contexts[which])
 
@@ -278,10 +260,10 @@ def small_tls_causes():
 @case
 def small_tls_versions():
     for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
-        where = Server(server.tls(SITE.ok_file, minimum=version, maximum=version))
+        where = Server(x509.server_context(SITE.ok_file, minimum=version, maximum=version))
         where.routes["/x"] = fixed(200, b"role")
         expect(small(where.url("/x")), r"^ok ")
-    context = server.tls(SITE.ok_file)
+    context = x509.server_context(SITE.ok_file)
     context.set_ciphers("ALL:@SECLEVEL=0")
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # that nobody should use it is the point
@@ -289,7 +271,7 @@ def small_tls_versions():
     where = Server(context)
     where.routes["/x"] = fixed(200, b"role")
     expect(small(where.url("/x")), r"^E_TLS .*neither TLS 1.2 nor 1.3")
-    context = server.tls(SITE.ok_file, maximum=ssl.TLSVersion.TLSv1_2)
+    context = x509.server_context(SITE.ok_file, maximum=ssl.TLSVersion.TLSv1_2)
     context.set_ciphers("ECDHE-ECDSA-AES128-SHA")
     expect(small(Server(context).url("/x")), r"^E_TLS .*no cipher, curve or kind of key in common")
 
@@ -301,15 +283,22 @@ def small_certificates_that_are_of_no_use():
             ("critical", "", "1.3.6.1.4.1.311.21.10=critical,DER:3000", "critical extension"),
             ("policy", "", "certificatePolicies=critical,1.3.6.1.4.1.311.21.8", "critical extension"),
             ("large", "".join(f",DNS:host-{n}.racks.dc1.example" for n in range(700)), "", "too large")):
-        both = SITE.ca.issue("useless-" + name, "IP:127.0.0.1" + names, more=more)
-        expect(small(Server(server.tls(both)).url("/x")), "^E_TLS .*" + said)
+        both = SITE.ca.issue("useless-" + name, "IP:127.0.0.1" + names, extensions=more).pem
+        expect(small(Server(x509.server_context(both)).url("/x")), "^E_TLS .*" + said)
+
+
+def chained(leaf, *authorities):
+    """A server that sends these CAs after its own certificate."""
+    with open(leaf.pem, "a", encoding="ascii") as chain:
+        chain.writelines(one.text() for one in authorities)
+    return Server(x509.server_context(leaf.pem))
 
 
 @case
 def small_chains():
     """A server that does not send its intermediate CA; and a CA for some names alone (RFC 5280 4.2.1.10)."""
-    dept = server.Authority(SITE.folder, "dept", SITE.ca, "nameConstraints=critical,permitted;IP:127.0.0.0/"
-                            "255.255.255.0,permitted;DNS:dept.example,excluded;DNS:no.dept.example")
+    dept = SITE.ca.issue("dept", "", extensions=x509.CA + "nameConstraints=critical,permitted;IP:127.0.0.0/"
+                         "255.255.255.0,permitted;DNS:dept.example,excluded;DNS:no.dept.example")
     for name, names, sent, said in (
             ("address", "", True, r"^ok "),
             ("within", ",DNS:a.Dept.example,DNS:dept.example", True, r"^ok "),
@@ -318,11 +307,7 @@ def small_chains():
             ("wildcard", ",DNS:*.dept.example", True, r"^E_TLS .*nameConstraints"),  # the excluded host too
             ("network", ",IP:127.0.1.1", True, r"^E_TLS .*nameConstraints"),
             ("alone", "", False, r"^E_TLS .*by no CA .*its own certificate alone, issued by '.*dept'.*add it to the")):
-        both = dept.issue("dept-" + name, "IP:127.0.0.1" + names)
-        if sent:
-            with open(both, "ab") as chain, open(dept.path("dept.pem"), "rb") as ca:
-                chain.write(ca.read())
-        where = Server(server.tls(both))
+        where = chained(dept.issue("dept-" + name, "IP:127.0.0.1" + names), *[dept] * sent)
         where.routes["/x"] = fixed(200, b"role")
         expect(small(where.url("/x")), said)
 
@@ -342,14 +327,9 @@ def small_slow_answer():
 @case
 def small_chain_in_wrong_order():
     """Each CA belongs behind what it has issued; mbedTLS does not look back."""
-    upper = server.Authority(SITE.folder, "upper", SITE.ca)
-    lower = server.Authority(SITE.folder, "lower", upper)
-    both = lower.issue("disordered", "IP:127.0.0.1")
-    with open(both, "ab") as chain:
-        for one in ("upper", "lower"):
-            with open(lower.path(one + ".pem"), "rb") as ca:
-                chain.write(ca.read())
-    where = Server(server.tls(both))
+    upper = SITE.ca.issue("upper", "", extensions=x509.CA)
+    lower = upper.issue("lower", "", extensions=x509.CA)
+    where = chained(lower.issue("disordered"), upper, lower)
     where.routes["/x"] = fixed(200, b"role")
     expect(small(where.url("/x")), r"^E_TLS .*issued by '.*upper'; that CA stands before it: put each CA behind")
 
@@ -443,17 +423,8 @@ def small_tls_version_that_lies():
 @case
 def small_certificate_that_is_no_ca():
     # CVE-2026-49300: basicConstraints of a number alone made a CA of whoever has a certificate by the site's.
-    ca = SITE.ca
-    ca.issue("half", "DNS:half\n2.5.29.19=DER:3003020101")
-    ca.key("forged")
-    ca.openssl("req", "-new", "-key", "forged.key", "-subj", "/CN=forged", "-out", "forged.csr")
-    ca.openssl("x509", "-req", "-in", "forged.csr", "-CA", "half.crt", "-CAkey", "half.key", "-CAcreateserial",
-               "-days", "30", "-extfile", "ok.ext", "-out", "forged.crt")
-    with open(ca.path("forged.both"), "wb") as both:
-        for name in ("forged.crt", "half.crt", "forged.key"):
-            with open(ca.path(name), "rb") as part:
-                both.write(part.read())
-    where = Server(server.tls(ca.path("forged.both")))
+    half = SITE.ca.issue("half", "DNS:half", extensions="2.5.29.19=DER:3003020101")
+    where = chained(half.issue("forged"), half)
     where.routes["/x"] = fixed(200, b"role")
     expect(small(where.url("/x")), r"^E_TLS ")
     need(not where.seen, "a request was sent")
@@ -462,31 +433,27 @@ def small_certificate_that_is_no_ca():
 @case
 def small_client_certificate():
     for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
-        where = Server(server.tls(SITE.ok_file, SITE.ca_file, version, version))
+        where = Server(x509.server_context(SITE.ok_file, SITE.ca_file, version, version))
         where.routes["/x"] = fixed(200, b"role")
         expect(small(where.url("/x"), "client=" + SITE.client_file), r"^ok ")
         expect(small(where.url("/x")), r"^E_(TLS|NET) .*client certificate")
 
 
-class Witness(http.server.ThreadingHTTPServer):
+class Witness(web.Server):
     """An HTTPS server that keeps connections and asks for a client certificate, but needs none. seen
     holds for each request the path, whether the machine showed itself by header and by certificate,
     and the client's port."""
 
-    daemon_threads = True
-
     def __init__(self, version=ssl.TLSVersion.TLSv1_3):
-        super().__init__(("127.0.0.1", 0), Witness.Handler)
-        context = server.tls(SITE.ok_file, SITE.ca_file, version, version)
-        context.verify_mode = ssl.CERT_OPTIONAL
-        self.socket = context.wrap_socket(self.socket, server_side=True)
+        super().__init__(Witness.Handler)
+        self.context = x509.server_context(SITE.ok_file, SITE.ca_file, version, version)
+        self.context.verify_mode = ssl.CERT_OPTIONAL
         self.seen, self.places = [], {}
-        threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def url(self, path):
-        return f"https://127.0.0.1:{self.server_port}{path}"
+        return f"https://127.0.0.1:{self.port}{path}"
 
-    class Handler(http.server.BaseHTTPRequestHandler):
+    class Handler(web.Handler):
         protocol_version = "HTTP/1.1"
 
         def do_GET(self):
@@ -500,9 +467,6 @@ class Witness(http.server.ThreadingHTTPServer):
             self.end_headers()
 
         do_HEAD = do_GET
-
-        def log_message(self, *_):
-            pass
 
 
 @case
@@ -1304,7 +1268,7 @@ def artifact_no_space():
                                ("plugins", packed, False)):
         _, url = script(file_of(data, length=length))
         root = tempfile.mkdtemp(dir=SITE.folder)
-        done = subprocess.run(["unshare", "-m", "sh", "-c", mount, TOOL, *QUICK, "root=" + root, "artifact",
+        done = subprocess.run([*namespace.new("mount"), "sh", "-c", mount, TOOL, *QUICK, "root=" + root, "artifact",
                                kind, url, sha(data), "/d/x", "0755"], env={**os.environ, "ROOT": root},
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=60, check=False)
         text = done.stdout.decode()
@@ -1317,7 +1281,7 @@ def crowded(size, *words, prepare="true", only="check=0"):
     root = tempfile.mkdtemp(dir=SITE.folder)
     mount = (f'mount -t tmpfs -o size={size} none "$ROOT" && mkdir "$ROOT/var" && '
              f'mount -t tmpfs -o size={size} none "$ROOT/var" && cd "$ROOT" && {prepare} && exec "$0" "$@"')
-    done = subprocess.run(["unshare", "-m", "sh", "-c", mount, TOOL, *QUICK, "root=" + root, "space=1",
+    done = subprocess.run([*namespace.new("mount"), "sh", "-c", mount, TOOL, *QUICK, "root=" + root, "space=1",
                            only, "artifact", *words], env={**os.environ, "ROOT": root}, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, timeout=60, check=False)
     return done.stdout.decode()
@@ -1385,7 +1349,7 @@ def artifact_part_of_an_earlier_role():
                f'echo "artifacts {sha(b"old")} /opt/old" >etc/promenade/made && '
                f'head -c 3145728 /dev/zero >opt/.old.promenade-new/{sha(b"old")} && cd / && '
                '"$1" apply --root "$0" "$0.yaml" && ls -A "$0/opt"')
-    done = subprocess.run(["unshare", "-m", "sh", "-c", prepare, root, AGENT], stdout=subprocess.PIPE,
+    done = subprocess.run([*namespace.new("mount"), "sh", "-c", prepare, root, AGENT], stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, timeout=60, check=False)
     expect(done.stdout.decode(), r"\nnew\n$")
 
@@ -1639,8 +1603,6 @@ def nginx_restarted():
     if not shutil.which("nginx"):
         raise unittest.SkipTest("no nginx here")
     folder = tempfile.mkdtemp(dir=SITE.folder)
-    for path in (os.path.dirname(SITE.folder), SITE.folder, folder):
-        os.chmod(path, 0o755)  # its workers are another user
     data = os.urandom(6 << 20)
     with open(os.path.join(folder, "big"), "wb") as out:
         out.write(data)
@@ -1648,43 +1610,28 @@ def nginx_restarted():
     held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     held.bind(("127.0.0.1", 0))
     port = held.getsockname()[1]
-    conf = os.path.join(folder, "conf")
 
     def start(rate):
-        with open(conf, "w", encoding="ascii") as out:
-            out.write(f"pid {folder}/pid; error_log {folder}/error; daemon off; worker_processes 1;\n"
-                      f"events {{}}\nhttp {{ access_log {folder}/access;\nserver {{ listen 127.0.0.1:{port} ssl;"
-                      f" ssl_certificate {SITE.ok_file}; ssl_certificate_key {SITE.ok_file};"
-                      f" root {folder}; limit_rate {rate}; }} }}\n")
-        return subprocess.Popen(["nginx", "-c", conf, "-p", folder], stdout=subprocess.DEVNULL,
-                                stderr=subprocess.DEVNULL, start_new_session=True)
+        return nginx.start(folder, f"server {{ listen 127.0.0.1:{port} ssl; ssl_certificate {SITE.ok_file};"
+                                   f" ssl_certificate_key {SITE.ok_file}; root {folder}; limit_rate {rate}; }}")
 
-    def stop(process):
-        os.killpg(process.pid, signal.SIGKILL)
-        process.wait()
-
-    nginx = start("200k")  # half a minute for the whole
+    process = start("200k")  # half a minute for the whole
     target = Target()
     with open(os.path.join(folder, "said"), "w+b") as said:
         run = subprocess.Popen([TOOL, *QUICK, "retries=200", "ca=" + SITE.ca_file, "root=" + target.root,
                                 "artifact", "file", f"https://127.0.0.1:{port}/big", sha(data), "/big",
                                 "0644"], stdout=said, stderr=subprocess.STDOUT)
         staging = target.path("/.big.promenade-new/" + sha(data))
-        while run.poll() is None and not (os.path.exists(staging) and os.path.getsize(staging) > 100000):
-            time.sleep(0.01)
-        stop(nginx)
+        wait.within(60, lambda: os.path.exists(staging) and os.path.getsize(staging) > 100000, run)
+        commands.kill(process)
         time.sleep(0.5)  # some tries meet nobody
-        nginx = start("0")
+        process = start("0")
         run.wait(60)
         said.seek(0)
         expect(said.read().decode(), r"^ok \ncheck done")
-    for _ in range(1000):  # the line comes after the last byte has gone
-        with open(os.path.join(folder, "access"), encoding="ascii") as log:
-            statuses = re.findall(r'" (\d+) ', log.read())
-        if statuses:
-            break
-        time.sleep(0.02)
-    stop(nginx)
+    # The line comes after the last byte has gone.
+    statuses = wait.within(20, lambda: re.findall(r'" (\d+) ', commands.tail(f"{folder}/access.log")))
+    commands.kill(process)
     need(statuses == ["206"], f"not resumed: {statuses}")
     need(target.read("/big") == data, "bytes")
 

@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: MIT
 """A server that does exactly what a script says: raw sockets, so that it can lie about lengths, cut
 anywhere, drip, or never end. Python's standard library only."""
-import os
 import socket
-import ssl
-import subprocess
 import threading
 import time
+
+from testrig import x509
 
 
 class Request:
@@ -179,59 +178,18 @@ def chunked(*parts, end=True):
     return serve
 
 
-class Authority:
-    """A throw-away CA with the openssl command; with issuer, an intermediate one."""
+class Certificates:
+    """What all cases share: a CA, and TLS contexts with good and bad certificates."""
 
-    def __init__(self, folder, name, issuer=None, more=""):
-        self.folder, self.name = folder, name
-        self.lock = threading.Lock()
-        os.makedirs(os.path.join(folder, name + ".d"))
-        if issuer:
-            issuer.issue(name, more="basicConstraints=critical,CA:TRUE\n" + more)
-            os.rename(self.path(name + ".crt"), self.path(name + ".pem"))
-        else:
-            self.key(name)
-            self.openssl("req", "-x509", "-new", "-key", name + ".key", "-subj", "/CN=" + name, "-days",
-                         "30", "-out", name + ".pem")
-        with open(self.path(name + ".cnf"), "w", encoding="ascii") as conf:
-            conf.write(f"[ca]\ndefault_ca=d\n[d]\ndatabase={name}.d/index\nnew_certs_dir={name}.d\n"
-                       "default_md=sha256\npolicy=p\nrand_serial=yes\nunique_subject=no\n"
-                       "[p]\ncommonName=supplied\n")
-        open(self.path(f"{name}.d/index"), "w", encoding="ascii").close()
-
-    def path(self, name):
-        return os.path.join(self.folder, name)
-
-    def openssl(self, *words):
-        subprocess.run(["openssl", *words], cwd=self.folder, check=True, stdin=subprocess.DEVNULL,
-                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-
-    def key(self, name):
-        self.openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", name + ".key")
-
-    def issue(self, name, san="IP:127.0.0.1", start="20240101000000Z", end="20990101000000Z", more=""):
-        """Certificate and key in one file; its path."""
-        self.key(name)
-        self.openssl("req", "-new", "-key", name + ".key", "-subj", "/CN=" + name, "-out", name + ".csr")
-        with open(self.path(name + ".ext"), "w", encoding="ascii") as ext:
-            ext.write(f"subjectAltName={san}\n{more}\n")
-        with self.lock:  # cases run side by side, and "openssl ca" renames its index without a lock
-            self.openssl("ca", "-batch", "-notext", "-config", self.name + ".cnf", "-cert",
-                         self.name + ".pem", "-keyfile", self.name + ".key", "-in", name + ".csr",
-                         "-extfile", name + ".ext", "-startdate", start, "-enddate", end, "-out",
-                         name + ".crt")
-        with open(self.path(name + ".both"), "wb") as both:
-            for part in (".crt", ".key"):
-                with open(self.path(name + part), "rb") as data:
-                    both.write(data.read())
-        return self.path(name + ".both")
-
-
-def tls(both, client_ca=None, minimum=ssl.TLSVersion.TLSv1_2, maximum=ssl.TLSVersion.TLSv1_3):
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(both)
-    context.minimum_version, context.maximum_version = minimum, maximum
-    if client_ca:
-        context.verify_mode = ssl.CERT_REQUIRED
-        context.load_verify_locations(client_ca)
-    return context
+    def __init__(self, folder):
+        self.folder, year = folder, 365 * x509.DAY
+        self.ca, other = x509.create(f"{folder}/good"), x509.create(f"{folder}/other")
+        self.ok = self.ca.issue("ok", "IP:127.0.0.1,DNS:localhost")
+        self.ca_file, self.ok_file = self.ca.crt, self.ok.pem
+        self.client_file = self.ca.issue("client", "DNS:client").pem
+        self.stranger_file = other.issue("stranger", "DNS:client").pem
+        self.contexts = {name: x509.server_context(made.pem) for name, made in (
+            ("ok", self.ok), ("expired", self.ca.issue("expired", valid=(-2 * year, -year))),
+            ("future", self.ca.issue("future", valid=(70 * year, 71 * year))),
+            ("name", self.ca.issue("name", "DNS:somewhere.else")), ("unknown", other.issue("unknown")))}
+        self.contexts["mutual"] = x509.server_context(self.ok_file, self.ca_file)

@@ -5,12 +5,11 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "ns"))
-import rig  # noqa: E402
-from rig import MIB, run  # noqa: E402
+from testrig import netboot
+from testrig.commands import run
 
+MIB = netboot.MIB
 # $1 gets what the agent looks at of the loop device $2, by the name $3. The links of partitions lead somewhere once the
 # kernel has those.
 SHOW = r"""
@@ -81,7 +80,7 @@ def make_image(path, mib=8, filesystem="ext4", sector=512, files=None):
     disk.reread()
     run(f"mkfs.{filesystem}", "-q", "-L", "root", disk.loop + "p1")
     with disk.mounted() as root:
-        rig.make_tree(root)
+        netboot.make_tree(root)
         for name, data in (files or {}).items():
             (root / name).parent.mkdir(parents=True, exist_ok=True)
             (root / name).write_bytes(data)
@@ -97,7 +96,7 @@ def make_folder(folder, *disks):
         "".join(disk.shown_as("vd" + letter) for disk, letter in zip(disks, "ab")), "sh", str(folder))
 
 
-class Machine(rig.Machine):
+class Machine(netboot.Machine):
     """One whose disks are the test's."""
 
     def __init__(self, servers, *all_disks):

@@ -5,7 +5,6 @@ namespaces. Needs root; words choose tests by name."""
 import bz2
 import gzip
 import hashlib
-import http.server
 import lzma
 import os
 import pathlib
@@ -14,17 +13,17 @@ import re
 import signal
 import subprocess
 import sys
-import threading
 import time
 import unittest
 import uuid
 import zlib
 
 import disks
-from disks import MIB, rig, run
-from testrig import tally
+from disks import MIB
+from testrig import netboot, tally, web, x509
+from testrig.commands import run
 
-TOOL = os.path.join(rig.TOP, "build/host/install/install_one")
+TOOL = os.path.join(netboot.TOP, "build/host/install/install_one")
 WORK = pathlib.Path("/run/install")  # in the memory of these namespaces
 KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIG5vdCBhIGtleQ ops"
 NOISE = random.Random(1).randbytes(24 * MIB)
@@ -66,7 +65,7 @@ def lvm_label():
     return bytes(512) + b"LABELONE\1" + bytes(7) + (zlib.crc32(rest, 0x0a685930) ^ 0xffffffff).to_bytes(4, "little") + rest
 
 
-class Careless(http.server.BaseHTTPRequestHandler):
+class Careless(web.Handler):
     """A server that tells no size, knows no Range, and cuts its first answer."""
     protocol_version = "HTTP/1.1"
     data, answers = b"", 0
@@ -79,7 +78,7 @@ class Careless(http.server.BaseHTTPRequestHandler):
                          (body if Careless.answers > 1 else body[:len(body) // 2]))
 
 
-class Slow(http.server.BaseHTTPRequestHandler):
+class Slow(web.Handler):
     """A server that tells no size, and sends 5 MiB a second."""
     data = b""
 
@@ -180,20 +179,17 @@ class Step(Site):
             self.assertEqual(sha(self.disk.path.read_bytes()[MIB:19 * MIB]), sha(image[MIB:19 * MIB]))
 
     def test_unknown_size_and_a_cut(self):
-        with http.server.HTTPServer(("127.0.0.1", 0), Careless) as server:
+        with web.Server(Careless) as server:
             Careless.data = zstd(self.image)
-            threading.Thread(target=server.serve_forever, daemon=True).start()
-            self.role(Careless.data, url=f"'http://127.0.0.1:{server.server_port}/'")
+            self.role(Careless.data, url=f"'{server.base}/'")
             self.install()
-            server.shutdown()
         self.assertEqual(Careless.answers, 2)
         self.check_whole()
 
     def test_a_killed_child_is_not_the_images_fault(self):
-        with http.server.HTTPServer(("127.0.0.1", 0), Slow) as server:
+        with web.Server(Slow) as server:
             Slow.data = self.image
-            threading.Thread(target=server.serve_forever, daemon=True).start()
-            self.role(self.image, url=f"'http://127.0.0.1:{server.server_port}/'")
+            self.role(self.image, url=f"'{server.base}/'")
             before = self.disk.sectors_written()
             with subprocess.Popen([TOOL, WORK / "system", f"{self.servers.files}/role.yaml"], env={},
                                   stdout=subprocess.PIPE, text=True) as tool:
@@ -201,7 +197,6 @@ class Step(Site):
                     time.sleep(0.01)
                 os.kill(int(pathlib.Path(f"/proc/{tool.pid}/task/{tool.pid}/children").read_text("ascii")), signal.SIGKILL)
                 self.assertRegex(tool.stdout.read(), "was killed; .*memory")
-            server.shutdown()
 
     def test_a_file_far_larger_than_the_disk(self):
         os.truncate(f"{self.servers.files}/image", 1 << 40)
@@ -235,7 +230,7 @@ class Step(Site):
                 (self.image, {"rest": tool % (self.servers.base + "/absent", sha(b""))}, "404"),
                 (self.image, {"rest": tool % (self.servers.base + "/tool", sha(b""))}, "E_DIGEST"),
                 (self.image, {"rest": join % "127.0.0.1:1"}, "not ready without"),
-                (self.image, {"rest": join % f"{rig.SERVER}:{rig.PORT}"}, "not ready without"),
+                (self.image, {"rest": join % f"{netboot.SERVER}:{netboot.PORT}"}, "not ready without"),
                 (self.image[:5 * MIB + 7], {}, "ends before its last partition"),
                 (zstd(self.image)[:-9000], {}, "damaged or cut short"),
                 (zstd(self.image)[:-4] + b"sum!", {}, "damaged or cut short"),
@@ -265,7 +260,7 @@ class Step(Site):
         self.addCleanup(os.remove, f"{self.servers.files}/readyz")
         (WORK / "lab.yaml").write_text(CLUSTER)
         for name in ("lab", "other"):
-            run(rig.AGENTS["loop"], "render", "--cluster", str(WORK / "lab.yaml"), "--out", str(WORK / name))
+            run(netboot.AGENTS["loop"], "render", "--cluster", str(WORK / "lab.yaml"), "--out", str(WORK / name))
         pin = re.search("sha256:[0-9a-f]{64}", (WORK / "lab/roles/node-1.yaml").read_text()).group(0)
         injected = WORK / "system/promenade/credential"
         injected.parent.mkdir()
@@ -717,15 +712,14 @@ class Boots(Site):
         """Each role has its own image: the same one is refused for a second disk anyway."""
         key, role = str(WORK / "role.key"), f"{self.servers.files}/role.yaml"
         self.use(self.new_disk(24), self.new_disk(24, name="vdb"))
-        run("openssl", "ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", key)
         os.makedirs(self.machine.path("keys"), exist_ok=True)
-        run("openssl", "ec", "-in", key, "-pubout", "-out", self.machine.path("keys/a.pem"))
+        x509.new_signer(key, self.machine.path("keys/a.pem"))
         self.addCleanup(os.remove, role + ".sig")
         for serial, name, expected in ((5, "vda", "step=install state=done"), (4, "vdb", "E_ROLE_SERIAL")):
             image = disks.make_image(WORK / "made", 24)
             self.role(image, f"disk: {{serial: S-{name}}}", f"serial: {serial}\nnotAfter: 2099-01-01T00:00:00Z\n"
                       "match: {uuid: 4c4c4544-0042-3510-8052-b4c04f4a3132}")
-            run("openssl", "dgst", "-sha256", "-sign", key, "-out", role + ".sig", role)
+            x509.sign_file(key, role)
             self.assertIn(expected, self.boot())
         self.assertFalse(any(self.machine.disks[1].path.read_bytes()))
 
@@ -855,12 +849,10 @@ class Boots(Site):
 
     def test_the_time_that_is_left(self):
         self.use(self.new_disk(24))
-        with http.server.HTTPServer((rig.SERVER, 0), Slow) as server:
+        with web.Server(Slow, netboot.SERVER) as server:
             Slow.data = disks.make_image(WORK / "made", 20)
-            threading.Thread(target=server.serve_forever, daemon=True).start()
-            self.role(Slow.data, self.NAMED, url=f"'http://{rig.SERVER}:{server.server_port}/'")
+            self.role(Slow.data, self.NAMED, url=f"'{server.base}/'")
             console = self.boot()
-            server.shutdown()
         self.assertRegex(console, r"% writing the image, \d+ of 19456 KiB, 0:\d\d left")
 
     def test_a_rule_leaves_a_node_on_its_os(self):
@@ -885,9 +877,9 @@ class Boots(Site):
 
 def main():
     tally.require(os.geteuid() == 0, "loop devices need root")
-    rig.enter("loop")
+    netboot.enter("loop")
     WORK.mkdir()
-    Site.servers = rig.Servers(str(WORK))
+    Site.servers = netboot.Servers(str(WORK))
     Site.servers.start()
     tally.unittests(sys.modules[__name__], words=sys.argv[1:])
     tally.finish()

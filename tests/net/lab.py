@@ -7,6 +7,9 @@ import subprocess
 import tempfile
 import time
 
+from testrig import commands, dnsmasq
+from testrig.wait import until
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.dirname(os.path.dirname(HERE))
 TOOL = os.environ.get("NETTOOL", os.path.join(TOP, "build/host/net/nettool"))
@@ -32,20 +35,8 @@ def claim_soon(holds, text):
         raise Late(text)
 
 
-def await_that(holds, text, seconds=60):
-    """Asks until it holds."""
-    end = time.monotonic() + seconds
-    while not holds():
-        if time.monotonic() > end:
-            raise Failed(f"not within {seconds} s: {text}")
-        time.sleep(0.05)
-
-
 def run(*words, check=True):
-    done = subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
-    if check and done.returncode:
-        raise Failed(f"{' '.join(words)}: {done.stderr.strip()}")
-    return done.stdout
+    return commands.run(*words, status=0 if check else None)
 
 
 class Process:
@@ -69,14 +60,8 @@ class Process:
     def await_text(self, text, seconds=90, count=1):
         """Waits until the output (or the log) has text count times; returns the seconds taken."""
         started = time.monotonic()
-        while (self.text() + self.log()).count(text) < count:
-            ended = self.child.poll() is not None
-            if time.monotonic() - started > seconds or ended:
-                if (self.text() + self.log()).count(text) >= count:
-                    break
-                raise Failed(f"no '{text}' within {seconds} s; it said:\n"
-                             + self.text() + self.log())
-            time.sleep(0.05)
+        until(lambda: f"'{text}' in:\n{self.text()}{self.log()}", lambda: (self.text() + self.log()).count(text) >= count,
+              seconds, process=self.child, pause=0.05)
         return time.monotonic() - started
 
     def await_end(self, seconds=60):
@@ -154,11 +139,9 @@ class Lab:
         return process
 
     def dnsmasq(self, name, *options, first="10.77.0"):
-        process = self.start(self.outside, [
-            "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--port=0",
-            f"--interface={name if name == 'switch' else 's' + name}", "--bind-interfaces", "--log-dhcp", "--log-facility=-", "--no-ping",
-            "--pid-file=", f"--dhcp-leasefile={self.folder}/leases-{name}", "--dhcp-authoritative",
-            f"--dhcp-range={first}.50,{first}.99,5m", *options], "dnsmasq")
+        process = self.start(self.outside, dnsmasq.command(
+            "--log-dhcp", "--no-ping", "--dhcp-authoritative", f"--dhcp-range={first}.50,{first}.99,5m", *options,
+            link=name if name == "switch" else "s" + name, leases=f"{self.folder}/leases-{name}"), "dnsmasq")
         process.await_text("started")
         return process
 
@@ -171,7 +154,7 @@ class Lab:
         run("ovsdb-tool", "create", folder + "/db", "/usr/share/openvswitch/vswitch.ovsschema")
         self.start(self.outside, ["ovsdb-server", folder + "/db", "--remote=punix:" + database,
                                   f"--unixctl={folder}/db.control"], "ovsdb-server")
-        await_that(lambda: os.path.exists(database), "a database of the switch")
+        until("a database of the switch", lambda: os.path.exists(database))
         self.start(self.outside, ["env", "OVS_RUNDIR=" + folder, "ovs-vswitchd", "unix:" + database, "--disable-system",
                                   "--unixctl=" + control], "ovs-vswitchd")
         run("ovs-vsctl", "--db=unix:" + database, "--timeout=30", "init", "--", "add-br", name, "--", "set", "bridge",

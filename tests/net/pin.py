@@ -25,9 +25,8 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 
-from testrig import tally
+from testrig import commands, container, dnsmasq, namespace, tally, wait
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 MAC = "52:54:00:12:34:56"
@@ -36,9 +35,7 @@ WORK = "/mnt"  # a tmpfs there, seen by nobody else
 SUITE = "trixie"
 PACKAGES = ("systemd dbus dhcpcd-base isc-dhcp-client udhcpc ifupdown network-manager netplan.io "
             "iproute2").split()
-DHCPD = ["dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--port=0", "--interface=srv",
-         "--bind-interfaces", "--user=root", "--dhcp-authoritative",
-         "--dhcp-range=192.0.2.50,192.0.2.200,255.255.255.0,1h"]
+DHCPD = ["--dhcp-authoritative", "--dhcp-range=192.0.2.50,192.0.2.200,255.255.255.0,1h"]
 # A network with IPv6 alone, on which no machine makes an address of its own.
 DHCPD6 = [*DHCPD[:-1], "--enable-ra", "--ra-param=srv,4", "--dhcp-range=fd00:77::50,fd00:77::ffff,64,1h"]
 
@@ -289,26 +286,19 @@ class Rig:
 
     def __init__(self, work, root, dhcpd=DHCPD):
         self.work = work
-        self.holder = subprocess.Popen(["unshare", "--net", "sleep", "1000"])
-        self.processes = [self.holder]
-        own = os.readlink("/proc/self/ns/net")
-        while os.readlink(f"/proc/{self.holder.pid}/ns/net") == own:
-            time.sleep(0.01)
+        self.host = namespace.Host()
+        self.processes = [self.host.holder]
         run("ip", "link", "add", "srv", "type", "veth", "peer", "name", "eth0", "address", MAC,
-            "netns", self.holder.pid)
+            "netns", self.host.pid)
         self.inside("ip", "link", "add", "ens4", "type", "veth", "peer", "name", "ens4peer")
         run("ip", "address", "add", "192.0.2.1/24", "dev", "srv")
         run("ip", "address", "add", "fd00:77::1/64", "dev", "srv", "nodad")
         run("ip", "link", "set", "srv", "up")
         self.leases = work / "leases"
-        with open(work / "dnsmasq.log", "w", encoding="utf-8") as log:
-            self.processes.append(subprocess.Popen(
-                [*dhcpd, f"--dhcp-leasefile={self.leases}"], stdout=log, stderr=log))
+        self.processes.append(commands.start(*dnsmasq.command(*dhcpd, link="srv", leases=self.leases), log=work / "dnsmasq.log"))
         self.root = work / "root"
-        for name in ("upper", "over", "root", "run"):
-            (work / name).mkdir()
-        run("mount", "-t", "overlay", "overlay", "-o",
-            f"lowerdir={root},upperdir={work}/upper,workdir={work}/over", self.root)
+        (work / "run").mkdir()
+        container.mount_overlay(root, work)
 
     def close(self):
         for process in reversed(self.processes):
@@ -318,7 +308,7 @@ class Rig:
         run("umount", "--recursive", "--lazy", self.root, check=False)
 
     def inside(self, *argv, **options):
-        return run("nsenter", f"--net=/proc/{self.holder.pid}/ns/net", *argv, **options)
+        return run(*self.host.inside(*argv), **options)
 
     def initramfs(self, nettool, arguments):
         """What the agent's network layer says it has, then the link down as before the pivot."""
@@ -349,21 +339,13 @@ class Rig:
         prelude = ('cd "$1" && mount -t proc proc proc && mount -t sysfs -o ro sysfs sys && '
                    'mount -t tmpfs tmpfs run && mount --bind /dev dev && '
                    'exec chroot . /bin/sh -c "$2"')
-        with open(self.work / "os.log", "w", encoding="utf-8") as log:
-            self.processes.append(subprocess.Popen(
-                ["nsenter", f"--net=/proc/{self.holder.pid}/ns/net", "unshare", "--mount", "--pid",
-                 "--fork", "--kill-child", "sh", "-c", prelude, "sh", str(self.root), script],
-                stdout=log, stderr=log))
+        self.processes.append(commands.start(*self.host.inside(
+            *namespace.new("mount", "pid"), "sh", "-c", prelude, "sh", self.root, script), log=self.work / "os.log"))
 
     def wait_address(self, link, family="-4", seconds=90):
-        end = time.monotonic() + seconds
-        while time.monotonic() < end:
-            shown = self.inside("ip", family, "-o", "address", "show", "dev", link, "scope", "global").stdout
-            found = re.search(r"inet6? (\S+)/\d+ ", shown)
-            if found:
-                return found.group(1)
-            time.sleep(0.2)
-        return None
+        found = wait.within(seconds, lambda: re.search(r"inet6? (\S+)/\d+ ", self.inside(
+            "ip", family, "-o", "address", "show", "dev", link, "scope", "global").stdout), pause=0.2)
+        return found and found[1]
 
     def shown(self):
         return "".join(self.inside("ip", *words).stdout for words in (
@@ -371,13 +353,10 @@ class Rig:
 
     def wait_shown(self, texts, seconds=60):
         """Those of the texts that `ip` does not show in time."""
-        end = time.monotonic() + seconds
-        while True:
+        def missing():
             shown = self.shown()
-            missing = [text for text in texts if (text.lstrip("!") in shown) == text.startswith("!")]
-            if not missing or time.monotonic() > end:
-                return missing
-            time.sleep(0.2)
+            return [text for text in texts if (text.lstrip("!") in shown) == text.startswith("!")]
+        return [] if wait.within(seconds, lambda: not missing(), pause=0.2) else missing()
 
     def leased(self):
         """address -> client identifier, as dnsmasq wrote them down."""
@@ -469,9 +448,7 @@ def modes(name):
 
 def one(tools, root, name, mode):
     """One start of the OS, in namespaces of its own."""
-    run("mount", "--make-rprivate", "/")
     run("mount", "-t", "tmpfs", "tmpfs", WORK)
-    run("ip", "link", "set", "lo", "up")
     wrong = attempt_own(name, tools, root) if name in OWN else attempt(name, tools, root, mode)
     if wrong:
         print(f"FAIL net/pin {name} {mode}: {wrong}")
@@ -480,12 +457,9 @@ def one(tools, root, name, mode):
 
 def start(tools, root, name, mode):
     """Everything that is started within dies with these namespaces."""
-    done = subprocess.run(
-        ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
-         sys.executable, os.path.abspath(__file__), "--one", str(root), *tools, name, mode],
-        text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=600, check=False)
-    print(done.stdout, end="", flush=True)
-    return done.returncode == 0
+    is_good, said = namespace.run_again("--one", root, *tools, name, mode, timeout=600)
+    print(said, end="", flush=True)
+    return is_good
 
 
 def main():

@@ -12,8 +12,9 @@ import signal
 import sys
 import time
 
-from lab import TOOL, Lab, Late, await_that, claim, claim_soon, run
-from testrig import tally
+from lab import TOOL, Lab, Late, claim, claim_soon, run
+from testrig import dnsmasq, tally
+from testrig.wait import until
 
 TESTS = []
 OWN = "10.77.0.1"
@@ -189,7 +190,7 @@ def lacp_while_a_step_blocks(lab):
     claim("seth1: enabled" in ask("bond/show"), ask("bond/show"))
     client.child.kill()
     sockets = ["ip", "netns", "exec", lab.inside, "cat", "/proc/net/packet"]
-    await_that(lambda: " 0003 " not in run(*sockets), "the end of the child that speaks LACP")
+    until("the end of the child that speaks LACP", lambda: " 0003 " not in run(*sockets))
 
 
 @test
@@ -202,8 +203,8 @@ def lacp_after_its_speaker_has_died(lab):
     """Another one opens the port again, while the role is still awaited."""
     client, ask = port_channel(lab, "lacp=active other_config:lacp-time=fast")
     os.kill(int(run("ps", "--ppid", str(client.child.pid), "-o", "pid=")), signal.SIGKILL)
-    await_that(lambda: "seth1: disabled" in ask("bond/show"), "a closed port", 10)
-    await_that(lambda: "seth1: enabled" in ask("bond/show"), "an open port", 20)
+    until("a closed port", lambda: "seth1: disabled" in ask("bond/show"), 10)
+    until("an open port", lambda: "seth1: enabled" in ask("bond/show"), 20)
 
 
 @test
@@ -223,7 +224,7 @@ def lacp_after_a_flap(lab):
     lab.carrier("eth1", False)
     time.sleep(4)  # the switch has forgotten us
     lab.carrier("eth1", True)
-    await_that(lambda: "seth1: enabled" in ask("bond/show"), "an open port", 20)
+    until("an open port", lambda: "seth1: enabled" in ask("bond/show"), 20)
     time.sleep(4)
     claim("seth1: enabled" in ask("bond/show"), ask("bond/show"))
 
@@ -269,7 +270,7 @@ def lacp_without_dhcp(lab):
         lab.link(name)
     ask = lab.switch("switch", "add-bond switch lag seth0 seth1 bond_mode=balance-tcp lacp=active")
     expect(lab.up("keep=600", "nowhere=none", f"ip=10.77.0.7::{OWN}:24::eth1:none"), link="eth1")
-    await_that(lambda: "seth1: enabled" in ask("bond/show"), "an open port", 20)
+    until("an open port", lambda: "seth1: enabled" in ask("bond/show"), 20)
 
 
 @test
@@ -279,10 +280,8 @@ def lacp_and_ipv6_alone(lab):
         lab.link(name)
     lab.switch("switch", "add-bond switch lag seth0 seth1 bond_mode=balance-tcp lacp=active")
     run("ip", "-n", lab.outside, "address", "add", "fd00:77::1/64", "dev", "switch", "nodad")
-    lab.start(lab.outside, [
-        "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--port=0", "--interface=switch",
-        "--bind-interfaces", "--pid-file=", "--enable-ra", "--ra-param=switch,4",
-        "--dhcp-range=::,constructor:switch,ra-only,64,10m"], "dnsmasq")
+    lab.start(lab.outside, dnsmasq.command(
+        "--enable-ra", "--ra-param=switch,4", "--dhcp-range=::,constructor:switch,ra-only,64,10m", link="switch"), "dnsmasq")
     client = lab.up()
     claim(client.values()["address"].startswith("fd00:77::"), client.text())
 
@@ -464,8 +463,8 @@ def renewal_of_a_short_lease(lab):
     server.stop()
     server = lab.dnsmasq("eth0", *options, "--dhcp-option=6,10.77.0.9", "--dhcp-option=121,10.9.0.0/16,10.77.0.2")
     server.await_text("DHCPACK(", count=2)
-    await_that(lambda: "nameserver 10.77.0.9" in lab.resolver(), "the new name server in effect")
-    await_that(lambda: "10.9.0.0/16 via 10.77.0.2" in lab.show("route"), "the new route")
+    until("the new name server in effect", lambda: "nameserver 10.77.0.9" in lab.resolver())
+    until("the new route", lambda: "10.9.0.0/16 via 10.77.0.2" in lab.show("route"))
     claim("lost" not in client.text(), client.text())
     claim("DHCPDISCOVER" not in server.log() + server.text(), "it began anew instead of renewing")
     claim(before in lab.show("address"), "the address went")
@@ -683,10 +682,10 @@ def link_that_is_off_has_no_ipv6(lab):
     lab.link("eth1")
     router(lab, "eth0", 4)
     lab.tool("wake").await_end()
-    await_that(lambda: "default" in lab.show("-6", "route"), "a router")
+    until("a router", lambda: "default" in lab.show("-6", "route"))
     client = lab.tool("up", "ip=eth0:off")
     client.await_text("waiting for")
-    await_that(lambda: not re.search("default via|fd00", lab.show("-6", "route") + lab.show("address")), "a bare link", 3)
+    until("a bare link", lambda: not re.search("default via|fd00", lab.show("-6", "route") + lab.show("address")), 3)
     claim("on eth0" not in client.log(), client.log())
 
 
@@ -715,7 +714,7 @@ def lease_that_leads_nowhere(lab):
     wrong = lab.dnsmasq("eth0", "--dhcp-option=6,10.77.0.2,10.77.0.3,10.77.0.4,10.77.0.5")
     client = lab.tool("up", "mac=" + lab.mac("eth0"), "keep=600", "nowhere=10.77.")
     client.await_text("\nup\n")
-    await_that(lambda: "nameserver 10.77.0.5" in lab.resolver(), "the turn of the fourth name server")
+    until("the turn of the fourth name server", lambda: "nameserver 10.77.0.5" in lab.resolver())
     time.sleep(4)
     claim("10.77.0" in lab.show("address"), "the only address was given up")
     right = lab.dnsmasq("eth1", "--dhcp-option=6", first="10.78.0")
@@ -877,13 +876,11 @@ def role_over_another_link(lab):
     lab.link("eth0", OWN + "/24")
     lab.link("eth1", "fd00:77::1/64", mac="52:54:00:12:34:57")
     lab.dnsmasq("eth0")
-    lab.start(lab.outside, [
-        "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--port=0",
-        "--interface=seth1", "--bind-interfaces", "--pid-file=", "--enable-ra", "--ra-param=seth1,4",
-        "--dhcp-range=::,constructor:seth1,ra-only,64,10m"], "dnsmasq")
+    lab.start(lab.outside, dnsmasq.command(
+        "--enable-ra", "--ra-param=seth1,4", "--dhcp-range=::,constructor:seth1,ra-only,64,10m", link="seth1"), "dnsmasq")
     address = "fd00:77::5054:ff:fe12:3457"
     lab.tool("wake").await_end()
-    await_that(lambda: f"{address}/64 scope global dynamic" in lab.show("address"), "an address by the router")
+    until("an address by the router", lambda: f"{address}/64 scope global dynamic" in lab.show("address"))
     time.sleep(3)  # it is tentative at first
     client = lab.tool("up", "keep=600", "nowhere=none", "from=" + address)
     client.await_text("\nup\n", count=2)
@@ -945,11 +942,9 @@ def network_off(lab):
 def router_advertisement(lab):
     """No DHCPv4 server: the kernel's address, its router and the RDNSS option do."""
     lab.link("eth0", "fd00:77::1/64")
-    lab.start(lab.outside, [
-        "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--port=0",
-        "--interface=seth0", "--bind-interfaces", "--pid-file=", "--enable-ra", "--ra-param=seth0,4",
-        "--dhcp-range=::,constructor:seth0,ra-only,64,10m",
-        "--dhcp-option=option6:dns-server,[fd00:77::53]"], "dnsmasq")
+    lab.start(lab.outside, dnsmasq.command(
+        "--enable-ra", "--ra-param=seth0,4", "--dhcp-range=::,constructor:seth0,ra-only,64,10m",
+        "--dhcp-option=option6:dns-server,[fd00:77::53]", link="seth0"), "dnsmasq")
     started = time.monotonic()
     client = lab.up("ra=9000")
     claim(time.monotonic() - started > 8.5, "it did not wait for DHCPv4")
@@ -964,10 +959,8 @@ def router_advertisement(lab):
 def router_advertisement_asked_for(lab):
     """ip=auto6 sends no DISCOVER and waits for no grace."""
     lab.link("eth0", "fd00:77::1/64")
-    lab.start(lab.outside, [
-        "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--port=0",
-        "--interface=seth0", "--bind-interfaces", "--pid-file=", "--enable-ra", "--ra-param=seth0,4",
-        "--dhcp-range=::,constructor:seth0,ra-only,64,10m"], "dnsmasq")
+    lab.start(lab.outside, dnsmasq.command(
+        "--enable-ra", "--ra-param=seth0,4", "--dhcp-range=::,constructor:seth0,ra-only,64,10m", link="seth0"), "dnsmasq")
     client = lab.up("ip=auto6")
     claim(client.values()["address"].startswith("fd00:77::"), "no address")
     claim("tentative" not in lab.show("-6", "address", "show", "scope", "global"),
@@ -976,10 +969,9 @@ def router_advertisement_asked_for(lab):
 
 def router(lab, name, every, *options):
     """Advertises the IPv6 prefix of that link every so many seconds; no DHCP."""
-    return lab.start(lab.outside, [
-        "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--port=0",
-        f"--interface=s{name}", "--bind-interfaces", "--pid-file=", "--enable-ra",
-        f"--ra-param=s{name},{every}", f"--dhcp-range=::,constructor:s{name},ra-only,64,10m", *options],
+    return lab.start(lab.outside, dnsmasq.command(
+        "--enable-ra", f"--ra-param=s{name},{every}", f"--dhcp-range=::,constructor:s{name},ra-only,64,10m",
+        *options, link=f"s{name}"),
         "dnsmasq")
 
 
@@ -1041,7 +1033,7 @@ def stray_router_on_the_link(lab):
     router(lab, "eth0", 4)
     client = lab.tool("up", "ip=auto6", "keep=600", "nowhere=fe80::bad")
     client.await_text("gateway=fe80::bad")
-    await_that(lambda: "fe80::bad" not in lab.show("route", "get", "2001:db8::1"), "the other router", 20)
+    until("the other router", lambda: "fe80::bad" not in lab.show("route", "get", "2001:db8::1"), 20)
 
 
 def prefix_option(first):
@@ -1057,7 +1049,7 @@ def stray_router_with_a_prefix_of_its_own(lab):
     client = lab.up("ip=auto6", "keep=600", "nowhere=fd00:bad:")
     advertise(lab, options=prefix_option("fd000077"), source="fe80::1")
     client.await_text("address=fd00:77:")
-    await_that(lambda: re.search("via fe80::1 .*src fd00:77:", lab.show("route", "get", "fd00:99::1")), "its route")
+    until("its route", lambda: re.search("via fe80::1 .*src fd00:77:", lab.show("route", "get", "fd00:99::1")))
 
 
 @test
@@ -1094,14 +1086,14 @@ def routers_join_and_withdraw_their_names(lab):
     first = names(1, 600)
     client = lab.up("ip=auto6", "keep=600")
     names(2, 600)
-    await_that(lambda: "search d1 d2" in lab.resolver(), "both domains")
+    until("both domains", lambda: "search d1 d2" in lab.resolver())
     time.sleep(1)
     applied = client.text().count("\nup\n")
     time.sleep(2)
     claim(client.text().count("\nup\n") == applied, "it is applied again and again")
     first.stop()
     names(1, 0)
-    await_that(lambda: lab.resolver().startswith("nameserver fd00:77::2\nsearch d2\n"), "the second one's alone")
+    until("the second one's alone", lambda: lab.resolver().startswith("nameserver fd00:77::2\nsearch d2\n"))
 
 
 @test
@@ -1154,10 +1146,9 @@ def prefix_that_is_given_up(lab):
     """A site that moves to new addresses still advertises the old ones, as deprecated."""
     lab.link("eth0", "fd00:77::1/64")
     run("ip", "-n", lab.outside, "address", "add", "fd00:66::1/64", "dev", "seth0", "nodad", "preferred_lft", "0")
-    lab.start(lab.outside, [
-        "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--port=0", "--interface=seth0",
-        "--bind-interfaces", "--pid-file=", "--enable-ra", "--ra-param=seth0,4",
-        "--dhcp-range=fd00:66::,ra-only,64,deprecated", "--dhcp-range=fd00:77::,ra-only,64,10m"], "dnsmasq")
+    lab.start(lab.outside, dnsmasq.command(
+        "--enable-ra", "--ra-param=seth0,4", "--dhcp-range=fd00:66::,ra-only,64,deprecated",
+        "--dhcp-range=fd00:77::,ra-only,64,10m", link="seth0"), "dnsmasq")
     claim(lab.up("ip=auto6").values()["address"].startswith("fd00:77::"), lab.show("-6", "address"))
 
 
@@ -1220,10 +1211,9 @@ while not time.sleep(0.5):
 
 def dhcp6(lab, ranges, *options):
     """Advertises a prefix from which machines make no address of their own, and leases addresses of it."""
-    return lab.start(lab.outside, [
-        "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--port=0",
-        "--interface=seth0", "--bind-interfaces", "--pid-file=", "--enable-ra", "--ra-param=seth0,4", "--log-dhcp",
-        "--log-facility=-", f"--dhcp-leasefile={lab.folder}/leases6", f"--dhcp-range={ranges}", *options], "dnsmasq")
+    return lab.start(lab.outside, dnsmasq.command(
+        "--enable-ra", "--ra-param=seth0,4", "--log-dhcp", f"--dhcp-range={ranges}", *options, link="seth0",
+        leases=f"{lab.folder}/leases6"), "dnsmasq")
 
 
 @test
@@ -1249,9 +1239,9 @@ def dhcp6_lease_that_ends_while_a_step_blocks(lab):
     server = lab.helper("dhcp6_server.py", "seth0")
     client = lab.up("ip=dhcp6", "keep=600")
     client.child.send_signal(signal.SIGSTOP)
-    await_that(lambda: "fd00:77::50" not in lab.show("address"), "the end of the lease")
+    until("the end of the lease", lambda: "fd00:77::50" not in lab.show("address"))
     client.child.send_signal(signal.SIGCONT)
-    await_that(lambda: "fd00:77::50" in lab.show("address"), "the address again")
+    until("the address again", lambda: "fd00:77::50" in lab.show("address"))
     claim("DECLINE" not in server.text(), client.log())
 
 
@@ -1281,9 +1271,8 @@ def ipv6_alone_on_request(lab):
 def dhcp6_that_no_router_names(lab):
     """The router has neither the flag for DHCPv6 nor a prefix; firmware and dracut ask all the same."""
     lab.link("eth0", "fd00:77::1/64")
-    lab.start(lab.outside, [
-        "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--port=0", "--interface=seth0",
-        "--pid-file=", f"--dhcp-leasefile={lab.folder}/leases6", "--dhcp-range=fd00:77::50,fd00:77::50,64"], "dnsmasq")
+    lab.start(lab.outside, dnsmasq.command(
+        "--interface=seth0", "--dhcp-range=fd00:77::50,fd00:77::50,64", leases=f"{lab.folder}/leases6"), "dnsmasq")
     advertise(lab)
     claim(lab.up(seconds=30).values()["address"].startswith("fd00:77::50/"), "no address by DHCPv6")
 
@@ -1292,10 +1281,9 @@ def dhcp6_that_no_router_names(lab):
 def router_with_a_route_and_a_name_server_beside_dhcp6(lab):
     """Either of the two name servers may be the one that answers."""
     lab.link("eth0", "fd00:77::1/64")
-    lab.start(lab.outside, [
-        "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--port=0", "--interface=seth0",
-        "--pid-file=", f"--dhcp-leasefile={lab.folder}/leases6", "--dhcp-range=fd00:77::50,fd00:77::50,64",
-        "--dhcp-option=option6:dns-server,[fd00:77::9]"], "dnsmasq")
+    lab.start(lab.outside, dnsmasq.command(
+        "--interface=seth0", "--dhcp-range=fd00:77::50,fd00:77::50,64",
+        "--dhcp-option=option6:dns-server,[fd00:77::9]", leases=f"{lab.folder}/leases6"), "dnsmasq")
     setting = lab.root + "/proc/sys/net/ipv6/conf/eth0/accept_ra_rt_info_max_plen"
     os.makedirs(os.path.dirname(setting))
     run("touch", setting)
@@ -1356,7 +1344,7 @@ def dhcp_says_that_ipv6_will_do(lab):
     expect(lab.up(), gateway=OWN)
     run("ip", "-n", lab.outside, "address", "add", "fd00:77::1/64", "dev", "seth0", "nodad")
     router(lab, "eth0", 4)
-    await_that(lambda: re.search(r"fd00:77::(?!.*tentative)", lab.show("-6", "address")), "no address")
+    until("no address", lambda: re.search(r"fd00:77::(?!.*tentative)", lab.show("-6", "address")))
     client = lab.up("keep=20")
     expect(client, lease_due="0")
     claim(client.values()["address"].startswith("fd00:77::"), client.text())
@@ -1372,7 +1360,7 @@ def ipv6_that_should_do_and_does_not(lab):
     router(lab, "eth0", 4)
     lab.dnsmasq("eth0", "--dhcp-option=108,00:00:07:08")
     lab.tool("wake").await_end()
-    await_that(lambda: re.search(r"fd00:77::(?!.*tentative)", lab.show("-6", "address")), "no address")
+    until("no address", lambda: re.search(r"fd00:77::(?!.*tentative)", lab.show("-6", "address")))
     client = lab.tool("up", "keep=600", "nowhere=fd00:")
     client.await_text("address=fd00:77::", 30)
     client.await_text("address=10.77.0.", 30)

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import tempfile
 
-from testrig import tally
+from testrig import namespace, tally
 
 PROGRAM = "/usr/lib/systemd/systemd-sysctl"
 FOLDERS = ("etc/sysctl.d", "usr/local/lib/sysctl.d", "usr/lib/sysctl.d")
@@ -54,7 +54,7 @@ def differs(step_run, seed, work):
     (work / "facts").write_text("")
     said = subprocess.run([step_run, work / "run", root, work / "role.yaml", work / "facts", "sysctl"],
                           capture_output=True, text=True, timeout=60, check=True).stdout
-    found = subprocess.run(["unshare", "--net", "--mount", "sh", "-c", BOOT, "sh", root],
+    found = subprocess.run([*namespace.new("net", "mount"), "sh", "-c", BOOT, "sh", root],
                            capture_output=True, text=True, timeout=60, check=True).stdout.split()
     if ("warning" in said) == ("0" in found):
         return None

@@ -7,25 +7,16 @@ scenario and the agent's unit, and a router at the other end of a veth pair.
   trial.py AGENT [SCENARIO...]     as root; AGENT is build/musl/net/promenade, whose time passes faster
 """
 import concurrent.futures
-import http.server
 import json
 import os
 import pathlib
 import shutil
-import ssl
 import subprocess
 import sys
 import tempfile
-import threading
-import time
 
-from testrig import tally
-
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent / "cloud")]
-sys.dont_write_bytecode = True
-import pin  # noqa: E402
-import rig  # noqa: E402
+import pin
+from testrig import commands, container, dnsmasq, namespace, tally, wait, web, x509
 
 SPEED = 10
 SITE = "https://192.0.2.1:8443"
@@ -118,47 +109,32 @@ report: {url: "https://192.0.2.1:8443/events"}
 NODE = "node:\n  swap: keep\n  pinAddress: false\n  files:\n"
 
 
-class Site(http.server.BaseHTTPRequestHandler):
+class Site(web.Handler):
     """Gives the role, and gets the events, as the machine's own agent knows it."""
     events = []
 
     def do_HEAD(self):
-        self.send_response(404)
-        self.end_headers()
+        self.reply(404)
 
     def do_POST(self):
-        self.events.append(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
-        self.send_response(200)
-        self.end_headers()
-
-    def log_message(self, *_):
-        pass
+        self.events.append(json.loads(self.read_body()))
+        self.reply(200)
 
     @classmethod
     def start(cls, work):
         """The text of its certificate."""
-        pin.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "7",
-                "-subj", "/CN=site", "-addext", "subjectAltName=IP:192.0.2.1", "-keyout", work / "key", "-out", work / "crt")
-        server = http.server.ThreadingHTTPServer(("", 8443), cls)
-        server.handle_error = lambda *_: None  # the agent's clock is fast, and so it hangs up early
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(work / "crt", work / "key")
-        server.socket = context.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        return (work / "crt").read_text()
+        certificate = x509.create(work / "site", names="IP:192.0.2.1")
+        web.Server(cls, "", 8443, pem=certificate.pem)
+        return certificate.text()
 
 
 class Machine:
     """An installed OS and its router, in the namespaces of this process."""
-    cgroup = None
 
     def __init__(self, work, root, agent, manager):
-        self.work, self.agent, self.process, self.nic = work, agent, None, "ens3"
+        self.work, self.agent, self.os, self.nic = work, agent, None, "ens3"
         self.root = work / "root"
-        for name in ("upper", "over", "root"):
-            (work / name).mkdir()
-        pin.run("mount", "-t", "overlay", "overlay", "-o",
-                f"lowerdir={root},upperdir={work}/upper,workdir={work}/over", self.root)
+        container.mount_overlay(root, work)
         self.write({"/" + DROPIN: f"[Service]\nEnvironment=BOOT_SPEED={SPEED}\nExecStart=\n"
                     f"ExecStart=/usr/local/sbin/promenade network 192.0.2.1 {SITE}\n",
                     "/etc/promenade/ca.pem": Site.start(work), "/etc/machine-id": "",
@@ -191,56 +167,30 @@ class Machine:
         return done.stdout + done.stderr
 
     def boot(self):
-        # Never below the working folder: removing that would remove every empty cgroup of the host.
-        cgroup = pathlib.Path(tempfile.mkdtemp(prefix="promenade-cgroups-"))
-        pin.run("mount", "-t", "cgroup2", "none", cgroup)
-        own = self.cgroup = pathlib.Path(tempfile.mkdtemp(dir=cgroup, prefix="promenade-trial-"))
-        start = 'ip link set lo up; echo 0 >"$3/cgroup.procs"; read -r go; exec unshare --pid --fork --mount --uts ' \
-            '--ipc --cgroup --kill-child=SIGKILL sh -c "$2" sh "$1" ""'
-        with open(self.work / "console", "w", encoding="utf-8") as console:
-            self.process = subprocess.Popen(
-                ["unshare", "--net", "sh", "-c", start, "sh", self.root, rig.INIT, own], text=True,
-                stdin=subprocess.PIPE, stdout=console, stderr=console)
-        own = os.readlink("/proc/self/ns/net")
-        while os.readlink(f"/proc/{self.process.pid}/ns/net") == own:
-            time.sleep(0.01)
-        pin.run("ip", "link", "add", "srv", "type", "veth", "peer", "name", self.nic, "netns", self.process.pid)
-        pin.run("ip", "link", "set", "srv", "up")
-        self.process.stdin.write("go\n")
-        self.process.stdin.close()
+        self.host = namespace.Host()
+        pin.run("ip", "link", "add", "srv", "up", "type", "veth", "peer", "name", self.nic, "netns", self.host.pid)
+        self.os = container.Container(self.host, self.root, "", log=self.work / "console")
 
     def cut_power(self):
-        self.process.kill()
-        self.process.wait()
-        pin.run("ip", "link", "delete", "srv", check=False)  # gone with the namespace, if that is
-        if self.cgroup:
-            until(lambda: "populated 0" in (self.cgroup / "cgroup.events").read_text(), 10)
-            for folder, _, _ in os.walk(self.cgroup, topdown=False):
-                os.rmdir(folder)
-            pin.run("umount", self.cgroup.parent)
-            self.cgroup.parent.rmdir()
-            self.cgroup = None
+        self.os.cut_power()
+        pin.run("ip", "link", "delete", "srv")
+        self.host.close()
+        self.os = None
 
     def inside(self, *words):
-        return pin.run("nsenter", f"--net=/proc/{self.process.pid}/ns/net", *words, check=False).stdout
+        return self.host.run(*words, status=None)
 
     def logs(self):
         """What the network managers and the agent have said."""
-        script = "pid=$(cat /proc/$1/task/$1/children); exec nsenter --target $pid --all --root --wd journalctl " \
-            "--no-pager -o cat -u promenade-network " + " ".join(f"-u {unit}" for unit in set(MANAGERS.values()))
-        return pin.run("sh", "-c", script, "sh", self.process.pid, check=False).stdout[-8000:]
+        units = [f"--unit={unit}" for unit in {"promenade-network", *MANAGERS.values()}]
+        return self.os.call("journalctl", "--no-pager", "-o", "cat", *units, status=None)[-8000:]
 
     def state(self, name):
         return (self.root / "etc/promenade/network" / name).exists()
 
 
 def until(condition, seconds=60):
-    end = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > end:
-            return False
-        time.sleep(0.2)
-    return True
+    return wait.within(seconds, condition, pause=0.2)
 
 
 def judge(machine, texts, back):
@@ -289,8 +239,7 @@ def play(name, machine, before, role, back):
     machine.boot()
     pin.run("ip", "address", "add", "192.0.2.1/24", "dev", "srv")
     if name == "new-image":
-        subprocess.Popen([*pin.DHCPD[:-1], f"--dhcp-range={GOOD},{GOOD}", "--dhcp-leasefile=/dev/null"],
-                         stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        commands.start(*dnsmasq.command("--dhcp-authoritative", f"--dhcp-range={GOOD},{GOOD}", link="srv"), log=os.devnull)
     if name in ("no-gateway", "spare-gateway"):
         pin.run("ip", "address", "add", "198.51.100.2/24", "dev", "srv")
         subprocess.Popen(["bash", "-c", f"while sleep 1; do echo >/dev/udp/{BAD}/9; done"], stderr=subprocess.DEVNULL)
@@ -351,29 +300,28 @@ def attempt(name, agent, root):
     manager, before, role, back = SCENARIOS[name]
     with tempfile.TemporaryDirectory(dir=pin.WORK, ignore_cleanup_errors=True) as tmp:
         machine = Machine(pathlib.Path(tmp), root, agent, manager)
-        wrong = play(name, machine, before, role, back)
-        if machine.process and (os.environ.get("SHOW") or wrong):
-            print(machine.inside("ip", "address"), machine.inside("ip", "route"), machine.logs())
-        return wrong
+        try:
+            wrong = play(name, machine, before, role, back)
+            if machine.os and (os.environ.get("SHOW") or wrong):
+                print(machine.inside("ip", "address"), machine.inside("ip", "route"), machine.logs())
+            return wrong
+        finally:
+            if machine.os:
+                machine.cut_power()
 
 
 def one(agent, root, name):
-    pin.run("mount", "--make-rprivate", "/")
     pin.run("mount", "-t", "tmpfs", "tmpfs", pin.WORK)
     pin.run("mount", "-t", "tmpfs", "tmpfs", "/run")
-    pin.run("ip", "link", "set", "lo", "up")
     wrong = attempt(name, agent, root)
     print(f"FAIL net/trial {name}: {wrong}" if wrong else f"    {name}", flush=True)
     os._exit(1 if wrong else 0)  # exit(3) would clean OpenSSL up while the server's threads use it
 
 
 def start(agent, root, name):
-    done = subprocess.run(
-        ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
-         sys.executable, os.path.abspath(__file__), "--one", str(root), agent, name],
-        text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300, check=False)
-    print(done.stdout, end="", flush=True)
-    return done.returncode == 0
+    is_good, said = namespace.run_again("--one", root, agent, name, timeout=300)
+    print(said, end="", flush=True)
+    return is_good
 
 
 def main():

@@ -4,7 +4,7 @@
 
 usage: boot.py folder|loop [PART-OF-A-NAME | I/OF]
 
-rig.py says what the two kinds are; "loop" wants root and loop devices. I/OF: every OF-th test, beginning
+tests/rig/netboot.py says what the two kinds are; "loop" wants root and loop devices. I/OF: every OF-th test, beginning
 with the I-th; the shares wait more than they work and run beside each other."""
 import gzip
 import json
@@ -24,8 +24,8 @@ import kept
 import mounts
 import odd
 import planted
-import rig
-from testrig import tally
+from testrig import commands, netboot, os_tree, tally, wait
+from testrig.commands import run
 
 KIND = sys.argv[1] if len(sys.argv) > 1 else "folder"
 SEED = 20240607
@@ -41,11 +41,11 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         cls.folder = tempfile.mkdtemp(prefix="ns-boot.", dir=memory)
         os.chmod(cls.folder, 0o755)
         cls.addClassCleanup(shutil.rmtree, cls.folder)
-        cls.servers = rig.Servers(cls.folder)
+        cls.servers = netboot.Servers(cls.folder)
         cls.servers.start()
         cls.addClassCleanup(lambda: cls.servers.stop())
         cls.servers.role()
-        machine = rig.Machine(cls.servers, KIND)
+        machine = netboot.Machine(cls.servers, KIND)
         cls.clean = cls.boot_of(machine).finish()
         cls.expected = machine.tree()
         machine.done()
@@ -62,7 +62,7 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         self.machine = self.new_machine()
 
     def new_machine(self, *filesystem, extra=None):
-        machine = rig.Machine(self.servers, KIND, *filesystem, extra=extra)
+        machine = netboot.Machine(self.servers, KIND, *filesystem, extra=extra)
         self.addCleanup(machine.done)
         return machine
 
@@ -84,7 +84,7 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         self.assertFalse([line for line in boot.verdict["mount"] if "/promenade-search" in line])
 
     def check_tree(self):
-        self.assertEqual(rig.difference(self.machine.tree(), self.expected), "")
+        self.assertEqual(os_tree.difference(self.machine.tree(), self.expected), "")
 
     def prepare(self):
         boot = self.boot().finish()
@@ -136,7 +136,7 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
             self.assertRegex(boot.console, rf"step=leftovers state=change .*remove '{path}'")
         grown, self.machine = self.machine, self.new_machine()
         self.check_prepared(self.boot().finish())
-        self.assertEqual(rig.difference(grown.tree(), self.machine.tree()), "")
+        self.assertEqual(os_tree.difference(grown.tree(), self.machine.tree()), "")
 
     def check_backup(self):
         """A root from a backup: stamps do not fit, a file is an older one, nothing can be fetched."""
@@ -250,7 +250,7 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         """Another node has a certificate by the same CA, and the command line says its name."""
         with open(self.machine.path("policy.conf"), "w", encoding="ascii") as out:
             out.write("role-server prov.example\n")
-        boot = self.refuse(rf"what happened: .*add the line 'role-server {rig.SERVER}' to policy.conf.* \(E_TRUST\)")
+        boot = self.refuse(rf"what happened: .*add the line 'role-server {netboot.SERVER}' to policy.conf.* \(E_TRUST\)")
         boot.cut()
 
     def test_bad_policy_holds_no_prepared_machine(self):
@@ -361,13 +361,7 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         boot = self.boot(f"promenade.report={self.servers.base}/events-of-a-refusal", speed=60)
         self.assertTrue(boot.await_text("what to do: "), boot.console)
         log = os.path.join(self.servers.folder, "access.log")
-        for _ in range(600):
-            with open(log, encoding="utf-8") as lines:
-                if lines.read().count("POST /events-of-a-refusal") >= 2:
-                    break
-            rig.time.sleep(0.05)
-        else:
-            self.fail("no event came")
+        wait.until("no event came", lambda: commands.tail(log, 1000).count("POST /events-of-a-refusal") >= 2, 30)
         boot.cut()
 
     def events(self):
@@ -394,12 +388,8 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
             if line.startswith("this machine: "):  # each event has that in "node"
                 continue
             line = line.partition(" This machine tries again")[0]
-            for _ in range(600):  # a process of its own sends them
-                if line in map(plain, self.events()):
-                    break
-                time.sleep(0.05)
-            else:
-                self.fail(f"no event says '{line}': {self.events()}")
+            # A process of its own sends them.
+            wait.until(lambda: f"an event says '{line}': {self.events()}", lambda: line in map(plain, self.events()), 30)
 
     def test_console_events_and_status_say_the_same(self):
         role = os.path.join(self.servers.files, "role.yaml")
@@ -552,9 +542,9 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
     def test_write_protected_disk_that_fstab_does_not_name(self):
         self.prepare()
         self.disk_file("etc/fstab", "")
-        rig.run("blockdev", "--setro", self.machine.loop)
+        run("blockdev", "--setro", self.machine.loop)
         boot = self.boot().finish()
-        rig.run("blockdev", "--setrw", self.machine.loop)
+        run("blockdev", "--setrw", self.machine.loop)
         self.check_prepared(boot)
 
     def test_a_long_wait_for_the_network_does_not_fill_the_kernel_log(self):
@@ -625,20 +615,20 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         self.assertRegex(boot.console, r"step=clock state=done .* 3[56]\d\d s behind")
 
     def time_server(self, ahead):
-        server = subprocess.Popen([sys.executable, os.path.join(rig.TOP, "tests/net/sntp_server.py"), rig.SERVER,
+        server = subprocess.Popen([sys.executable, os.path.join(netboot.TOP, "tests/net/sntp_server.py"), netboot.SERVER,
                                    "good", str(time.time() + ahead)], stdout=subprocess.PIPE)
         self.addCleanup(server.communicate)
         self.addCleanup(server.kill)
         server.stdout.readline()  # it is ready
-        return f"promenade.ntp={rig.SERVER}"
+        return f"promenade.ntp={netboot.SERVER}"
 
     def test_time_server_is_asked_where_a_certificate_is_refused(self):
         boot = self.boot_with_clock(self.time_server(0), speed=1, ahead=20 * 365 * 86400 // 2).finish()
         self.check_prepared(boot)
-        self.assertRegex(boot.console, rf"{rig.SERVER} says we were off by -\d+ ms, set")
+        self.assertRegex(boot.console, rf"{netboot.SERVER} says we were off by -\d+ ms, set")
 
     def test_no_time_server_is_awaited_by_a_clock_that_is_right(self):
-        boot = self.boot_with_clock("promenade.ntp=" + rig.SERVER).finish()  # where none is
+        boot = self.boot_with_clock("promenade.ntp=" + netboot.SERVER).finish()  # where none is
         self.check_prepared(boot)
         self.assertNotIn("NTP", boot.console)
 
@@ -646,12 +636,12 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         """The RTC is lost, NTP an hour ahead: the HTTPS server's Date decides, and the role is fetched anew."""
         boot = self.boot_with_clock(self.time_server(3600), speed=1, ahead=-20 * 365 * 86400).finish()
         self.check_prepared(boot)
-        self.assertRegex(boot.console, rf"{rig.SERVER} says we were off by \d+ ms, set")
+        self.assertRegex(boot.console, rf"{netboot.SERVER} says we were off by \d+ ms, set")
         self.assertRegex(boot.console, r"3[56]\d\d s ahead; the time server is wrong")
 
     def test_a_silent_server_is_named_while_it_is_awaited(self):
         self.servers.stop("nginx")
-        with socket.create_server((rig.SERVER, rig.PORT)):
+        with socket.create_server((netboot.SERVER, netboot.PORT)):
             boot = self.boot(speed=20)
             self.assertTrue(boot.await_text("waiting for an answer from"), boot.console)
             self.assertRegex(boot.console, r"role.yaml', \d\d+ s so far")
@@ -674,7 +664,7 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
                 self.machine = self.new_machine()
                 boot = self.boot()
                 self.assertTrue(boot.await_text(text), boot.console)
-                rig.time.sleep(delay)
+                time.sleep(delay)
                 killed = boot.kill_worker()
                 boot.finish()
                 if killed and "killed by signal" not in boot.console:
@@ -722,15 +712,15 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
                 # XFS writes a part of its log at every mount (xlog_clear_stale_blocks): what a bare
                 # mount costs is not the agent's.
                 before = self.machine.sectors_written()
-                rig.run("mount", "-o", "ro", self.machine.loop, self.machine.path("root"))
-                rig.run("umount", self.machine.path("root"))
+                run("mount", "-o", "ro", self.machine.loop, self.machine.path("root"))
+                run("umount", self.machine.path("root"))
                 bare, before = self.machine.sectors_written() - before, self.machine.sectors_written()
                 self.check_prepared(self.boot().finish())
                 self.assertLessEqual(self.machine.sectors_written() - before, bare, "sectors written")
 
 
 def main():
-    rig.enter(KIND)
+    netboot.enter(KIND)
     tests = tally.load(Boots)
     # Not a test of this kind at all, rather than a skipped one.
     others = (["silent_server", "kept_role", "long_wait", "clock", "certificate", "time_server",

@@ -6,7 +6,8 @@ import shutil
 import subprocess
 import tty
 
-import rig
+from testrig import netboot, x509
+from testrig.commands import run
 
 MAC = "52:54:00:12:34:56"
 HUGE = str(2**64 - 1)
@@ -63,7 +64,7 @@ def links_and_pipes(place):
 
 
 def subvolume(place):
-    rig.run("btrfs", "subvolume", "create", place + "/@")
+    run("btrfs", "subvolume", "create", place + "/@")
     os_of_tenant(place + "/@")
 
 
@@ -78,10 +79,10 @@ class KeptRoles:
         """An image of a data disk."""
         data = self.machine.path("data")
         with open(data, "wb") as out:
-            out.truncate((64 if kind in ("ext2", "ext4", "vfat") else 320) * rig.MIB)
-        rig.run(f"mkfs.{kind}", *(["-q"] if kind != "vfat" else []), "-n" if kind == "vfat" else "-L", "data", data)
+            out.truncate((64 if kind in ("ext2", "ext4", "vfat") else 320) * netboot.MIB)
+        run(f"mkfs.{kind}", *(["-q"] if kind != "vfat" else []), "-n" if kind == "vfat" else "-L", "data", data)
         if fill:
-            with rig._Mounted(data, self.machine.path("root")) as place:
+            with netboot.mounted(data, self.machine.path("root")) as place:
                 fill(place)
         return data
 
@@ -150,19 +151,19 @@ class KeptRoles:
         role = os.path.join(self.servers.files, "role.yaml")
         with open(role, "a", encoding="ascii") as out:
             out.write("notAfter: 2099-01-01T00:00:00Z\n" + "".join(more))
-        rig.run("openssl", "dgst", "-sha256", "-sign", key, "-out", role + ".sig", role)
+        run("openssl", "dgst", "-sha256", "-sign", key, "-out", role + ".sig", role)
         self.addCleanup(lambda: os.path.exists(role + ".sig") and os.remove(role + ".sig"))
         return role
 
     def test_source_is_left_for_updates(self):
         """No cluster answers, but that step comes later."""
-        put(self.machine.folder, "policy.conf", f"role-server {rig.SERVER}\nunsigned-http yes\n")
+        put(self.machine.folder, "policy.conf", f"role-server {netboot.SERVER}\nunsigned-http yes\n")
         os.mkdir(self.machine.path("keys"))
-        rig.run("sh", "-ec", 'openssl ecparam -name prime256v1 -genkey | openssl ec -pubout -out "$0"', self.machine.path("keys/a.pem"))
+        run("sh", "-ec", 'openssl ecparam -name prime256v1 -genkey | openssl ec -pubout -out "$0"', self.machine.path("keys/a.pem"))
         with open(os.path.join(self.servers.files, "role.yaml"), "r+", encoding="ascii") as out:
             text = out.read().replace("\nnode:\n", "\nnode:\n  kubelet: {binary: /usr/local/bin/tool}\n")
             out.seek(0)
-            out.write(text + f"cluster: {{action: join, endpoint: 'https://{rig.SERVER}:1', update: {{}}, "
+            out.write(text + f"cluster: {{action: join, endpoint: 'https://{netboot.SERVER}:1', update: {{}}, "
                       f"caCertHashes: ['sha256:{64 * '0'}']}}\n")
         self.machine.query = "?arch={arch}"
         boot = self.boot()
@@ -171,7 +172,7 @@ class KeptRoles:
         left = {path.removeprefix("etc/promenade/source/"): found for path, found in self.machine.texts().items() if "/source/" in path}
         self.assertEqual({mode for mode, _ in left.values()}, {0o600})
         self.assertIn(f"url {self.servers.base}/role.yaml?arch={os.uname().machine}\n", left["request"][1])
-        self.assertRegex(left["policy.conf"][1], f"(?s)unsigned-http yes.*role-server {rig.SERVER}")
+        self.assertRegex(left["policy.conf"][1], f"(?s)unsigned-http yes.*role-server {netboot.SERVER}")
         for copy, original in (("ca.pem", "ca/ca.pem"), ("keys/all.pem", "keys/a.pem")):
             with open(self.machine.path(original), encoding="ascii") as text:
                 self.assertIn(text.read(), left[copy][1])
@@ -180,8 +181,7 @@ class KeptRoles:
         """The image requires signatures. The tenant has old roles of this machine and those of its neighbours."""
         key, keys = self.machine.path("key"), self.machine.path("keys")
         os.mkdir(keys)
-        rig.run("openssl", "ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", key)
-        rig.run("openssl", "ec", "-in", key, "-pubout", "-out", keys + "/site.pem")
+        x509.new_signer(key, keys + "/site.pem")
         put(self.machine.folder, "policy.conf", "require-signature yes\n")
         # A NIC that `match` knows; the links of the rig have no hardware.
         put(self.machine.folder, "net/eth0/address", MAC + "\n")

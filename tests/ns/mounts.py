@@ -4,9 +4,10 @@ boot.py. The judge is systemd's own generator; what it and the tree's units star
 import glob
 import os
 import re
+import shutil
 import subprocess
 
-import rig
+from testrig.commands import run
 
 GENERATOR = "/usr/lib/systemd/system-generators/systemd-fstab-generator"
 ROOT = "LABEL=root / ext4 defaults 0 1\n"
@@ -75,7 +76,7 @@ class OsMounts:
 
     def __init__(self, root, data, generated):
         self.root, self.done = root, set()
-        self.disks = {"data": data, "root": rig.run("findmnt", "-no", "SOURCE", root).split("[")[0].strip()}
+        self.disks = {"data": data, "root": run("findmnt", "-no", "SOURCE", root).split("[")[0].strip()}
         os.mkdir(generated)
         subprocess.run([GENERATOR, generated, generated, generated], check=False, capture_output=True,
                        env={"SYSTEMD_FSTAB": root + "/etc/fstab"})
@@ -121,9 +122,9 @@ class OsMounts:
         os.makedirs(self.root + where, exist_ok=True)
         # libmount 2.38 does not find its own temporary mount in a namespace such as this one.
         options, _, directory = options.partition(",X-mount.subdir=")
-        rig.run("mount", "-t", unit.get("Type", "auto"), "-o", options, what, self.root + where)
+        run("mount", "-t", unit.get("Type", "auto"), "-o", options, what, self.root + where)
         if directory:
-            rig.run("mount", "--bind", f"{self.root}{where}/{directory}", self.root + where)
+            run("mount", "--bind", f"{self.root}{where}/{directory}", self.root + where)
 
 
 class Mounts:
@@ -144,11 +145,11 @@ class Mounts:
         def fill(place):
             for folder in folders.split():
                 if "@" in folder:
-                    rig.run("btrfs", "subvolume", "create", os.path.join(place, folder))
+                    run("btrfs", "subvolume", "create", os.path.join(place, folder))
                 else:
                     os.makedirs(os.path.join(place, folder))
             if not folders:
-                rig.run("cp", "-a", self.machine.path("tree/etc") + "/.", place)
+                run("cp", "-a", self.machine.path("tree/etc") + "/.", place)
         if kind == "root":
             with self.machine.mounted() as root:
                 fill(root)
@@ -167,9 +168,9 @@ class Mounts:
                         with open(root + path, encoding="utf-8", errors="replace") as file:
                             found[path] = file.read()
             finally:
-                rig.run("umount", "--recursive", root)
-                rig.run("mount", "-t", "tmpfs", "none", root)  # which the context unmounts
-        rig.shutil.rmtree(self.machine.path("generated"))
+                run("umount", "--recursive", root)
+                run("mount", "-t", "tmpfs", "none", root)  # which the context unmounts
+        shutil.rmtree(self.machine.path("generated"))
         return found
 
     def test_os_mounts_hide_nothing(self):

@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: MIT
 """Boots with secrets in all that the agent gets, which are looked for afterwards in all that others may read."""
 import base64
-import http.server
 import os
-import threading
 import time
 
-import rig
+from testrig import netboot, web, x509
+from testrig.commands import run
 
 
 def read(path):
@@ -24,23 +23,15 @@ def leaks(places, secrets):
 
 def pin_of(certificate):
     """The words of a role that pin a cluster's CA."""
-    digest = rig.run("sh", "-c", 'openssl x509 -in "$1" -pubkey -noout | openssl pkey -pubin -outform DER | sha256sum',
-                     "sh", certificate).split()[0]
-    return f'caCertHashes: ["sha256:{digest}"]'
+    return f'caCertHashes: ["{x509.pin(certificate)}"]'
 
 
-class Mirror(http.server.SimpleHTTPRequestHandler):
+class Mirror(web.Files):
     """Over plain HTTP; server.seen has the headers of each request."""
-
-    def __init__(self, request, address, server):
-        super().__init__(request, address, server, directory=server.folder)
 
     def do_GET(self):
         self.server.seen.append(set(map(str.lower, self.headers)))
         super().do_GET()
-
-    def log_message(self, *_):
-        pass
 
 
 class Planted:
@@ -48,12 +39,8 @@ class Planted:
 
     def make_certificate(self, subject):
         """Key and certificate by the rig's CA, in one text."""
-        key, request, crt = (self.machine.path(name) for name in ("key", "csr", "crt"))
-        rig.run("openssl", "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", subject,
-                "-keyout", key, "-out", request)
-        rig.run("openssl", "x509", "-req", "-in", request, "-CA", self.servers.folder + "/ca/ca.pem", "-CAkey",
-                self.servers.folder + "/ca.key", "-days", "7", "-out", crt)
-        return read(crt) + read(key), read(key).splitlines()[1]
+        made = self.servers.ca.issue(self.machine.path("planted"), "", subject=subject)
+        return read(made.pem), read(made.key).splitlines()[1]
 
     def start_planted(self, secrets, *words):
         """A boot with the policy's client certificate, and role URLs with a password and with a token."""
@@ -61,10 +48,10 @@ class Planted:
         with open(self.machine.path("client.pem"), "w", encoding="ascii") as out:
             out.write(pem)
         secrets.update(user="SECRET-OF-USER", role="SECRET-OF-ROLE")
-        urls = (f"https://u:{secrets['user']}@{rig.SERVER}:{rig.PORT}/role.yaml",
+        urls = (f"https://u:{secrets['user']}@{netboot.SERVER}:{netboot.PORT}/role.yaml",
                 f"{self.servers.base}/role.yaml?token={secrets['role']}")
         more = {} if self.machine.kind == "loop" else {"FAULT_DISKS": "/disks", "FAULT_EXE": "/out/agent"}
-        self.machine.running = rig.Boot(
+        self.machine.running = netboot.Boot(
             self.machine, [*(f"promenade.role={url}" for url in urls), "promenade.rolewait=3", *words], more)
         return self.machine.running
 
@@ -72,14 +59,14 @@ class Planted:
         """Waits for the boot's end or for a text on its console; what everybody could see of its processes."""
         seen, end = [], time.monotonic() + 150
         while not boot.ended() and time.monotonic() < end and not (until and until in boot.console):
-            seen.append(rig.seen_of_processes())
+            seen.append(netboot.seen_of_processes())
         return "\n".join(seen)
 
     def places(self, boot, processes):
         """All that others may read, but for the disk."""
         capture = self.machine.path("capture")
         if self.machine.kind == "folder":
-            rig.run(rig.AGENTS["folder"].removesuffix("-boot"), "facts", "--root", self.machine.path("disk"), "--out",
+            run(netboot.AGENTS["folder"].removesuffix("-boot"), "facts", "--root", self.machine.path("disk"), "--out",
                     capture, env={**os.environ, "ASAN_OPTIONS": "detect_leaks=0"})
             self.assertEqual(os.stat(capture).st_mode & 0o777, 0o600)
         return {"processes": processes, "console": boot.console + boot.output, "kernel log": read(self.machine.path("kmsg")),
@@ -91,7 +78,7 @@ class Planted:
         secrets = {name: f"SECRET-OF-{name.upper()}" for name in (
             "report", "phone", "artifact", "fstab", "proxy", "daemon", "registry")}
         allowed = {
-            "etc/fstab": rig.TREE["etc/fstab"] + f"//nas/a /mnt cifs password={secrets['fstab']} 0 0\n",
+            "etc/fstab": netboot.TREE["etc/fstab"] + f"//nas/a /mnt cifs password={secrets['fstab']} 0 0\n",
             "etc/docker/daemon.json": f'{{"http-proxy": "http://u:{secrets["daemon"]}@proxy"}}\n',
             "etc/systemd/system/docker.service.d/proxy.conf":
                 f"[Service]\nEnvironment=HTTPS_PROXY=http://u:{secrets['proxy']}@proxy\n",
@@ -125,13 +112,11 @@ class Planted:
             self.assertRegex(line, "^(700 |600 |644 |755 search$)")
 
     def test_a_mirror_does_not_learn_who_asks(self):
-        with http.server.ThreadingHTTPServer((rig.SERVER, 8080), Mirror) as mirror:
-            mirror.seen, mirror.folder = [], self.servers.files
-            threading.Thread(target=mirror.serve_forever, daemon=True).start()
-            self.servers.role(artifacts=f'  - {{url: "http://{rig.SERVER}:8080/tool", path: /opt/tool, '
+        with web.Server(Mirror, netboot.SERVER, 8080, self.servers.files) as mirror:
+            mirror.seen = []
+            self.servers.role(artifacts=f'  - {{url: "http://{netboot.SERVER}:8080/tool", path: /opt/tool, '
                                         f'sha256: "{self.servers.digest("tool")}"}}')
             self.check_prepared(self.boot().finish())
-            mirror.shutdown()
         self.assertTrue(mirror.seen)
         self.assertLessEqual(set().union(*mirror.seen), {"host", "user-agent", "accept", "accept-encoding", "range"})
 
@@ -144,7 +129,7 @@ class Planted:
                       "defaults: {os: {root: {label: root}}, node: {engine: {name: docker}}}\nmachines:\n"
                       "  - {name: node-0, role: control-plane, bootstrap: true, match: {serial: a}}\n"
                       "  - {name: node-1, role: control-plane, match: {serial: b}}\n")
-        rig.run(rig.AGENTS["loop"], "render", "--cluster", document, "--out", lab)
+        run(netboot.AGENTS["loop"], "render", "--cluster", document, "--out", lab)
         return (read(lab + "/credentials/node-1.json"), read(lab + "/pki/ca.key").splitlines()[1],
                 f"{pin_of(lab + '/pki/ca.crt')}, role: control-plane, version: '1.35.4'")
 

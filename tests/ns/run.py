@@ -12,7 +12,7 @@ import tempfile
 import time
 import unittest
 
-from testrig import tally
+from testrig import namespace, tally, wait
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PID1 = os.path.join(TOP, "build/musl/ns/pid1")
@@ -84,14 +84,11 @@ class Pid1(unittest.TestCase):
             out.write("".join(line + "\n" for line in lines))
         for name in files:
             open(os.path.join(self.folder, name.replace("_", "-")), "w", encoding="ascii").close()
-        command = ["unshare", "--user", "--map-root-user", "--mount", "--pid", "--net", "--fork",
-                   "--kill-child=SIGKILL", "sh", "-c", SETUP, "sh",
+        command = [*namespace.new("user", "mount", "pid", "net"), "sh", "-c", SETUP, "sh",
                    os.path.join(self.folder, "root"), PID1, self.folder]
         with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, start_new_session=True) as process:
-            end = time.monotonic() + SECONDS
-            while process.poll() is None and time.monotonic() < end and not (until and until()):
-                time.sleep(0.02)
+            wait.within(SECONDS, until or bool, process, pause=0.02)
             if until:
                 time.sleep(0.3)  # for an end of PID 1 that should not be
             self.status = process.poll()

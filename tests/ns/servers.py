@@ -7,20 +7,19 @@ import re
 import shutil
 import subprocess
 import tempfile
-import time
 import unittest
 import urllib.request
 
-import rig
-from testrig import tally
+from testrig import netboot, tally, wait, web, x509
+from testrig.commands import run
 
 UUID, SERIAL, MAC = "4c4c4544-0042-3510-8052-b4c04f4a3132", "CZ3101", "52:54:00:12:34:56"
-BUILD = os.path.join(rig.TOP, "tests/cluster/kube/build.sh")
+BUILD = os.path.join(netboot.TOP, "tests/cluster/kube/build.sh")
 WRITTEN = ["/etc/ssl", "/var/lib", "/var/www"]  # by the commands of the pages
 
 
 def page(name):
-    with open(os.path.join(rig.TOP, name), encoding="utf-8") as text:
+    with open(os.path.join(netboot.TOP, name), encoding="utf-8") as text:
         return text.read()
 
 
@@ -30,21 +29,20 @@ def commands(text):
     return "".join(re.sub(r"^" + re.match(r" *", block).group(), "", block, flags=re.M) for block in blocks)
 
 
-class Site(rig.Servers):
+class Site(netboot.Servers):
     """The host of the README: both names are its own, and DNS knows them."""
 
     def make_certificates(self):
         step = re.search(r"^ +(openssl req(?:.*\\\n)*.*\n)", page("README.md"), re.M).group(1)
-        rig.run("sh", "-ec", step)
+        run("sh", "-ec", step)
         for source, name in (("/etc/ssl/private/prov.key", "server.key"), ("/etc/ssl/prov.pem", "server.crt")):
             shutil.copy(source, os.path.join(self.folder, name))
         os.mkdir(os.path.join(self.folder, "ca"))
         shutil.copy("/etc/ssl/prov.pem", os.path.join(self.folder, "ca"))
 
     def dnsmasq(self):
-        return [word for word in super().dnsmasq() if word != "--port=0"] + [
-            "--no-resolv", "--no-hosts", f"--host-record=prov.example,boot.example,{rig.SERVER}",
-            f"--dhcp-host={MAC},192.0.2.57"]
+        return super().dnsmasq(f"--host-record=prov.example,boot.example,{netboot.SERVER}",
+                               f"--dhcp-host={MAC},192.0.2.57", dns=True)
 
 
 class Pages(unittest.TestCase):
@@ -56,7 +54,7 @@ class Pages(unittest.TestCase):
         cls.addClassCleanup(shutil.rmtree, cls.folder)
         for path in WRITTEN:
             os.makedirs(path, exist_ok=True)
-            rig.run("mount", "-t", "tmpfs", "none", path)
+            run("mount", "-t", "tmpfs", "none", path)
         os.makedirs("/etc/ssl/private")
         os.makedirs("/var/lib/matchbox")
         with open("/etc/ssl/openssl.cnf", "w", encoding="ascii") as out:
@@ -66,7 +64,7 @@ class Pages(unittest.TestCase):
         cls.addClassCleanup(cls.site.stop)
 
     def setUp(self):
-        self.machine = rig.Machine(self.site, "loop")
+        self.machine = netboot.Machine(self.site, "loop")
         self.addCleanup(self.machine.done)
         os.mkdir(self.machine.path("dmi"))
         for name, text in (("dmi/product_uuid", UUID), ("dmi/product_serial", SERIAL),
@@ -81,20 +79,12 @@ class Pages(unittest.TestCase):
 
     def get(self, path, port):
         """What iPXE gets, which takes HTTP alone. Servers take a moment to listen."""
-        for _ in range(500):
-            try:
-                with urllib.request.urlopen(f"http://{rig.SERVER}:{port}/{path}", timeout=5) as answer:
-                    return answer.read().decode()
-            except ConnectionRefusedError:
-                time.sleep(0.02)
-            except urllib.error.URLError as error:
-                if not isinstance(error.reason, ConnectionRefusedError):
-                    raise
-                time.sleep(0.02)
-        raise AssertionError(f"nobody listens on port {port}")
+        wait.until(f"a server on port {port}", lambda: web.listens(netboot.SERVER, port), 10)
+        with urllib.request.urlopen(f"http://{netboot.SERVER}:{port}/{path}", timeout=5) as answer:
+            return answer.read().decode()
 
     def boots(self, *words):
-        boot = rig.Boot(self.machine, words, {}).finish()
+        boot = netboot.Boot(self.machine, words, {}).finish()
         self.assertTrue(boot.verdict, boot.console)
         self.assertIn("'worker-07' from https://prov.example", boot.console)
         return boot
@@ -102,8 +92,7 @@ class Pages(unittest.TestCase):
     def know_a_key(self):
         """An image that knows a key asks for the role's signature."""
         os.mkdir(self.machine.path("keys"))
-        rig.run("openssl", "ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", self.folder + "/role.key")
-        rig.run("openssl", "ec", "-in", self.folder + "/role.key", "-pubout", "-out", self.machine.path("keys/a.pem"))
+        x509.new_signer(self.folder + "/role.key", self.machine.path("keys/a.pem"))
 
     def boots_by_matchbox(self, *options):
         steps = commands(page("agent/doc/matchbox.md").split("4. Look")[0])
@@ -121,9 +110,9 @@ class Pages(unittest.TestCase):
 
     def test_matchbox_that_signs_by_openpgp(self):
         gpg = ["gpg", "--homedir", self.folder, "--batch", "--passphrase", "", "--pinentry-mode", "loopback"]
-        self.addCleanup(rig.run, "gpgconf", "--homedir", self.folder, "--kill", "gpg-agent")
-        rig.run(*gpg, "--quick-generate-key", "Matchbox", "rsa2048")
-        rig.run(*gpg, "--output", self.folder + "/ring", "--export-secret-keys")
+        self.addCleanup(netboot.run, "gpgconf", "--homedir", self.folder, "--kill", "gpg-agent")
+        run(*gpg, "--quick-generate-key", "Matchbox", "rsa2048")
+        run(*gpg, "--output", self.folder + "/ring", "--export-secret-keys")
         self.know_a_key()
         boot = self.boots_by_matchbox("-key-ring-path", self.folder + "/ring")
         self.assertRegex(boot.console, "/generic.sig.* the role counts as unsigned")
@@ -147,7 +136,7 @@ class Pages(unittest.TestCase):
 
     def test_nocloud(self):
         text = page("agent/doc/nocloud.md")
-        rig.run("sh", "-ec", commands(text))
+        run("sh", "-ec", commands(text))
         shutil.copytree("/var/www/html/seed", self.site.files + "/seed")
         self.site.start("nginx")
         # This server has a page for whatever is asked.
@@ -155,10 +144,10 @@ class Pages(unittest.TestCase):
             out.write("<html>Welcome</html>")
         self.know_a_key()
         url = re.search(r"`(promenade\.role=\S+)`", text).group(1)
-        self.boots(url.replace("prov.example", f"prov.example:{rig.PORT}"))
+        self.boots(url.replace("prov.example", f"prov.example:{netboot.PORT}"))
 
 
 if __name__ == "__main__":
-    rig.enter("loop")
+    netboot.enter("loop")
     tally.unittests(Pages)
     tally.finish()

@@ -13,7 +13,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from testrig import namespace, tally
+from testrig import commands, dnsmasq, namespace, tally, wait
 
 TOP = Path(__file__).resolve().parents[2]
 sys.path.append(str(TOP / "qemu"))
@@ -41,17 +41,7 @@ SIGNED = {"shimx64.efi": "usr/lib/shim/shimx64.efi.signed",
           "grubx64.efi": "usr/lib/grub/x86_64-efi-signed/grubnetx64.efi.signed"}
 
 
-def run(*words, **more):
-    done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          check=False, **more)
-    assert done.returncode == 0, f"{' '.join(map(str, words))}:\n{done.stdout[-3000:]}"
-    return done.stdout
-
-
-def wait_for(path, text, process):
-    while text not in path.read_text(errors="replace"):
-        assert process.poll() is None, f"ended before '{text}':\n{path.read_text(errors='replace')}"
-        time.sleep(0.1)
+run = commands.output
 
 
 class Lab:
@@ -64,7 +54,7 @@ class Lab:
         run("mount", "-t", "tmpfs", "-o", "mode=755", "lab", "/srv")
         run("mount", "--bind", "/dev/null", "/etc/resolv.conf")
         self.site = Path("/srv/lab")
-        for words in ("link set lo up", "link add br0 up type bridge", f"address add {HOST}/24 dev br0",
+        for words in ("link add br0 up type bridge", f"address add {HOST}/24 dev br0",
                       "tuntap add m0 mode tap", "link set m0 master br0 up"):
             run("ip", *words.split())
 
@@ -72,18 +62,15 @@ class Lab:
         log = self.logs / f"{name}.log"
         with open(log, "wb") as out:
             process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=out, stderr=out, **more)
-        wait_for(log, until, process)
+        wait.until(lambda: f"'{until}' in:\n{commands.tail(log)}", lambda: until in log.read_text(errors="replace"), 1800, process=process)
         return process
 
     def start_site_dhcp(self):
         """Another host of the bridge gives the addresses, and knows nothing of booting."""
-        other = self.start("other", "up", "unshare", "--net", "sh", "-c", "echo up; exec sleep infinity")
-        inside = ("nsenter", f"--net=/proc/{other.pid}/ns/net")
-        run("ip", "link", "add", "other", "master", "br0", "up", "type", "veth", "peer", "eth0", "netns", str(other.pid))
-        run(*inside, "sh", "-c", f"ip address add {ROUTER}/24 dev eth0 && ip link set eth0 up")
-        self.start("dhcp", "IP range", *inside, "dnsmasq", "-k", "-C", "/dev/null", "--port=0", "--log-facility=-",
-                   "--pid-file=", "--leasefile-ro", "--no-ping", "--dhcp-range=10.77.0.100,10.77.0.199",
-                   "--dhcp-option=option:dns-server,10.77.0.171,10.77.0.172")
+        other = namespace.Host()
+        other.plug("other", "br0", f"{ROUTER}/24")
+        self.start("dhcp", "IP range", *other.inside(*dnsmasq.command(
+            "--no-ping", "--dhcp-range=10.77.0.100,10.77.0.199", "--dhcp-option=option:dns-server,10.77.0.171,10.77.0.172")))
 
     def write(self, serve="", match=BY_MAC):
         Path("/srv/lab.yaml").write_text(DOCUMENT.format(serve=serve, fixed=FIXED, match=match))
@@ -123,7 +110,7 @@ def promise(lab, tree):
     deb = max(BUILD.glob("promenade_*.deb"), key=os.path.getmtime)
     shutil.copy(deb, root / "root")
     # The tree becomes the root of a mount namespace: below a bare chroot nobody can make mounts private.
-    shell = ("unshare", "--mount", "sh", "-c", f'cd {root} && mount --move . / && exec chroot . "$@"', "sh",
+    shell = (*namespace.new("mount"), "sh", "-c", f'cd {root} && mount --move . / && exec chroot . "$@"', "sh",
              "env", "-i", "-C", "/root", "PATH=/usr/sbin:/usr/bin", "DEBIAN_FRONTEND=noninteractive", "sh", "-c")
     commands = (f"apt install -y ./{deb.name}", "promenade serve lab.yaml")
     lab.site = root / "root/lab"

@@ -14,7 +14,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from testrig import tally
+from testrig import commands, tally, x509
 
 TOP = Path(__file__).resolve().parents[2]
 sys.path.append(str(TOP / "initramfs"))
@@ -31,11 +31,7 @@ machines: [{name: one, match: {mac: "52:54:00:00:00:01"}}]
 """
 
 
-def run(*words, status=0, **more):
-    done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          check=False, **more)
-    assert done.returncode == status, f"{words}: status {done.returncode}:\n{done.stdout}"
-    return done.stdout
+run = commands.output
 
 
 def make_build(folder):
@@ -54,7 +50,7 @@ def setUpModule():
     WORK.chmod(0o755)
     (WORK / "linux").mkdir()
     (WORK / "linux/linux_1.dsc").write_text("in the place of 150 MB\n")
-    run("openssl", "genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", WORK / "release.key")
+    x509.new_key(WORK / "release.key")
     package(make_build(WORK / "build"), "release", "--key", WORK / "release.key", "--kernel-source", WORK / "linux")
     run("dpkg-deb", "-x", RELEASE / DEB, ROOT)
 

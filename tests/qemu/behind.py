@@ -12,7 +12,7 @@ import tempfile
 import time
 import zlib
 
-from testrig import tally
+from testrig import namespace, tally
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(TOP, "qemu"))
@@ -143,7 +143,7 @@ def initrds():
     if not os.path.exists(folder):
         os.makedirs(CACHE, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=CACHE) as work:
-            run("unshare", "--mount", "sh", "-c", INITRDS, "sh", work, kernel, LUKS, cwd=TOP)
+            run(*namespace.new("mount"), "sh", "-c", INITRDS, "sh", work, kernel, LUKS, cwd=TOP)
             os.makedirs(folder + ".tmp", exist_ok=True)
             for name in ("vmlinuz", "initrd", "dracut"):
                 os.rename(f"{work}/{name}", f"{folder}.tmp/{name}")

@@ -3,8 +3,6 @@
 """A kexec that does not come up, on UEFI whose boot order has the network first and the disk second. The OS is a unified
 kernel image behind systemd-boot, which hangs when the agent has started it. After a reset the agent must leave by the
 firmware, so that systemd-boot starts the OS; after another one the network must be first again."""
-import functools
-import http.server
 import os
 import re
 import shutil
@@ -12,10 +10,9 @@ import struct
 import subprocess
 import sys
 import tempfile
-import threading
 import uuid
 
-from testrig import tally
+from testrig import tally, web
 
 sys.dont_write_bytecode = True
 from behind import LIMIT, QUIET, ROLE, TOP, accel, machine, read, rig, run, tree  # noqa: E402
@@ -93,9 +90,7 @@ def make_disk(folder, kernel):
 
 def make_netboot(folder, images):
     """The folder for TFTP. That is too slow for kernel and image."""
-    server = http.server.HTTPServer(("127.0.0.1", 0), functools.partial(http.server.SimpleHTTPRequestHandler, directory=folder))
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    url = f"http://{machine.HOST_ADDRESS}:{server.server_port}"
+    url = f"http://{machine.HOST_ADDRESS}:{web.Server(directory=folder).port}"
     script = f"#!ipxe\ndhcp\ninitrd {url}/image\nchain {url}/vmlinuz initrd=image console=ttyS0 {QUIET}\n"
     newc, image = rig.newc, read(images.initramfs)
     more = [newc.regular("init", 0o755, read(f"{TOP}/build/promenade")), newc.regular("promenade/role.yaml", 0o600, ROLE),

@@ -5,20 +5,18 @@ case is good when the machine has got its role and its OS finds NICs that are do
 VLAN but those that the role has as well. Needs root; words choose cases by name."""
 import concurrent.futures
 import dataclasses
-import functools
-import http.server
 import os
 import re
 import shutil
 import socket
-import ssl
 import subprocess
 import sys
 import tempfile
 import threading
 import time
 
-from testrig import tally
+from testrig import dnsmasq, namespace, tally, wait, web
+from testrig.commands import run
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(TOP, "qemu"))
@@ -92,12 +90,6 @@ CASES = [
 ]
 
 
-def run(*words):
-    done = subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
-    if done.returncode:
-        raise SystemExit(f"{' '.join(words)}: {done.stderr.strip()}")
-
-
 def read(path):
     with open(path, "rb") as file:
         return file.read()
@@ -110,11 +102,9 @@ class Switch:
         self.folder = folder
         self.processes = []
         os.environ.update(OVS_RUNDIR=folder, OVS_LOGDIR=folder, OVS_DBDIR=folder)
-        run("ip", "link", "set", "lo", "up")
         run("ovsdb-tool", "create", f"{folder}/conf.db", "/usr/share/openvswitch/vswitch.ovsschema")
         self.start("ovsdb-server", f"{folder}/conf.db", f"--remote=punix:{folder}/db.sock")
-        while not os.path.exists(f"{folder}/db.sock"):
-            time.sleep(0.05)
+        wait.until("the switch's database", lambda: os.path.exists(f"{folder}/db.sock"))
         self.set("--no-wait", "init")
         self.start("ovs-vswitchd", f"unix:{folder}/db.sock", "--disable-system", f"--unixctl={folder}/switch.ctl")
         self.set("add-br", "br0", "--", "set", "bridge", "br0", "datapath_type=netdev", "--",
@@ -155,9 +145,8 @@ class Switch:
         self.set("add-port", "br0", host, f"tag={vlan}", "--", "set", "interface", host, "type=internal")
         run("ip", "address", "add", f"{subnet}.1/24", "dev", host)
         run("ip", "link", "set", host, "up")
-        self.start("dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--user=root", "--port=0", "--no-ping",
-                   "--pid-file=", f"--interface={host}", "--bind-interfaces", f"--dhcp-range={subnet}.50,{subnet}.99",
-                   f"--dhcp-leasefile={self.folder}/{host}.leases", *options)
+        self.start(*dnsmasq.command("--no-ping", f"--dhcp-range={subnet}.50,{subnet}.99", *options, link=host,
+                                    leases=f"{self.folder}/{host}.leases"))
         threading.Thread(target=self.chatter, args=(host,), daemon=True).start()
 
     @staticmethod
@@ -179,11 +168,6 @@ class Switch:
             process.wait()
 
 
-class Quiet(http.server.SimpleHTTPRequestHandler):
-    def log_message(self, *_):
-        """A test's output is what went wrong."""
-
-
 def serve_role(folder):
     """https://ANY-ADDRESS/CASE.yaml; returns the CA's path."""
     authority = servers.make_authority(folder)
@@ -192,11 +176,7 @@ def serve_role(folder):
     for case in CASES:
         with open(f"{folder}/files/{case.name}.yaml", "w", encoding="ascii") as file:
             file.write(ROLE + (f"network: {{{case.network}}}\n" if case.network else ""))
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(f"{folder}/server.crt", f"{folder}/server.key")
-    server = http.server.ThreadingHTTPServer(("", 443), functools.partial(Quiet, directory=f"{folder}/files"))
-    server.socket = context.wrap_socket(server.socket, server_side=True)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
+    web.Server(address="", port=443, directory=f"{folder}/files", pem=f"{folder}/server.pem")
     return authority
 
 
@@ -244,9 +224,7 @@ def boot(case, switch, images, chosen):
 
 def enter():
     """Runs this program again in namespaces of its own, unless it is there."""
-    if os.environ.get("LINKS_SPACE") != "own":
-        os.environ["LINKS_SPACE"] = "own"
-        os.execvp("unshare", ["unshare", "--net", "--mount", sys.executable, *sys.argv])
+    namespace.enter("net", "mount")
 
 
 def main():

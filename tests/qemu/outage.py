@@ -24,7 +24,8 @@ import rig
 import scenario
 import sealing
 import served
-from testrig import tally
+from testrig import commands, dnsmasq, namespace, tally
+from testrig.commands import run
 from verdict import Facts, Point, table
 
 HOST, SITE, LEASED, FIXED = "10.77.0.1", "10.77.0.2", "10.77.0.150", "10.77.0.11"
@@ -87,18 +88,14 @@ class BootServer:
 
 def plug(stack, top):
     """This host, the machine's tap, and the site's DHCP server in a namespace of its own, on one bridge."""
-    site = subprocess.Popen(["unshare", "--net", "sh", "-ec", f"""echo; read -r _
-        ip address add {SITE}/24 dev eth0; ip link set eth0 up
-        exec dnsmasq -k -C /dev/null --user=root --port=0 --no-ping --pid-file= --dhcp-range={LEASED},{LEASED} \
-            --dhcp-leasefile="$0"/leases""", top], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-    stack.callback(site.wait)
-    stack.callback(site.kill)
-    site.stdout.readline()
-    for words in ("link set lo up", "link add br0 address 02:00:00:00:00:01 type bridge", "tuntap add m0 mode tap",
-                  f"link add site type veth peer name eth0 netns {site.pid}", "link set m0 master br0 up",
-                  "link set site master br0 up", f"address add {HOST}/24 dev br0", "link set br0 up"):
-        links.run("ip", *words.split())
-    print(file=site.stdin, flush=True)
+    for words in ("link add br0 up address 02:00:00:00:00:01 type bridge", "tuntap add m0 mode tap",
+                  "link set m0 master br0 up", f"address add {HOST}/24 dev br0"):
+        run("ip", *words.split())
+    site = namespace.Host()
+    stack.callback(site.close)
+    site.plug("site", "br0", f"{SITE}/24")
+    stack.callback(commands.kill, commands.start(*site.inside(*dnsmasq.command(
+        "--no-ping", f"--dhcp-range={LEASED},{LEASED}", leases=top / "leases")), log=top / "dhcp.log"))
 
 
 def judge_page(folder):
@@ -149,13 +146,13 @@ def netboot(vm, server, terminal):
 def main():
     top = pathlib.Path(links.TOP, "build", "qemu-outage")
     image = served.os_image("cloud=trixie")
-    if "LINKS_SPACE" not in os.environ:  # packages come from outside the namespace
-        links.run("rm", "-rf", top / "leases", *(path for path in top.glob("lab/*") if path.name != "artifacts"))
+    if not namespace.is_entered():  # packages come from outside the namespace
+        run("rm", "-rf", top / "leases", *(path for path in top.glob("lab/*") if path.name != "artifacts"))
         served.prepare_folder(top / "lab")
         artifacts.cni_archive(top / "lab/artifacts/cni")
         (top / "lab/artifacts/program").write_text("#!/bin/sh\nexit 1\n")
     links.enter()
-    links.run("mount", "--bind", "/dev/null", "/etc/resolv.conf")
+    run("mount", "--bind", "/dev/null", "/etc/resolv.conf")
     site, terminal = rig.Site(top, None, print, "lab/artifacts", ""), scenario.Terminal("-v" not in sys.argv)
     sources = {name: f'url: "http://{HOST}:8480/artifacts/{name}", sha256: "{artifacts.sha256(site.artifact(name))}"'
                for name in ("cni", "program")}

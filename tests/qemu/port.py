@@ -19,6 +19,7 @@ import rig
 import scenario
 from machine import DEFAULT_MAC
 from testrig import tally
+from testrig.commands import run
 from verdict import Facts, Point, table
 
 VLAN = 100
@@ -38,8 +39,8 @@ BOND = "bond=bond0:eth0,eth1:mode=802.3ad,miimon=100,lacp_rate=fast ignore_logle
 def plug(switch):
     """The machine's two ports, and the site in its VLAN: QEMU's user network, where 10.0.2.2 is this host."""
     for tap in ("m0", "m1", "site"):
-        links.run("ip", "tuntap", "add", tap, "mode", "tap")
-        links.run("ip", "link", "set", tap, "up")
+        run("ip", "tuntap", "add", tap, "mode", "tap")
+        run("ip", "link", "set", tap, "up")
     switch.set("add-bond", "br0", "lag", "m0", "m1", f"trunks={VLAN}", *links.LACP.split())
     switch.set("add-port", "br0", "site", f"tag={VLAN}")
     switch.start(accel.QEMU, "-machine", "none", "-nodefaults", "-no-user-config", "-display", "none",
@@ -47,7 +48,7 @@ def plug(switch):
                  "-netdev", "tap,id=tap,ifname=site,script=no,downscript=no,vnet_hdr=off",
                  "-netdev", "hubport,id=outside,hubid=0,netdev=tap")
     switch.set("add-port", "br0", "host", f"tag={VLAN}", "--", "set", "interface", "host", "type=internal")
-    links.run("ip", "link", "set", "host", "up")
+    run("ip", "link", "set", "host", "up")
     threading.Thread(target=switch.chatter, args=("host",), daemon=True).start()
     return "m0", "m1"
 

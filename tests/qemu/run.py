@@ -16,9 +16,8 @@ import struct
 import subprocess
 import sys
 import tempfile
-import time
 
-from testrig import tally
+from testrig import tally, wait
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(TOP, "qemu"))
@@ -400,9 +399,7 @@ def test_network(folder):
     with network.Network(folder, clock=lambda: 1700000000.25) as site:
         plugs = [Plug(site, number) for number in (1, 2, 3)]
         first, second, third = plugs
-        deadline = time.monotonic() + 60
-        while len(site.ports) < 4 and time.monotonic() < deadline:  # three, and the user network
-            time.sleep(0.01)
+        wait.within(60, lambda: len(site.ports) >= 4)  # three, and the user network
         first.send(everybody, 0x88b5, b"to all")
         got = [plug.receive() for plug in (second, third)]
         check("to all", all(frame == everybody + first.mac + b"\x88\xb5to all" for frame in got))

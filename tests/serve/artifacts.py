@@ -5,12 +5,12 @@ import json
 import os
 import shutil
 import socket
-import subprocess
 import sys
 
 import yaml
 
 from stage import DOCUMENT, LAB, TOP, WORK, Machine, Serve, has, pair, processes, promenade, sh, tree, until, write
+from testrig import commands, nginx, web, x509
 
 sys.path.append(str(TOP / "tests/golden"))
 import image_import  # noqa: E402
@@ -18,32 +18,28 @@ import image_import  # noqa: E402
 ARTIFACTS, UP = LAB / "artifacts", WORK / "up"
 SOURCES = {"kubernetes": "https://127.0.0.1/moved", "cni": "https://127.0.0.1/cni-1.tgz"}
 CNI = f"cni-{hashlib.sha256(SOURCES['cni'].encode()).hexdigest()[:8]}-cni-1.tgz"
-NGINX = f"""daemon off; master_process off; pid {UP}.pid; events {{}}
-http {{
-	access_log {UP}.log;
-	client_body_temp_path {UP}.d; proxy_temp_path {UP}.d; fastcgi_temp_path {UP}.d; uwsgi_temp_path {UP}.d; scgi_temp_path {UP}.d;
-	server {{
-		listen 127.0.0.1:443 ssl; listen 127.0.0.1:80;
-		ssl_certificate {WORK}/ca.pem; ssl_certificate_key {WORK}/ca.key;
-		root {UP};
-		rewrite ^/moved/(.*) https://127.0.0.1/$1 redirect;
-		rewrite ^/plain/(.*) http://127.0.0.1/$1 redirect;
-		location ~ ^/slow(/.*kubelet)$ {{ alias {UP}$1; limit_rate 20k; }}
-		location /slow/ {{ alias {UP}/; }}
-	}}
-}}
-"""
+NGINX = f"""server {{
+	listen 127.0.0.1:443 ssl; listen 127.0.0.1:80;
+	ssl_certificate {WORK}/ca.crt; ssl_certificate_key {WORK}/ca.key;
+	root {UP};
+	rewrite ^/moved/(.*) https://127.0.0.1/$1 redirect;
+	rewrite ^/plain/(.*) http://127.0.0.1/$1 redirect;
+	location ~ ^/slow(/.*kubelet)$ {{ alias {UP}$1; limit_rate 20k; }}
+	location /slow/ {{ alias {UP}/; }}
+}}"""
 REGISTRY = {"version": "0.1", "storage": {"filesystem": {"rootdirectory": f"{WORK}/registry"}},
-            "http": {"addr": "127.0.0.1:5000", "tls": {"certificate": f"{WORK}/ca.pem", "key": f"{WORK}/ca.key"}}}
+            "http": {"addr": "127.0.0.1:5000", "tls": {"certificate": f"{WORK}/ca.crt", "key": f"{WORK}/ca.key"}}}
 
 
-def start(port, *command):
-    if not os.path.exists("ca.pem"):
-        sh("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=up -keyout ca.key -out ca.pem "
-           "-addext subjectAltName=IP:127.0.0.1")
-    server = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    until(lambda: socket.socket().connect_ex(("127.0.0.1", port)) == 0)
-    return server
+def make_certificate():
+    if not os.path.exists("ca.crt"):
+        x509.create("ca", names="IP:127.0.0.1")
+
+
+def start_registry():
+    make_certificate()
+    commands.start("docker-registry", "serve", "registry.yaml", log=os.devnull)
+    until(lambda: web.listens("127.0.0.1", 5000))
 
 
 def publish(name, data):
@@ -55,8 +51,8 @@ def publish(name, data):
 def upstream():
     publish("v1.34.2/bin/linux/amd64/kubelet", b"kubelet")
     publish("cni-1.tgz", b"plugins")
-    (WORK / "up.conf").write_text(NGINX)
-    return start(443, "nginx", "-e", "stderr", "-c", WORK / "up.conf")
+    make_certificate()
+    return nginx.start(WORK / "upstream", f"access_log {UP}.log;\n{NGINX}")
 
 
 def wants_programs(sources=None, **keys):
@@ -64,7 +60,7 @@ def wants_programs(sources=None, **keys):
 
 
 def fetch(status=0):
-    return promenade("serve", "--write", "--ca", "ca.pem", DOCUMENT, status=status)
+    return promenade("serve", "--write", "--ca", "ca.crt", DOCUMENT, status=status)
 
 
 def role_of(name):
@@ -110,7 +106,7 @@ def case_another_version():
     upstream()
     publish("v1.34.3/bin/linux/amd64/kubelet", b"newer")
     (WORK / "registry.yaml").write_text(json.dumps(REGISTRY))
-    start(5000, "docker-registry", "serve", "registry.yaml")
+    start_registry()
     push("etcd:3.6.5-0", "any:1", *(f"kube-{name}:v1.34.{patch}" for patch in (2, 3)
                                     for name in ("apiserver", "controller-manager", "scheduler", "proxy")))
     images = {"repository": "127.0.0.1:5000", **dict.fromkeys(("pause", "coreDNS", "flannel", "flannelCNI"), "127.0.0.1:5000/any:1")}
@@ -158,7 +154,7 @@ def case_killed_in_a_download():
     upstream()
     publish("v1.34.2/bin/linux/amd64/kubelet", bytes(8 << 20))
     wants_programs({"kubernetes": "https://127.0.0.1/slow"})
-    serve = Serve("--ca", "ca.pem", first="fetching")
+    serve = Serve("--ca", "ca.crt", first="fetching")
     until(lambda: any(path.is_file() and path.stat().st_size for path in ARTIFACTS.rglob("*")))
     serve.process.kill()
     serve.ends(-9)
@@ -203,7 +199,7 @@ def push(*names):
 def case_images():
     """One registry is away, and the other one lacks an image at first."""
     (WORK / "registry.yaml").write_text(json.dumps(REGISTRY))
-    start(5000, "docker-registry", "serve", "registry.yaml")
+    start_registry()
     names = ["etcd:3.6.5-0", "kube-controller-manager:v1.34.2", "kube-scheduler:v1.34.2", "pause:1"]
     push(*names)
     images = {"repository": "127.0.0.1:5000", "pause": "127.0.0.1:5000/pause:1", "kubeProxy": "127.0.0.1:1/proxy:1",
@@ -246,7 +242,7 @@ def case_os_image():
     server.kill()
     with Serve() as serve:
         assert is_served(source) and "converting" not in serve.said()
-        for image, words in (("none.qcow2", "serve.image: open"), ("ca.pem", "python3: "), ("https://127.0.0.1/new", "no connection")):
+        for image, words in (("none.qcow2", "serve.image: open"), ("ca.crt", "python3: "), ("https://127.0.0.1/new", "no connection")):
             write(*pair(), serve={"image": image})
             serve.says(f"error: .*{words}")
         assert role_of("w1")["os"]["install"]["image"] == source and len(os.listdir(ARTIFACTS)) == 3

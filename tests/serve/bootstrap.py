@@ -1,54 +1,28 @@
 # SPDX-License-Identifier: MIT
 """Once the cluster exists, no role bootstraps it again. tests/cluster/test_site.py has the same with a real cluster."""
-import http.server
 import json
 import shutil
-import ssl
-import threading
 
 import yaml
-from stage import DOCUMENT, LAB, WORK, Machine, Serve, has, pair, promenade, sh, tree, until, write
+from stage import DOCUMENT, LAB, WORK, Machine, Serve, has, pair, promenade, tree, until, write
+from testrig import web, x509
 
 RECORD = LAB / "cluster-exists"
 ENDPOINT = "https://10.9.0.11:6443"
 
 
-class ApiServer:
+class NodeList(web.Handler):
+    def do_GET(self):
+        self.reply(self.server.status, json.dumps(
+            {"apiVersion": "v1", "kind": "NodeList", "metadata": {}, "items": self.server.nodes}).encode())
+
+
+class ApiServer(web.Server):
     """Answers each request with `status` and a list of `nodes`. Its certificate is of the CA in the directory `pki`."""
 
     def __init__(self, address="10.9.0.11", pki=LAB / "pki", status=200, nodes=()):
-        self.nodes, self.connections, outer = list(nodes), 0, self
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_GET(self):
-                body = json.dumps({"apiVersion": "v1", "kind": "NodeList", "items": outer.nodes}).encode()
-                self.send_response(status)
-                self.send_header("Content-Length", str(len(body)))
-                self.end_headers()
-                self.wfile.write(body)
-
-            def log_message(self, *_):
-                pass
-
-        class Server(http.server.HTTPServer):
-            def get_request(self):
-                outer.connections += 1
-                return super().get_request()
-
-        sh("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=api -keyout api.key "
-           f"-out api.pem -CA {pki}/ca.crt -CAkey {pki}/ca.key -addext subjectAltName=IP:{address} "
-           "-addext basicConstraints=CA:FALSE")
-        self.server, context = Server((address, 6443), Handler), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain("api.pem", "api.key")
-        self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
-
-    def __enter__(self):
-        threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True).start()
-        return self
-
-    def __exit__(self, *_):
-        self.server.shutdown()
-        self.server.server_close()
+        self.status, self.nodes = status, list(nodes)
+        super().__init__(NodeList, address, 6443, pem=x509.Certificate(pki / "ca").issue(WORK / "api", f"IP:{address}").pem)
 
 
 def bootstrapping():
@@ -73,8 +47,9 @@ def write_for_render():
 def case_the_api_server_has_answered():
     first, worker = Machine("cp", 11), Machine("w1", 21)
     second = Machine("cp2", 12, role="control-plane", bootstrap=True)
-    sh("openssl ecparam -name prime256v1 -genkey -noout -out key; mkdir other; cd other\n"
-       "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=x -keyout ca.key -out ca.crt")
+    x509.new_key("key")
+    (WORK / "other").mkdir()
+    x509.create("other/ca")
     write(first, worker)
     with Serve("--key", "key") as serve:
         before = first.awaits_role()

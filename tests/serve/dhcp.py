@@ -10,11 +10,13 @@ import re
 import shutil
 import sys
 
+from testrig import dnsmasq, netboot
+from testrig.wait import until
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.dirname(os.path.dirname(HERE))
-sys.path[:0] = [os.path.join(TOP, "tests", folder) for folder in ("net", "ns", "cluster")]
+sys.path[:0] = [os.path.join(TOP, "tests", folder) for folder in ("net", "cluster")]
 import lab  # noqa: E402
-import rig  # noqa: E402
 from cases import case, expect, need, run_all  # noqa: E402
 
 PROGRAM = os.path.abspath(sys.argv[1])
@@ -49,8 +51,8 @@ class Network(lab.Lab):
         lab.run("ip", "-n", host, "link", "set", link, "up")
         if address:
             lab.run("ip", "-n", host, "address", "add", address + "/24", "dev", link)
-        lab.await_that(lambda: "state UP" in lab.run("ip", "-n", host, "link", "show", link)
-                       and "forwarding" in lab.run("bridge", "-n", self.outside, "link", "show", "dev", port), "a link")
+        until("a link", lambda: "state UP" in lab.run("ip", "-n", host, "link", "show", link)
+              and "forwarding" in lab.run("bridge", "-n", self.outside, "link", "show", "dev", port))
 
     def host(self, address=None, switch="near", router=None):
         host = f"{self.inside}{len(self.hosts)}"
@@ -66,8 +68,7 @@ class Network(lab.Lab):
 
     def server(self, host, *lines):
         """A dnsmasq with these lines of configuration."""
-        process = self.start(host, ["dnsmasq", "-k", "--conf-file=/dev/null", "--port=0", "--pid-file", "--leasefile-ro",
-                                    "--log-facility=-", *("--" + line for line in lines)], "dnsmasq")
+        process = self.start(host, dnsmasq.command(*("--" + line for line in lines), drops_root=True), "dnsmasq")
         process.await_text("started")
         return process
 
@@ -126,7 +127,7 @@ class Network(lab.Lab):
         host = self.host("10.0.0.1")
         inside(host, PROGRAM, "serve", "--write", self.document())
         self.start(host, ["nginx", "-e", "stderr", "-c", self.folder + "/lab/serve/nginx.conf"], "nginx")
-        lab.await_that(lambda: os.path.exists(self.folder + "/lab/serve/nginx.pid"), "nginx")
+        until("nginx", lambda: os.path.exists(self.folder + "/lab/serve/nginx.pid"))
         return host
 
     def unconfined(self, name):
@@ -343,7 +344,7 @@ def page_nginx_with_two_sites():
         for folder in ("/etc/nginx/conf.d", "/etc/nginx/sites-enabled", "/var/log/nginx", "/var/lib/nginx"):
             lab.run("mount", "-t", "tmpfs", "none", folder)
         net.start(host, ["nginx", "-g", "daemon off;"], "nginx")
-        lab.await_that(lambda: os.path.exists("/run/nginx.pid") and os.path.getsize("/run/nginx.pid"), "nginx")
+        until("nginx", lambda: os.path.exists("/run/nginx.pid") and os.path.getsize("/run/nginx.pid"))
         for name, port in (("lab", 8443), ("second", 9443)):
             inside(host, PROGRAM, "serve", "--write", net.document(name, httpPort=port + 37, httpsPort=port))
             inside(host, "sh", "-ec", re.sub(r"\blab\b", name, net.block("nginx")))
@@ -351,15 +352,15 @@ def page_nginx_with_two_sites():
             curl = ["curl", "-fsSk", "--noproxy", "*", "--retry", "30", "--retry-delay", "1", "--retry-connrefused"]
             expect(inside(host, *curl, f"https://10.0.0.1:{port}/roles/mac/52-54-00-00-00-99.yaml"), "one")
             inside(host, *curl, "--data", "event of " + name, f"https://10.0.0.1:{port}/events")
-            lab.await_that(lambda name=name: "event of " + name in
-                           lab.run("cat", f"{net.folder}/{name}/serve/machines.jsonl"), "an event")
+            until("an event", lambda name=name: "event of " + name in
+                  lab.run("cat", f"{net.folder}/{name}/serve/machines.jsonl"))
         # The daemon keeps its output open.
         inside(host, "sh", "-ec", "exec >/dev/null 2>&1\n" + net.block("A DHCP server that stays as it is"))
         net.boots(host)
 
 
 if __name__ == "__main__":
-    rig.enter("loop")
+    netboot.enter("loop")
     os.umask(0o022)
     # The cases wait most of the time.
     run_all(sys.argv[2:], threads=10)

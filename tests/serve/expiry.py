@@ -8,7 +8,8 @@ import time
 
 from bootstrap import ApiServer, render, write_for_render
 from browser import Browser
-from stage import DOCUMENT, HOST, LAB, TOP, WORK, Serve, has, new_key, pair, promenade, sh, tree, until, write
+from stage import DOCUMENT, HOST, LAB, TOP, WORK, Serve, has, pair, promenade, sh, tree, until, write
+from testrig import x509
 
 DAY = 86400
 ADMIN, SERVER, SERVER_CA = LAB / "admin.conf", LAB / "serve/tls/server.pem", LAB / "serve/tls/ca.pem"
@@ -33,11 +34,6 @@ def pem_of(path):
     return base64.b64decode(found[1]).decode() if found else CERTIFICATE.search(path.read_text())[0]
 
 
-def days_left(pem):
-    end = sh("openssl x509 -noout -enddate", input=pem).strip().removeprefix("notAfter=")
-    return round((ssl.cert_time_to_seconds(end) - time.time()) / DAY)
-
-
 def age(path, left, life=365, ca=CLUSTER_CA, name=None):
     """Signs the file's certificate again, with so many days left of its life, and optionally a DNS name."""
     old, text, folder = pem_of(path), path.read_text(), WORK / "signing"
@@ -57,7 +53,7 @@ def age(path, left, life=365, ca=CLUSTER_CA, name=None):
     (folder / "new").write_text(text.replace(old, new, 1))
     (folder / "new").chmod(0o600)
     (folder / "new").rename(path)
-    assert days_left(pem_of(path)) == left
+    assert x509.days_left(pem_of(path)) == left
 
 
 def served_certificate():
@@ -79,11 +75,11 @@ def case_admin_conf():
         for left, after in ((190, 190), (175, 365), (-30, 365)):
             age(ADMIN, left)
             run()
-            assert days_left(pem_of(ADMIN)) == after, left
+            assert x509.days_left(pem_of(ADMIN)) == after, left
     ADMIN.write_text(ADMIN.read_text().replace("10.9.0.11:6443", "10.9.0.1:16443"))
     age(ADMIN, 10)
     render()
-    assert days_left(pem_of(ADMIN)) == 365 and "10.9.0.1:16443" in ADMIN.read_text()
+    assert x509.days_left(pem_of(ADMIN)) == 365 and "10.9.0.1:16443" in ADMIN.read_text()
 
 
 def case_renewal_while_it_runs():
@@ -93,13 +89,13 @@ def case_renewal_while_it_runs():
     ca = SERVER_CA.read_text()
     age(SERVER, -1, ca=(SERVER_CA, SERVER_CA))
     with Serve() as serve:
-        assert days_left(served_certificate()) > 7000
+        assert x509.days_left(served_certificate()) > 7000
         age(ADMIN, 20)
-        until(lambda: days_left(pem_of(ADMIN)) == 365)
+        until(lambda: x509.days_left(pem_of(ADMIN)) == 365)
         age(SERVER, 3000, life=7300, ca=(SERVER_CA, SERVER_CA), name="boot.example")
         serve.says("renewed '.*server.pem'")
         until(lambda: served_certificate() == pem_of(SERVER))
-        assert days_left(pem_of(SERVER)) > 7000 and worker.role() and SERVER_CA.read_text() == ca
+        assert x509.days_left(pem_of(SERVER)) > 7000 and worker.role() and SERVER_CA.read_text() == ca
         has(sh(f"openssl x509 -noout -text -in {SERVER}"), "DNS:boot.example")
         assert "warning: the certificate" not in serve.said()
 
@@ -120,7 +116,7 @@ def case_a_ca_that_ends():
     sh(re.search("`(cp ca.crt .*?)`", (TOP / "agent/doc/serve.md").read_text())[1], cwd=LAB / "pki")
     assert "expires on" not in render()
     assert "warning: the C" not in promenade("serve", "--write", DOCUMENT)
-    assert days_left(pem_of(ADMIN)) == 365 and (LAB / "roles/w1.yaml").read_text() == role
+    assert x509.days_left(pem_of(ADMIN)) == 365 and (LAB / "roles/w1.yaml").read_text() == role
 
 
 def case_terminal_page_and_metrics():
@@ -170,11 +166,11 @@ def case_a_worker_comes_back_after_a_year():
         old = until(lambda: worker.secret(".pem"))
     age(LAB / "credentials/w1.pem", -400, life=1)
     with Serve() as serve:
-        assert days_left(pem_of(LAB / "credentials/w1.pem")) == 1
+        assert x509.days_left(pem_of(LAB / "credentials/w1.pem")) == 1
         serve.settle()
         assert worker.secret(".pem") is None, "it waits, and never gets the expired credential"
         assert until(lambda: worker.secret(".pem")) != old
-        first.key, worker.key = new_key(), new_key()
+        first.key, worker.key = x509.new_public_point(), x509.new_public_point()
         first.tells("prepare", "done", "SUCCESS")
         worker.tells("prepare", "done", "SUCCESS")
         with ApiServer(nodes=[node(first, "Unknown", 400), node(worker, "Unknown", 20)]) as api:
@@ -185,7 +181,7 @@ def case_a_worker_comes_back_after_a_year():
             serve.says("w1 .*Away400")
             worker.secret(".pem")
             serve.says("w1: sealed a new credential to its new key, because .* 400 days")
-            released, worker.key = worker.key, new_key()
+            released, worker.key = worker.key, x509.new_public_point()
             worker.secret(".pem")
             first.secret(".json")
             serve.says("cp: REFUSED a second key")

@@ -10,6 +10,7 @@ import yaml
 
 from stage import (DOCUMENT, HOST, INITRAMFS, KERNEL, LAB, NOBODY, WORK, Machine, Serve, has, pair, promenade, save, sh, tree,
                    until, write)
+from testrig import x509
 
 
 def read_policy():
@@ -91,12 +92,12 @@ def case_policy():
     own = (LAB / "policy/ca/serve.pem").read_text()
     assert {name: text.strip() for name, text in read_policy().items()} == {
         "ca/site.pem": own.strip(), "policy.conf": f"role-server {HOST}"}
-    sh("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=site -keyout key -out lab/policy/ca/site.pem")
+    (LAB / "policy/ca/site.pem").write_text(x509.create("site").text())
     (LAB / "policy/policy.conf").write_text("os-cmdline quiet")
     promenade("serve", "--write", DOCUMENT)
     policy = read_policy()
     assert policy["ca/site.pem"].count("BEGIN CERT") == 2 and policy["policy.conf"].split("\n")[:2] == ["os-cmdline quiet", f"role-server {HOST}"]
-    for name, text, words in (("ca/key.pem", (WORK / "key").read_text(), "holds a private key"),
+    for name, text, words in (("ca/key.pem", x509.new_key(), "holds a private key"),
                               ("policy.conf", "require-signature yes\n", "by --key"),
                               ("policy.conf", "unsigned yes\n", "policy.conf line 1: unknown word")):
         (LAB / "policy" / name).write_text(text)

@@ -7,7 +7,8 @@ import re
 import shutil
 import subprocess
 
-from stage import AGENT, DOCUMENT, LAB, WORK, Machine, Serve, has, new_key, pair, promenade, save, sh, tree, until, write
+from stage import AGENT, DOCUMENT, LAB, WORK, Machine, Serve, has, pair, promenade, save, sh, tree, until, write
+from testrig import x509
 
 
 def endpoint_of(machine):
@@ -119,7 +120,7 @@ def case_sealing():
     with Serve() as serve:
         assert worker.secret(".pem") is None
         serve.says(f"w1: sealed to the key {worker.code()}")
-        sealed, worker.key = worker.secret(".pem"), new_key()
+        sealed, worker.key = worker.secret(".pem"), x509.new_public_point()
         assert worker.secret(".pem") == sealed and b"BEGIN" not in sealed
         serve.says("w1: REFUSED a second key")
         assert first.secret(".json") is None

@@ -3,20 +3,20 @@
 import base64
 import datetime
 import fcntl
-import http.server
 import itertools
 import json
 import os
 import pathlib
 import re
-import ssl
+import signal
 import subprocess
 import sys
-import threading
 import time
 
+from bootstrap import ApiServer
 from browser import Browser
-from stage import AGENT, DOCUMENT, LAB, TOP, WORK, Machine, Serve, has, new_key, pair, promenade, sh, until, write
+from stage import AGENT, DOCUMENT, LAB, TOP, WORK, Machine, Serve, has, pair, promenade, sh, until, write
+from testrig import namespace, nginx, web, x509
 
 MARKUP = "<img src=x onerror=document.title='owned'>"
 SIZES = {"phone": (390, 1500), "tablet": (820, 1400), "desk": (1280, 2500)}
@@ -104,26 +104,9 @@ class History:
 def serve_nodes(states):
     """Stands in for the API server of 500 nodes, with a certificate of the cluster's CA."""
     since = datetime.datetime.fromtimestamp(time.time() - 1365, datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
-    body = json.dumps({"apiVersion": "v1", "kind": "NodeList", "metadata": {}, "items": [{"metadata": {"name": name}, "status": {"conditions": [
+    ApiServer(nodes=[{"metadata": {"name": name}, "status": {"conditions": [
         {"type": "Ready", "status": str(is_ready), "reason": "KubeletNotReady", "lastTransitionTime": since}]}}
-        for name, is_ready in states.items()]}).encode()
-
-    class Nodes(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            self.send_response(200)
-            self.send_header("Content-Type", "application/json")
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
-
-        def log_message(self, *_):
-            pass
-    sh("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=api -keyout api.key -out api.pem "
-       "-CA lab/pki/ca.crt -CAkey lab/pki/ca.key -addext subjectAltName=IP:10.9.0.11 -addext basicConstraints=CA:FALSE")
-    server, context = http.server.ThreadingHTTPServer(("10.9.0.11", 6443), Nodes), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain("api.pem", "api.key")
-    server.socket = context.wrap_socket(server.socket, server_side=True)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
+        for name, is_ready in states.items()])
 
 
 def fate_of(number):
@@ -254,23 +237,19 @@ def case_firmware_asks_for_an_address():
 
 def case_the_os_tells_of_kubelet():
     """The real `promenade network`, with the role that is served. A kubelet would need a container engine."""
-    class Health(http.server.BaseHTTPRequestHandler):
+    class Health(web.Handler):
         status = 500
 
         def do_GET(self):
-            self.send_response(self.status if self.path == "/healthz" else 404)
-            self.end_headers()
-
-        def log_message(self, *_):
-            pass
+            self.reply(self.status if self.path == "/healthz" else 404)
     mac = re.search("mac=(.*)", promenade("facts"))[1]
     write({**pair()[0].entry, "match": {"mac": mac}})
     with Serve() as serve:
         sh(f"mkdir -p etc/promenade etc/kubernetes; touch etc/kubernetes/kubelet.conf; cp lab/policy/ca/serve.pem etc/promenade/ca.pem\n"
            f"cp lab/serve/https/roles/mac/{mac.replace(':', '-')}.yaml etc/promenade/role.yaml\n"
            f"echo BOOTIF=01-{mac.replace(':', '-')} >cmdline")
-        threading.Thread(target=http.server.HTTPServer(("127.0.0.1", 10248), Health).serve_forever, daemon=True).start()
-        agent = subprocess.Popen(["unshare", "--mount", "sh", "-ec", "mount --bind etc /etc; mount --bind cmdline /proc/cmdline\n"
+        web.Server(Health, port=10248)
+        agent = subprocess.Popen([*namespace.new("mount"), "sh", "-ec", "mount --bind etc /etc; mount --bind cmdline /proc/cmdline\n"
                                   f"exec {AGENT} network - https://10.9.0.1:8443/"])
         serve.says("cp .* prepared; waiting for kubelet, 1\\d s so far.*journalctl -u kubelet")
         Health.status = 200
@@ -289,7 +268,7 @@ def case_sealing_does_not_hold_the_page_up():
         fcntl.flock(lock, fcntl.LOCK_EX)
         with (LAB / "serve/machines.jsonl").open("a") as log:
             log.writelines(json.dumps({"time": time.time(), "from": machine.address, "method": "GET", "uri": f"/sealed/{machine.name}.pem",
-                                       "status": 404, "agent": f"promenade key/{new_key()}"}) + "\n" for machine in (one, two))
+                                       "status": 404, "agent": f"promenade key/{x509.new_public_point()}"}) + "\n" for machine in (one, two))
         until(lambda: re.search(rf"-> FLOCK.* {serve.process.pid} ", pathlib.Path("/proc/locks").read_text()))
         (LAB / "serve/page/fresh").mkdir()
         time.sleep(1.1)
@@ -365,11 +344,7 @@ def case_beside_an_nginx_that_is_there():
     first, worker = Machine("cp", 11), Machine("w1", 21)
     write(first, worker)
     has(promenade("serve", "--write", DOCUMENT), "promenade serve --watch", "the page is https://10.9.0.1:8443/rack/")
-    (WORK / "own.conf").write_text(f"daemon off; pid {WORK}/pid; events {{}} http {{ access_log off; "
-                                   + "".join(f"{kind}_temp_path {WORK}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-                                   + f"include {LAB}/serve/nginx-site.conf; }}")
-    subprocess.Popen(["nginx", "-e", "stderr", "-c", WORK / "own.conf"])
-    until((WORK / "pid").exists)
+    own = nginx.start(WORK / "own", f"include {LAB}/serve/nginx-site.conf;")
     with Browser() as browser:
         with Serve("--watch", first="watching") as serve:
             assert first.awaits_role()["cluster"]["advertiseAddress"] == "10.9.0.11"
@@ -383,7 +358,7 @@ def case_beside_an_nginx_that_is_there():
             for words in ("nginx has the old file", "it still has"):
                 worker.tells("root", words, "FAIL")
                 browser.shows(words, "#needs")
-            sh("kill -USR1 $(cat pid)")
+            own.send_signal(signal.SIGUSR1)
             until(lambda: worker.role() and log.stat().st_size)
             worker.tells("root", "nginx has the new file", "FAIL")
             browser.shows("nginx has the new file", "#needs")

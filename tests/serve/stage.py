@@ -10,10 +10,11 @@ import re
 import shutil
 import ssl
 import subprocess
-import time
 import urllib.parse
 
 import yaml
+from testrig import commands, wait, x509
+from testrig.commands import run
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 HOST = "10.9.0.1"
@@ -27,9 +28,7 @@ NOBODY = {"user": 65534, "group": 65534, "extra_groups": []}
 
 
 def sh(script, **more):
-    done = subprocess.run(["sh", "-ec", script], capture_output=True, text=True, check=False, **more)
-    assert done.returncode == 0, f"{script}: {done.stdout}{done.stderr}"
-    return done.stdout
+    return run("sh", "-ec", script, **more)
 
 
 def install(folder, agent):
@@ -56,7 +55,7 @@ def enter(programs):
         cp /etc/passwd /etc/group /run; mount --bind /run/passwd /etc/passwd; mount --bind /run/group /etc/group
         echo _promenade:x:64990:64990::/:/bin/false >>/run/passwd; echo _promenade:x:64990: >>/run/group
         echo 0 >/proc/sys/net/ipv6/conf/default/accept_dad || :
-        ip link set lo up; ip link add boot type veth peer name switch; ip link set switch up
+        ip link add boot type veth peer name switch; ip link set switch up
         ip address add {HOST}/24 dev boot; ip link set boot up; ip route add local 10.9.0.0/24 dev lo""")
     os.chdir(WORK)
 
@@ -66,12 +65,8 @@ def check_sanitizers():
         raise AssertionError(path.read_text())
 
 
-def until(condition, what=lambda: ""):
-    end = time.monotonic() + PATIENCE_S
-    while not (found := condition()):
-        assert time.monotonic() < end, f"waited in vain: {what()}"
-        time.sleep(0.05)
-    return found
+def until(condition, what="a condition"):
+    return wait.until(what, condition, PATIENCE_S, pause=0.05)
 
 
 def has(text, *patterns):
@@ -109,10 +104,7 @@ def save(text, path=DOCUMENT):
 
 
 def promenade(*words, status=0, **more):
-    done = subprocess.run([AGENT, *map(str, words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, check=False, timeout=PATIENCE_S, **more)
-    assert done.returncode == status, f"exit status {done.returncode}:\n{done.stdout}"
-    return done.stdout
+    return commands.output(AGENT, *words, status=status, timeout=PATIENCE_S, **more)
 
 
 class Serve:
@@ -167,12 +159,6 @@ class Serve:
         self.says("the document has changed")
 
 
-def new_key():
-    """A public key of P-256, as the agent sends it."""
-    return sh("openssl ecparam -name prime256v1 -genkey -noout | openssl ec -pubout -outform DER | tail -c 65 |"
-              "od -An -v -tx1 | tr -d ' \\n'")
-
-
 class Machine:
     """Has the address 10.9.0.NUMBER, and is matched by its key `by`."""
 
@@ -214,7 +200,7 @@ class Machine:
 
     def secret(self, suffix):
         """The sealed bytes, or None."""
-        self.key = self.key or new_key()
+        self.key = self.key or x509.new_public_point()
         status, sealed = self.request(f"/sealed/{self.name}{suffix}", headers={"User-Agent": f"promenade key/{self.key}"})
         assert status in (200, 404), status
         return sealed if status == 200 else None

@@ -8,7 +8,7 @@ import pathlib
 import shutil
 import sys
 
-from testrig import tally
+from testrig import commands, tally
 
 sys.dont_write_bytecode = True
 import stage  # noqa: E402
@@ -27,12 +27,12 @@ def furnish(machine):
     stage.install(root / "usr/local/bin", rig.AGENT)
     for name in ("nginx", "dnsmasq"):
         shutil.copy(f"/usr/sbin/{name}", root / "usr/sbin")
-        for word in rig.run("ldd", f"/usr/sbin/{name}").split():
+        for word in commands.output("ldd", f"/usr/sbin/{name}").split():
             if word.startswith("/") and not os.path.lexists(root / word[1:]):
                 shutil.copy(word, root / word[1:])
-    rig.run("chroot", root, "sh", "-c", (stage.TOP / "agent/package/postinst").read_text(), env={"PATH": "/usr/sbin:/usr/bin"})
+    commands.output("chroot", root, "sh", "-c", (stage.TOP / "agent/package/postinst").read_text(), env={"PATH": "/usr/sbin:/usr/bin"})
     machine.write("etc/cloud/cloud-init.disabled", "")
-    rig.run("systemctl", "--root", root, "mask", "systemd-networkd-wait-online")
+    commands.output("systemctl", "--root", root, "mask", "systemd-networkd-wait-online")
 
 
 def check(machine):
@@ -78,7 +78,7 @@ def main():
         furnish(machine)
         check(machine)
     finally:
-        if sys.exception() and machine.process:
+        if sys.exception() and machine.os:
             print(machine.call("journalctl", "-n", "30", "-u", UNIT))
         machine.remove()
     tally.finish([True])

@@ -7,49 +7,38 @@ a directory (a tmpfs) that stands for the partition, in a user namespace where n
 mounted; the sanitized binary with tests/fake/boot_seams.c turns that one mount into a bind mount.
 
 main() of a program that uses this runs itself again in the namespaces that it needs: enter()."""
+import contextlib
 import hashlib
 import http.server
-import io
 import os
 import re
 import shutil
 import signal
 import ssl
 import subprocess
-import sys
-import tarfile
 import tempfile
 import threading
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-TOP = os.path.dirname(os.path.dirname(HERE))
+from . import TOP, commands, dnsmasq, namespace, nginx, os_tree, wait, x509
+from .commands import run
+
 AGENTS = {"loop": os.path.join(TOP, "build/promenade"),
           "folder": os.path.join(TOP, "build/host/promenade-boot")}
 NEW_INIT = os.path.join(TOP, "build/musl/ns/pid1")
 SERVER, NETWORK, PORT = "192.0.2.1", "192.0.2", 8443
 MIB = 1 << 20
 
-# An installed Debian as far as the steps look at it.
 TREE = {
-    "etc/os-release": 'ID=debian\nVERSION_ID="13"\nPRETTY_NAME="Debian 13"\n',
-    "etc/fstab": "LABEL=root / ext4 defaults 0 1\nUUID=2 none swap sw 0 0\n",
-    "etc/hosts": "127.0.0.1 localhost\n127.0.1.1 debian\n",
-    "etc/hostname": "debian\n",
-    "etc/docker/daemon.json": '{\n  "log-driver": "json-file",\n  "storage-driver": "aufs"\n}\n',
-    "etc/systemd/zram-generator.conf": "[zram0]\nzram-size = ram / 2\n",
+    **os_tree.DEBIAN,
     # A variable that names itself, as in many an /etc/default/docker.
     "usr/lib/systemd/system/docker.service": "[Service]\nEnvironmentFile=-/etc/default/docker\n"
                                              "ExecStart=/usr/sbin/dockerd -H fd:// $DOCKER_OPTS\n",
     "etc/default/docker": 'DOCKER_OPTS="--dns 192.0.2.53 $DOCKER_OPTS"\n',
     "usr/lib/systemd/systemd-networkd": "#!/bin/true\n",
-    "usr/sbin/dockerd": "#!/bin/true\n",
-    "opt/cni/bin/operators-own": "kept\n",
-    "var/lib/dpkg/status": "Package: docker.io\nStatus: install ok installed\nVersion: 26.1.5\n\n",
     f"usr/lib/modules/{os.uname().release}/modules.dep": "kernel/fs/overlayfs/overlay.ko:\n",
+    **dict.fromkeys(["etc/systemd/system/multi-user.target.wants", "usr/local/sbin", "usr/local/bin"]),
 }
-DIRECTORIES = ["etc/systemd/network", "etc/systemd/system/multi-user.target.wants", "proc", "sys",
-               "dev", "run", "tmp", "root", "sbin", "usr/local/sbin", "usr/local/bin", "var/log"]
 
 ROLE = """apiVersion: promenade/v1
 kind: Role
@@ -74,27 +63,20 @@ cni:
 """
 
 NGINX = """
-user root root; daemon off; master_process off; worker_processes 1; pid {run}/pid; error_log {run}/error.log info;
-events {{ worker_connections 64; }}
-http {{
-	client_body_temp_path {run}/t1; proxy_temp_path {run}/t2; fastcgi_temp_path {run}/t3;
-	uwsgi_temp_path {run}/t4; scgi_temp_path {run}/t5;
-	access_log {run}/access.log; default_type application/octet-stream;
-	log_format body escape=none "$request_body";
-	server {{
-		listen {address}:{port} ssl;
-		ssl_certificate {run}/server.crt; ssl_certificate_key {run}/server.key;
-		root {files};
-		location /events {{ return 200; }}
-		location /api {{ return 403 "$request $http_authorization $http_x_system_serial_number"; }}
-		# The body of a request is read only where it is passed on.
-		location /kept-events {{
-			access_log {run}/events.log body; proxy_pass http://127.0.0.1:81;
-		}}
+log_format body escape=none "$request_body";
+server {{
+	listen {address}:{port} ssl;
+	ssl_certificate {run}/server.crt; ssl_certificate_key {run}/server.key;
+	root {files};
+	location /events {{ return 200; }}
+	location /api {{ return 403 "$request $http_authorization $http_x_system_serial_number"; }}
+	# The body of a request is read only where it is passed on.
+	location /kept-events {{
+		access_log {run}/events.log body; proxy_pass http://127.0.0.1:81;
 	}}
-	server {{ listen {address}:8480; root {files}; sendfile on; }}
-	server {{ listen 127.0.0.1:81; return 200; }}
 }}
+server {{ listen {address}:8480; root {files}; sendfile on; }}
+server {{ listen 127.0.0.1:81; return 200; }}
 """
 
 # $1 the initramfs, $2 the agent, $3 the machine's folder, $4 "loop" or "folder". One line on stdin
@@ -171,48 +153,14 @@ exec setpriv --bounding-set=-sys_time,-sys_module,-sys_rawio chroot . /init
 """
 
 
-def run(*words, **more):
-    """Output of a command that must succeed."""
-    done = subprocess.run(words, capture_output=True, text=True, timeout=60, check=False, **more)
-    if done.returncode:
-        raise RuntimeError(f"{' '.join(words)}: {done.stderr.strip()}")
-    return done.stdout
-
-
 def enter(kind):
     """Runs this program again in namespaces of its own, unless it is there."""
-    if os.environ.get("NS_RIG") == kind:
-        run("mount", "--make-rprivate", "/")
-        run("mount", "-t", "tmpfs", "none", "/run")
-        run("ip", "link", "set", "lo", "up")
-        return
-    user = ["--user", "--map-root-user"] if kind == "folder" else []
-    os.execvpe("unshare", ["unshare", *user, "--mount", "--net", "--pid", "--fork", "--mount-proc",
-                           "--kill-child=SIGKILL", sys.executable, *sys.argv],
-               {**os.environ, "NS_RIG": kind})
-
-
-def archive():
-    out = io.BytesIO()
-    with tarfile.open(fileobj=out, mode="w:gz", format=tarfile.PAX_FORMAT) as tar:
-        for name in ("bridge", "loopback"):
-            data = f"#!/bin/true {name}\n".encode() * 400
-            info = tarfile.TarInfo("./" + name)
-            info.size, info.mode = len(data), 0o755
-            tar.addfile(info, io.BytesIO(data))
-    return out.getvalue()
+    namespace.enter(*(["user"] if kind == "folder" else []), "mount", "net", "proc")
+    run("mount", "-t", "tmpfs", "none", "/run")
 
 
 def make_tree(path):
-    for name in DIRECTORIES:
-        os.makedirs(os.path.join(path, name), exist_ok=True)
-    for name, text in TREE.items():
-        full = os.path.join(path, name)
-        os.makedirs(os.path.dirname(full), exist_ok=True)
-        with open(full, "w", encoding="utf-8") as out:
-            out.write(text)
-        if text.startswith("#!"):
-            os.chmod(full, 0o755)
+    os_tree.write(path, TREE)
     os.symlink("usr/lib", os.path.join(path, "lib"))
     shutil.copy(NEW_INIT, os.path.join(path, "usr/lib/systemd/systemd"))
     os.symlink("/usr/lib/systemd/systemd", os.path.join(path, "sbin/init"))
@@ -221,25 +169,20 @@ def make_tree(path):
 
 
 def tree_of(path):
-    """path -> kind, mode, content; without journals and stamps, whose times differ, and what only the first
-    start of the OS ends."""
-    found = {}
-    for folder, names, files in os.walk(path):
-        for name in names + files:
-            full = os.path.join(folder, name)
-            key = os.path.relpath(full, path)
-            if key.startswith(("var/lib/promenade/journal", "var/lib/promenade/artifacts/",
-                               "etc/promenade/network", "lost+found")):
-                continue
-            info = os.lstat(full)
-            if os.path.islink(full):
-                found[key] = ("link", os.readlink(full))
-            elif os.path.isdir(full):
-                found[key] = ("dir", oct(info.st_mode))
-            else:
-                with open(full, "rb") as data:
-                    found[key] = ("file", oct(info.st_mode), hashlib.sha256(data.read()).hexdigest())
-    return found
+    """A snapshot without what only the first start of the OS ends."""
+    return os_tree.snapshot(path, (*os_tree.VOLATILE, "etc/promenade/network", "lost+found"))
+
+
+@contextlib.contextmanager
+def mounted(image, place):
+    # The kernel releases a machine's mounts some time after its last process has ended.
+    wait.within(20, lambda: "busy" not in commands.output("mount", "-o", "loop", image, place, status=None))
+    if not os.path.ismount(place):
+        run("mount", "-o", "loop", image, place)
+    try:
+        yield place
+    finally:
+        run("umount", place)
 
 
 def seen_of_processes():
@@ -255,11 +198,6 @@ def seen_of_processes():
     return text
 
 
-def difference(one, other):
-    return "; ".join(f"{k}: {one.get(k)} and {other.get(k)}"
-                     for k in sorted(set(one) | set(other)) if one.get(k) != other.get(k))
-
-
 class Servers:
     """dnsmasq and nginx at the other end of machines' links; files/ is what nginx serves."""
     plain = f"http://{SERVER}:8480"
@@ -269,7 +207,7 @@ class Servers:
         self.files = os.path.join(folder, "files")
         self.processes = {}
         os.makedirs(self.files)
-        for name, data in (("tool", b"#!/bin/true\n" * 3000), ("cni.tgz", archive())):
+        for name, data in (("tool", b"#!/bin/true\n" * 3000), ("cni.tgz", os_tree.plugins_archive())):
             with open(os.path.join(self.files, name), "wb") as out:
                 out.write(data)
         self.make_certificates()
@@ -278,18 +216,10 @@ class Servers:
         run("ip", "link", "set", "rig", "up")
 
     def make_certificates(self):
-        ca = os.path.join(self.folder, "ca")
-        os.mkdir(ca)
-        key, crt = os.path.join(self.folder, "server.key"), os.path.join(self.folder, "server.crt")
-        ca_key, ca_crt = os.path.join(self.folder, "ca.key"), os.path.join(ca, "ca.pem")
-        curve = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "7"]
-        run("openssl", "req", "-x509", *curve, "-subj", "/CN=rig CA", "-keyout", ca_key, "-out",
-            ca_crt, "-addext", "keyUsage=critical,keyCertSign")
-        run("openssl", "req", *curve, "-subj", "/CN=server", "-keyout", key, "-out", crt + ".req")
-        with open(crt + ".ext", "w", encoding="ascii") as out:
-            out.write(f"subjectAltName=IP:{SERVER}\nextendedKeyUsage=serverAuth\n")
-        run("openssl", "x509", "-req", "-in", crt + ".req", "-CA", ca_crt, "-CAkey", ca_key, "-days",
-            "7", "-CAcreateserial", "-out", crt, "-extfile", crt + ".ext")
+        week = (0, 7 * x509.DAY)
+        self.ca = x509.create(f"{self.folder}/ca", subject="/CN=rig CA", valid=week)
+        self.ca.issue("server", f"IP:{SERVER}", valid=week, extensions="extendedKeyUsage=serverAuth")
+        os_tree.write(self.folder, {"ca/ca.pem": self.ca.text()})
 
     @property
     def base(self):
@@ -308,34 +238,16 @@ class Servers:
             out.write(ROLE.format(**words))
 
     def start(self, *names):
-        for name in names or ("dnsmasq", "nginx"):
-            words = self.dnsmasq() if name == "dnsmasq" else self.nginx()
-            log = open(os.path.join(self.folder, name + ".log"), "ab")
-            with log:
-                self.processes[name] = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log,
-                                                        stderr=log)
+        if not names or "dnsmasq" in names:
+            self.processes["dnsmasq"] = commands.start(*self.dnsmasq(), log=f"{self.folder}/dnsmasq.log")
         if not names or "nginx" in names:
-            self.await_nginx()
+            self.processes["nginx"] = nginx.start(
+                self.folder, NGINX.format(run=self.folder, files=self.files, address=SERVER, port=PORT))
 
-    def await_nginx(self):
-        for _ in range(3000):
-            if re.search(rf":{PORT:04X} 0+:0000 0A", open("/proc/net/tcp", encoding="ascii").read()):
-                return
-            time.sleep(0.02)
-        raise RuntimeError("nginx does not listen: " + open(
-            os.path.join(self.folder, "nginx.log"), encoding="utf-8").read())
-
-    def dnsmasq(self):
-        return ["dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--port=0", "--interface=rig",
-                "--bind-interfaces", "--user=root", "--dhcp-authoritative", "--no-ping",
-                "--log-facility=-", f"--dhcp-leasefile={self.folder}/leases", "--pid-file=",
-                f"--dhcp-range={NETWORK}.50,{NETWORK}.200,255.255.255.0,infinite"]
-
-    def nginx(self):
-        config = os.path.join(self.folder, "nginx.conf")
-        with open(config, "w", encoding="ascii") as out:
-            out.write(NGINX.format(run=self.folder, files=self.files, address=SERVER, port=PORT))
-        return ["nginx", "-p", self.folder, "-c", config, "-e", self.folder + "/error.log"]
+    def dnsmasq(self, *options, dns=False):
+        return dnsmasq.command("--dhcp-authoritative", "--no-ping", *options,
+                               f"--dhcp-range={NETWORK}.50,{NETWORK}.200,255.255.255.0,infinite",
+                               link="rig", leases=f"{self.folder}/leases", dns=dns)
 
     def stop(self, *names):
         for name in names or list(self.processes):
@@ -361,7 +273,7 @@ class Boot:
         # A writer of our own: without one, a reader sees the end whenever nobody writes.
         self.writer = os.open(machine.path("console"), os.O_WRONLY)
         self.process = subprocess.Popen(
-            ["unshare", "--mount", "--pid", "--net", "--uts", "--ipc", "--fork", "--kill-child=SIGKILL",
+            [*namespace.new("mount", "pid", "net", "uts", "ipc"),
              "sh", "-c", SETUP, "sh", machine.path("root"), machine.agent, machine.folder,
              machine.kind, machine.loop or "", str(machine.sectors)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=env)
@@ -390,12 +302,10 @@ class Boot:
 
     def await_text(self, text, seconds=120, times=1):
         """Waits until the console has text so many times; False when the machine ended or the time did."""
-        end = time.monotonic() + seconds
-        while self.console.count(text) < times:
-            if self.ended() or time.monotonic() > end:
-                return self.console.count(text) >= times
-            time.sleep(0.01)
-        return True
+        def has_text():
+            self.read()
+            return self.console.count(text) >= times
+        return wait.within(seconds, has_text, self.process, pause=0.01)
 
     def children(self):
         """Host pids of PID 1 and its children: the worker, and what workers before it left."""
@@ -432,9 +342,7 @@ class Boot:
 
     def finish(self, seconds=180):
         """Waits for the end (the new init's, a reboot's) and takes the verdict."""
-        end = time.monotonic() + seconds
-        while not self.ended() and time.monotonic() < end:
-            time.sleep(0.02)
+        wait.within(seconds, self.ended, pause=0.02)
         if self.process.poll() is None:
             self.process.kill()
         else:
@@ -479,10 +387,7 @@ class Machine:
         shutil.copy(os.path.join(servers.files, "tool"), self.path("out/agent"))
         os.mkfifo(self.path("console"))
         make_tree(self.path("tree"))
-        for name, text in (extra or {}).items():
-            os.makedirs(os.path.dirname(os.path.join(self.path("tree"), name)), exist_ok=True)
-            with open(os.path.join(self.path("tree"), name), "w", encoding="ascii") as out:
-                out.write(text)
+        os_tree.write(self.path("tree"), extra or {})
         if kind == "loop":
             self.make_disk()
         else:
@@ -542,7 +447,7 @@ class Machine:
 
     def mounted(self):
         """A context in which the image's file system is at a path; read and write."""
-        return _Mounted(self.path("image"), self.path("root"))
+        return mounted(self.path("image"), self.path("root"))
 
     def tree(self):
         if self.kind == "folder":
@@ -609,14 +514,7 @@ class Machine:
         # number may be another machine's by then, so it is asked for once.
         subprocess.run(["losetup", "--detach", self.loop], stderr=subprocess.DEVNULL, check=False)
         file = f"/sys/block/{os.path.basename(self.loop)}/loop/backing_file"
-        for _ in range(3000):
-            try:
-                with open(file, encoding="utf-8") as text:
-                    if self.folder not in text.read():
-                        break
-            except FileNotFoundError:
-                break
-            time.sleep(0.02)
+        wait.within(60, lambda: self.folder not in commands.tail(file))
         self.loop = None
 
     def done(self):
@@ -627,23 +525,3 @@ class Machine:
         if self.kind == "folder":
             run("umount", self.path("disk"))
         shutil.rmtree(self.folder)
-
-
-class _Mounted:
-    def __init__(self, image, place):
-        self.image, self.place = image, place
-
-    def __enter__(self):
-        # The kernel releases a machine's mounts some time after its last process has ended.
-        deadline = time.monotonic() + 20
-        while True:
-            try:
-                run("mount", "-o", "loop", self.image, self.place)
-                return self.place
-            except RuntimeError as error:
-                if "busy" not in str(error) or time.monotonic() > deadline:
-                    raise
-                time.sleep(0.1)
-
-    def __exit__(self, *_):
-        run("umount", self.place)
