@@ -14,11 +14,10 @@ help: ## list these goals
 # commit gives the same bytes: no path and no time of the machine gets in.
 BUILD ?= build
 PYTHON ?= python3
-# A clone has as many digits of the commit as another; root may build a tree that is somebody's.
+# Root may build a tree that is somebody's.
 GIT := git -c safe.directory='$(CURDIR)'
 export SOURCE_DATE_EPOCH ?= $(or $(shell $(GIT) log -1 --format=%ct 2>/dev/null),1700000000)
-RELEASE := $(shell awk -F'[()]' '{ print $$2; exit }' agent/package/changelog)
-VERSION := $(RELEASE)$(addprefix +,$(shell $(GIT) describe --always --abbrev=12 --dirty --exclude '*' 2>/dev/null))
+VERSION := $(shell agent/package/version.sh)
 Q := $(if $(V),,@)
 WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wstrict-prototypes \
 	-Wmissing-prototypes -Wformat=2 -Wvla -Wundef -Wswitch-enum -Wwrite-strings \

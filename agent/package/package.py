@@ -68,6 +68,7 @@ class Parts:
         self.build = build
         changelog = text_of(HERE / "changelog")
         self.version = re.match(r"promenade \((.+?)\)", changelog)[1]
+        self.build_version = run(build.absolute() / "promenade", "--version").decode().split()[1]
         self.maintainer = re.search(r"^ -- (.*>)", changelog, re.M)[1]
         self.libraries = sorted(map(Path, text_of(build / "musl/sources").splitlines()))
         about = build / "kernel/about"
@@ -128,7 +129,7 @@ def completion(shell):
 def write_deb(parts, files, out):
     pins = re.findall(r"^([a-z]\S*) (\S+) ", text_of(TOP / "agent/deps/pins"), re.M)
     sources = sorted({*pins, ("linux", parts.kernel_version)})
-    control = fill(text_of(HERE / "control"), version=parts.version, maintainer=parts.maintainer,
+    control = fill(text_of(HERE / "control"), version=parts.build_version, maintainer=parts.maintainer,
                    size=sum(len(data) // 1024 + 1 for _, data in files.values()),
                    sources=", ".join(f"{name} (= {version})" for name, version in sources))
     sums = "".join(f"{hashlib.new('md5', data).hexdigest()}  {path}\n" for path, (_, data) in sorted(files.items()))

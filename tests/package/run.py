@@ -3,6 +3,7 @@
 """The package, a release and the unified kernel image, of what `make test` has built. Installs nothing and boots
 nothing: boots.py does. usage: run.py [NAME...]   Last line: N passed, N failed, N skipped."""
 import filecmp
+import itertools
 import os
 import pty
 import re
@@ -73,6 +74,26 @@ class Release(unittest.TestCase):
         (copy / "SHA256SUMS").unlink()
         (copy / "SHA256SUMS").write_text(sums.partition("\n")[2])
         run("sh", "-c", command, cwd=copy, status=1)
+
+    def test_each_commit_has_a_higher_version(self):
+        """Also within one second, and in a shallow clone. The first two are what the package and the agent of commit
+        fe7e4aa said."""
+        tree, versions = WORK / "history", ["0.1.0", "0.1.0+fe7e4aac0360"]
+        (tree / "agent/package").mkdir(parents=True)
+        script = shutil.copy(TOP / "agent/package/version.sh", tree / "agent/package")
+        run("git", "init", tree)
+        for release, second in (*[("0.1.0", 0)] * 4, ("0.1.0", 1), ("0.1.0", 86400), ("0.10.0", 86400)):
+            (tree / "agent/package/changelog").write_text(f"promenade ({release}) unstable; urgency=medium\n")
+            run("git", "add", ".", cwd=tree)
+            run("git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", "commit", "--allow-empty", "-m", "next",
+                cwd=tree, env={**os.environ, "GIT_COMMITTER_DATE": f"{1800000000 + second} +0100"})
+            versions.append(run(script).strip())
+        for earlier, later in itertools.pairwise(versions):
+            run("dpkg", "--compare-versions", earlier, "lt", later)
+        run("git", "branch", "early", "HEAD~1", cwd=tree)
+        run("git", "clone", "--depth=1", "--branch=early", f"file://{tree}", WORK / "shallow")
+        self.assertEqual(run(WORK / "shallow/agent/package/version.sh").strip(), versions[-2])
+        self.assertEqual(f"promenade {run('dpkg-deb', '--field', RELEASE / DEB, 'Version')}", run(TOP / "build/promenade", "--version"))
 
     def test_serve_runs_from_the_package_and_from_the_archive(self):
         run("tar", "-C", WORK, "-xf", RELEASE / f"promenade-{VERSION}-amd64.tar.gz")
