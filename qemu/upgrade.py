@@ -69,9 +69,10 @@ class Upgrade:
                 "cni": {"plugins": {**self.serve(self.site.artifact("cni-plugins.tgz")), "dir": "/opt/cni/bin"},
                         "config": {"name": "10-bridge.conflist", "content": json.dumps(BRIDGE)}}}
 
-    def switch_on(self, **hardware):
+    def switch_on(self, emulation="tcg", **hardware):
         self.vm = self.stack.enter_context(machine.Machine(machine.Spec(
-            str(self.folder), self.site.fresh_disk("upgrade", "kubelet=yes"), accel=self.site.accel, tftp=self.site.tftp_root,
+            str(self.folder), self.site.fresh_disk("upgrade", "kubelet=yes"), tftp=self.site.tftp_root,
+            accel=emulation if self.site.accel == "tcg" else self.site.accel,
             cpus=1 if self.site.accel == "tcg" else 2, may_reboot=True, **hardware)))
 
     def reboot(self):
@@ -181,7 +182,7 @@ class ControlPlane(Upgrade):
         served = pathlib.Path(self.site.provision_root, "credentials")
         served.mkdir()
         shutil.copyfile(self.folder / f"out/credentials/{NAME}.json", served / f"{NAME}.json")
-        self.switch_on(memory_mib=4096)
+        self.switch_on("paced", memory_mib=4096)
         self.vm.qmp("human-monitor-command", **{"command-line": f"hostfwd_add n0 tcp:127.0.0.1:{self.port}-:6443"})
 
     def points(self):
