@@ -6,6 +6,8 @@ FIRMWARE ?= bios
 BLANK := $(filter blank,$(DISK))
 SCENARIO ?= bios-first bios-second bios-second-server-off uefi-first
 LIMIT ?= 900
+# Prepares rows of tests/inputs, then runs a test without a route out.
+confined = $(PYTHON) tests/run.py --inputs $(1) && tests/rig/confine.sh $(PYTHON)
 
 demo: need-qemu initramfs guest ## netboot a VM until its OS runs as a prepared node, shown live (3 minutes): FIRMWARE=uefi DISK=blank
 	$(Q)$(PYTHON) qemu/$(if $(BLANK),install,scenario).py --limit $(LIMIT) $(FIRMWARE)$(BLANK:%=-%)-first
@@ -14,11 +16,12 @@ guest: need-qemu ## build the disk of the demo's VM, in the cache
 	$(Q)dir=$$(qemu/guest/build.sh $(if $(BLANK),cloud=trixie image=yes)) && echo "guest: $$dir/disk.raw"
 test-qemu: need-qemu initramfs guest ## netboot VMs by BIOS and UEFI, a second time, and without a server (10 minutes)
 	@agent/deps/need.sh volumes
-	$(Q)$(PYTHON) qemu/scenario.py --quiet --limit $(LIMIT) $(SCENARIO)
+	$(Q)$(PYTHON) tests/rig/fetch.py guests $(SCENARIO)
+	$(Q)$(call confined,artifacts) qemu/scenario.py --quiet --limit $(LIMIT) $(SCENARIO)
 test-join: need-qemu need-cluster initramfs ## netboot a VM that joins a control plane on this host and runs a pod
-	$(Q)$(PYTHON) qemu/join.py --quiet
+	$(Q)$(call confined,images artifacts guest-kubelet) qemu/join.py --quiet
 test-cloud: need-qemu need-cluster agent initramfs ## boot cloud images that become nodes by user-data: CLOUD="server disk join"
-	$(Q)$(PYTHON) qemu/cloud.py --quiet $(CLOUD)
+	$(Q)$(call confined,images artifacts cloud-13 cloud-12) qemu/cloud.py --quiet $(CLOUD)
 demo-cluster: need-qemu need-cluster initramfs ## netboot two VMs with blank disks that become a cluster, shown live (40 minutes)
 	$(Q)$(PYTHON) qemu/cluster.py
 need-qemu:

@@ -78,6 +78,7 @@ def options_of():
     parser.add_argument("names", nargs="*", metavar="SUITE")
     for tier, table in TIERS.items():
         parser.add_argument(f"--{tier}", dest="tiers", action="append_const", const=tier, help=f"tests/{table}")
+    parser.add_argument("--inputs", nargs="+", metavar="INPUT", help="only prepare these rows of tests/inputs")
     parser.add_argument("--resume", action="store_true", help="leave out the suites that passed in the last run")
     parser.add_argument("--cores", type=float, help="cores to keep busy (all)")
     parser.add_argument("--tables", type=pathlib.Path, default=schedule.TOP / "tests", help="folder of the tables")
@@ -95,7 +96,7 @@ def main():
                             capture_output=True, text=True, check=False).stdout.strip() or "unknown"
     # A name may be in two tiers, so a record holds the command that passed.
     results, failures, suites = [], [], []
-    for job in choose(options):
+    for job in [] if options.inputs else choose(options):
         job.log, record = options.logs / f"{job.name}.log", options.logs / f"{job.name}.passed"
         earlier = record.read_text().split() if options.resume and record.exists() else []
         if earlier[4:] == job.command:
@@ -104,7 +105,8 @@ def main():
         else:
             record.unlink(missing_ok=True)
             suites.append(job)
-    inputs = schedule.with_inputs(suites, schedule.read_table(options.tables / "inputs"))
+    wanted = options.inputs or [name for job in suites for name in job.inputs]
+    inputs = schedule.with_inputs(wanted, schedule.read_table(options.tables / "inputs"))
     for job in inputs:
         job.log = options.logs / f"input-{job.name}.log"
     jobs = schedule.Scheduler(inputs, suites, options.cores).run()
@@ -129,6 +131,8 @@ def main():
                 job.log.with_suffix(".passed").write_text(" ".join(map(str, [commit, *counts, *job.command])) + "\n")
     finally:
         jobs.close()
+    if options.inputs:
+        return int(any(job.problem or job.status for job in inputs))
     total = [sum(counts[i] for counts in results) for i in range(3)]
     print(*failures, f"{total[0]} passed, {total[1]} failed, {total[2]} skipped", sep="\n")
     return 1 if total[1] or not sum(total) else 0

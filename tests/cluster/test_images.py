@@ -115,7 +115,7 @@ class Engine(unittest.TestCase):
     def with_containerd(self, *command, config=None, node=None):
         """Output of a command beside a fresh containerd."""
         log = self.work / f"containerd-{time.monotonic_ns()}.log"
-        done = subprocess.run([*namespace.new("mount"), "sh", "-c", WITH_CONTAINERD, "sh",
+        done = subprocess.run([*namespace.new("mount", "net"), "sh", "-c", "ip link set lo up\n" + WITH_CONTAINERD, "sh",
                                self.containerd, config or self.work / "config.toml", log, *command],
                               capture_output=True, text=True, timeout=300,
                               env={**os.environ, "NODE": str(node or ""), "LISTED": str(self.work / "listed")})

@@ -197,25 +197,24 @@ def shim(lab, loaders):
     assert {address for address, uri in lab.requests() if uri.startswith("/roles/")} == {FIXED}, lab.requests()
 
 
-def clean_tree(suite, _):
+def clean_tree(suite):
     return subprocess.check_output([TOP / "tests/package/tree.sh", suite], text=True).strip()
 
 
-def signed_loaders(suite, scratch):
-    run(artifacts.APT, "download", suite, "shim-signed", "grub-efi-amd64-signed", scratch)
-    for deb in Path(scratch).glob("*.deb"):
-        run("dpkg-deb", "-x", deb, scratch)
+def signed_loaders(scratch):
+    run("cp", "-a", *(f"{artifacts.package_tree(name)}/." for name in SIGNED_LOADERS), scratch)
     return scratch
 
 
-# Name -> the test, and what fetches its parts while there is a network.
+SIGNED_LOADERS = ("shim-signed", "grub-efi-amd64-signed")
+# Name -> the test, and what returns the path of its parts.
 CASES = {
-    "promise": (promise, lambda scratch: clean_tree("trixie", scratch)),
-    "promise12": (promise, lambda scratch: clean_tree("bookworm", scratch)),
+    "promise": (promise, lambda _: clean_tree("trixie")),
+    "promise12": (promise, lambda _: clean_tree("bookworm")),
     "http": (http, str),
     "http-signed": (http_signed, str),
     "usb": (usb, lambda _: artifacts.package_tree("systemd-boot-efi") + "/usr/lib/systemd/boot/efi/linuxx64.efi.stub"),
-    "shim": (shim, lambda scratch: signed_loaders("trixie", scratch)),
+    "shim": (shim, signed_loaders),
 }
 
 

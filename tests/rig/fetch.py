@@ -41,9 +41,9 @@ def artifacts():
     return True
 
 
-def guests():
-    """The disks of all scenarios."""
-    variants = {scenario.variant for scenario in load("qemu", "scenario").SCENARIOS}
+def guests(*names):
+    """The disks of these scenarios, or of all."""
+    variants = {scenario.variant for scenario in load("qemu", "scenario").SCENARIOS if not names or scenario.name in names}
     return all(load("qemu", "rig").guest_disk(*variant) for variant in sorted(variants))
 
 
@@ -61,7 +61,7 @@ def images(*more):
 
 
 def network_root():
-    """Only root can use these two; the suites say so to other users."""
+    """Only root can use this and the next three; the suites say so to other users."""
     return os.geteuid() != 0 or load("tests/net", "pin").prepare_root()
 
 
@@ -69,7 +69,24 @@ def cloud_root(*suite):
     return os.geteuid() != 0 or subprocess.run([TOP / "tests/cloud/tree.sh", *suite], check=True)
 
 
-FETCHERS = {one.__name__: one for one in (packages, loaders, artifacts, guests, kube, images, network_root, cloud_root)}
+def initrds():
+    return os.geteuid() != 0 or load("tests/qemu", "behind").initrds()
+
+
+def clean_roots():
+    """The systems on which the package is installed, and their signed boot loaders."""
+    boots = load("tests/package", "boots")
+    return os.geteuid() != 0 or all([*map(boots.clean_tree, ("trixie", "bookworm")),
+                                     *map(boots.artifacts.package_tree, boots.SIGNED_LOADERS)])
+
+
+def netdevsim():
+    module = load("qemu", "artifacts")
+    return subprocess.run([TOP / "qemu/nic/netdevsim.sh", module.kernel_release(module.kernel_folder())], check=True)
+
+
+FETCHERS = {one.__name__: one for one in (packages, loaders, artifacts, guests, kube, images, network_root, cloud_root,
+                                          initrds, clean_roots, netdevsim)}
 
 if __name__ == "__main__":
     if len(sys.argv) < 2 or sys.argv[1] not in FETCHERS:

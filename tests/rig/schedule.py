@@ -39,14 +39,13 @@ def read_table(path):
             for row in rows if row]
 
 
-def with_inputs(suites, inputs):
-    """The inputs that the suites need, directly or through other inputs."""
-    known, wanted, waiting = {job.name: job for job in inputs}, {}, list(suites)
+def with_inputs(names, inputs):
+    """The inputs with these names, and those that they need."""
+    known, wanted, waiting = {job.name: job for job in inputs}, {}, list(names)
     while waiting:
-        for name in waiting.pop().inputs:
-            if name not in wanted:
-                wanted[name] = known[name]
-                waiting.append(known[name])
+        if (name := waiting.pop(0)) not in wanted:
+            wanted[name] = known[name]
+            waiting += known[name].inputs
     return list(wanted.values())
 
 

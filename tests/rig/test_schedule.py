@@ -87,10 +87,11 @@ class Runner(unittest.TestCase):
             process.terminate()
         self.assertFalse(os.path.exists("/proc/" + (self.folder / "pid").read_text().strip()))
 
-    def test_the_projects_tables_name_inputs_that_exist(self):
+    def test_the_projects_tables_name_inputs_that_exist_and_confine_every_suite(self):
         inputs = schedule.read_table(schedule.TOP / "tests/inputs")
         suites = [job for path in schedule.TOP.glob("tests/suites*") for job in schedule.read_table(path)]
-        self.assertCountEqual(schedule.with_inputs(suites, inputs), inputs)
+        self.assertCountEqual(schedule.with_inputs([name for job in suites for name in job.inputs], inputs), inputs)
+        self.assertEqual([job.name for job in suites if schedule.MIRROR in job.needs], [])
 
 
 if __name__ == "__main__":
