@@ -85,7 +85,8 @@ format: ## format all C with clang-format
 	clang-format -i $$(git ls-files 'agent/*.[ch]' 'tests/*.[ch]' | grep -v ^agent/deps/)
 role-keys: ## write C tables, schemas and lists of keys in the manuals from agent/role/keys.py
 	@$(PYTHON) agent/role/generate.py
-.PHONY: lint format role-keys
+readme: role-keys ## the earlier name of role-keys
+.PHONY: lint format role-keys readme
 
 # The release's PID 1 with a scripted worker, for tests/ns.
 NS_PID1 := $(BUILD)/musl/ns/pid1

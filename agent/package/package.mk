@@ -5,8 +5,12 @@ PACKAGE = PYTHONDONTWRITEBYTECODE=1 $(PYTHON) agent/package/package.py --build $
 deb: initramfs $(BUILD)/musl/sources ## make the Debian package, build/promenade_VERSION_amd64.deb, with its kernel's source beside it
 	$(Q)$(PACKAGE) deb
 release: initramfs $(BUILD)/musl/sources ## make build/release: package, archive, sources, SHA256SUMS and its signature: KEY=file
-	@agent/deps/need.sh release
+	@agent/deps/need.sh release test cluster
 	$(Q)$(PACKAGE) release $(call option,--key,KEY)
+	+@$(JOBS_MAKE) host
+	$(Q)tests/cluster/kube/build.sh patch >/dev/null
+	$(Q)$(if $(filter 0,$(shell id -u)),,sudo --preserve-env=HOME,XDG_CACHE_HOME,KUBE_BIN) \
+		$(PYTHON) -B tests/compat/run.py --record $(firstword $(subst +, ,$(VERSION)))
 $(BUILD)/musl/sources: $(DEPS_STAMP_musl) always
 	+@$(DEPS_DRY) $(MAKE) --no-print-directory -f $(DEPS_DIR)/build.mk sources VARIANT=musl \
 		DEPS_DIR=$(DEPS_DIR) CACHE=$(DEPS_CACHE) CC='$(DEPS_CC_musl)' OUT=$(@D)

@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: MIT
+"""The names that users have written into files and scripts. Other suites test what each one does."""
+import json
+import re
+
+import answers
+from stage import WORK
+from testrig import TOP
+
+
+def schema_names(schema, path, definitions, seen=()):
+    """The path of each key, and each allowed value of an enumeration."""
+    if not isinstance(schema, dict):
+        return
+    if (reference := schema.get("$ref")) and reference not in seen:
+        yield from schema_names(definitions[reference.rpartition("/")[2]], path, definitions, (*seen, reference))
+    yield from (f"{path}={value}" for value in schema.get("enum", ()))
+    for key, below in schema.get("properties", {}).items():
+        yield f"{path}.{key}"
+        yield from schema_names(below, f"{path}.{key}", definitions, seen)
+    for below in (schema.get("items"), schema.get("additionalProperties"),
+                  *(one for kind in ("anyOf", "oneOf", "allOf") for one in schema.get(kind, ()))):
+        yield from schema_names(below, path, definitions, seen)
+
+
+def manual_words(tree, section, pattern, code):
+    """The bold words of that form in a section of promenade(8), and that the code also has in a string."""
+    manual = (tree / "agent/man/promenade.8").read_text().replace("\\-", "-")
+    text = manual.partition(f".SH {section}\n")[2].partition("\n.SH ")[0]
+    return {word for word in re.findall(rf'^\.BI? +"?({pattern})', text, re.M) if re.search(rf'"{re.escape(word)}[=" ]', code)}
+
+
+def names(tree):
+    code = "".join(path.read_text() for path in tree.glob("agent/**/*.c") if "deps" not in path.parts)
+    makefiles = "".join(path.read_text() for pattern in ("Makefile", "*/*.mk", "agent/*/*.mk") for path in tree.glob(pattern))
+    found = {"commands": answers.synopsis(),
+             "make goals": re.findall(r"^([a-z-]+):.*## ", makefiles.replace("\\\n", ""), re.M),
+             "kernel parameters": manual_words(tree, "KERNEL COMMAND LINE", r"promenade\.\w+|[\w.]+(?==)", code),
+             "policy words": manual_words(tree, "POLICY", r"[a-z]+-[a-z-]+", code),
+             "error codes": re.findall(r"^\t(E_(?!FIRST|LAST)\w+)", (tree / "agent/base/err.h").read_text(), re.M)}
+    for kind in ("role", "cluster", "check"):
+        schema = json.loads((tree / f"agent/{kind}.schema.json").read_text())
+        found[f"{kind} schema"] = list(schema_names(schema, "", schema.get("$defs", schema.get("definitions"))))
+    assert all(found.values()), found
+    return {kind: sorted(set(words)) for kind, words in found.items()}
+
+
+def record(tree):
+    """The keys of the schemas are thousands, so they go into the archive."""
+    found = names(tree)
+    (WORK / "keys.json").write_text(json.dumps({kind: found.pop(kind) for kind in list(found) if "schema" in kind}))
+    return found
+
+
+def check(expected):
+    found = names(TOP)
+    for kind, words in {**expected, **json.loads((WORK / "keys.json").read_text())}.items():
+        answers.require_all(f"the {kind}", words, found[kind])

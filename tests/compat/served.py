@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: MIT
+"""The site directory of a `promenade serve` that has handed out credentials and received events."""
+import json
+import re
+
+import answers
+import stage
+from stage import LAB, WORK, Machine, Serve, until
+from testrig import os_tree
+
+PAGE = LAB / "serve/page/rack"
+
+
+def machines():
+    return Machine("cp", 11), Machine("w1", 21, by="serial", serial="CZ 21"), Machine("w2", 22, by="uuid")
+
+
+def urls():
+    """[port, path] of the files that firmware, iPXE and the agent fetch."""
+    return sorted([port, "/" + str(path.relative_to(LAB / "serve" / folder)).replace(" ", "%20")]
+                  for folder, port in (("www", 8480), ("https", 8443)) for path in (LAB / "serve" / folder).rglob("*")
+                  if path.is_file() and "sealed" not in path.parts and not path.name.startswith("."))
+
+
+def view():
+    return json.loads(until(lambda: (PAGE / "metrics").exists() and (PAGE / "rack.json").read_text()))
+
+
+def history():
+    """What only the log of requests tells of each machine."""
+    return {one["name"]: [one.get("serial"), [stage[0] for stage in one.get("timeline", ())]] for one in view()["machines"]}
+
+
+def page(serve, text):
+    """The JSON members and the metrics while one machine is held and a stranger asks."""
+    machines()[-1].tells("root", text, "FAIL")
+    serve.settle()
+    until(lambda: text in str(view()) and view()["strangers"], "the page shows the event")
+    return {"rack.json": sorted(answers.members(view())),
+            "metrics": sorted({re.sub(r'="[^"]*"| \S+$', "", line) for line in (PAGE / "metrics").read_text().splitlines()
+                               if not line.startswith("#")})}
+
+
+def identity():
+    """What machines of the cluster trust, and would lose if it changed."""
+    return os_tree.snapshot(LAB / "pki"), (LAB / "policy/ca/serve.pem").read_text(), (LAB / "serve/tls/ca.pem").read_text()
+
+
+def record(_tree):
+    if "serve" not in answers.synopsis():
+        return None
+    first, *workers = machines()
+    stage.write(first, *workers)
+    with Serve() as serve:
+        roles = {machine.name: machine.awaits_role()["cluster"] for machine in (first, *workers)}
+        first.is_released(serve)
+        assert first.secret(".json") and until(lambda: workers[0].secret(".pem"))
+        found = {"page": page(serve, "no disk"), "history": history(), "key": first.key, "roles": roles, "urls": urls()}
+    for path in WORK.glob("said*"):
+        path.unlink()
+    return found
+
+
+def check(expected):
+    first, *workers = machines()
+    before = identity()
+    for name in ("rack.json", "metrics"):
+        (PAGE / name).unlink()
+    with Serve() as serve:
+        until(lambda: history() == expected["history"], lambda: f"{expected['history']}, from the log, in {history()}")
+        for name, found in page(serve, "still no disk").items():
+            answers.require_all(name, expected["page"][name], found)
+        first.key = expected["key"]
+        assert until(lambda: first.secret(".json")), "the control plane's key is no longer released"
+        # The first machine of the file would become the control plane, had the site not recorded which one that is.
+        serve.takes(*workers, {**first.entry, "role": "control-plane"})
+        serve.settle()
+        for machine in (first, *workers):
+            old, new = expected["roles"][machine.name], machine.awaits_role()["cluster"]
+            for key in ("action", "role", "endpoint", "caCertHashes", "credential"):
+                assert old.get(key) == new.get(key), f"{machine.name}: cluster.{key} was {old.get(key)}, and is {new.get(key)}"
+        for port, path in expected["urls"]:
+            assert first.request(path, port=port)[0] == 200, f"{path} is no longer served"
+    assert identity() == before, "the site's CAs have changed"
