@@ -34,7 +34,7 @@ def names(tree):
     code = "".join(path.read_text() for path in tree.glob("agent/**/*.c") if "deps" not in path.parts)
     makefiles = "".join(path.read_text() for pattern in ("Makefile", "*/*.mk", "agent/*/*.mk") for path in tree.glob(pattern))
     found = {"commands": answers.synopsis(),
-             "make goals": re.findall(r"^([a-z-]+):.*## ", makefiles.replace("\\\n", ""), re.M),
+             "Makefile goals": re.findall(r"^([a-z-]+):.*## ", makefiles.replace("\\\n", ""), re.M),
              "kernel parameters": manual_words(tree, "KERNEL COMMAND LINE", r"promenade\.\w+|[\w.]+(?==)", code),
              "policy words": manual_words(tree, "POLICY", r"[a-z]+-[a-z-]+", code),
              "error codes": re.findall(r"^\t(E_(?!FIRST|LAST)\w+)", (tree / "agent/base/err.h").read_text(), re.M)}

@@ -74,7 +74,7 @@ def shell_scripts():
     for path in tracked:
         if path.endswith(".sh") or path == ".ci/run":
             scripts.append(path)
-        elif "." not in os.path.basename(path) and os.access(path, os.X_OK):
+        elif "." not in os.path.basename(path) and os.path.isfile(path) and os.access(path, os.X_OK):
             with open(path, "rb") as first:
                 if first.readline().startswith((b"#!/bin/sh", b"#!/usr/bin/env bash")):
                     scripts.append(path)
