@@ -26,14 +26,15 @@ import newc  # noqa: E402
 IPXE = os.path.join(REPOSITORY, "ipxe")
 # What the machine is told by iPXE beside the role's URL. The installed OS reads it as well: it
 # stays quiet, and TCG need not pay for the mitigations of a CPU that is not there.
+# With address space randomization, QEMU 7 translates the C library again for each process: norandmaps.
 # On a busy host an emulated timer is late, and the kernel panics for want of ten ticks ("IO-APIC +
 # timer doesn't work!"): no_timer_check, as it has by itself under KVM.
 # Devices of an emulated, busy machine may take longer than the 90 s that systemd gives them.
-ARGUMENTS = ("console=ttyS0 quiet no_timer_check mitigations=off systemd.show_status=0 "
+ARGUMENTS = ("console=ttyS0 quiet no_timer_check mitigations=off norandmaps systemd.show_status=0 "
              "systemd.default_device_timeout_sec=600")
 
 # What the rig's boots tell the installed OS.
-OS_CMDLINE = """os-cmdline rig.stay systemd.show_status systemd.default_device_timeout_sec
+OS_CMDLINE = """os-cmdline rig.stay norandmaps systemd.show_status systemd.default_device_timeout_sec
 os-cmdline systemd.journald.forward_to_console systemd.journald.max_level_console
 """
 POLICY = f"""role-server {machine.HOST_ADDRESS}

@@ -31,7 +31,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ANSWERS = os.path.join(rig.REPOSITORY, "build", "musl", "nic", "answers")
 AGENT = os.path.join(rig.REPOSITORY, "build", "promenade")
 # Answers alone on the console; a panic's own words come at any level.
-ARGUMENTS = "console=ttyS0 loglevel=1 no_timer_check mitigations=off panic=3 printk.devkmsg=on"
+ARGUMENTS = "console=ttyS0 loglevel=1 no_timer_check mitigations=off norandmaps panic=3 printk.devkmsg=on"
 NATIVE_AER = "pcie_ports=native pcie_port_pm=off"
 
 # A root port that nothing is plugged into later (else the function below reads as ones), and an e1000e.

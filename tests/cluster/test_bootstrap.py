@@ -391,7 +391,6 @@ class Bootstrap(BootstrapCase):
         for part in PARTS:
             (node.root / "etc/kubernetes/pki" / part).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(self.folder / "pki" / part, node.root / "etc/kubernetes/pki" / part)
-        (node.root / "usr/local/bin").mkdir(parents=True)
         for name in ("etcd", "kube-apiserver"):
             shutil.copy(self.bin / name, node.root / "usr/local/bin")
         (node.folder / "run").mkdir()

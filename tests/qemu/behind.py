@@ -25,7 +25,7 @@ import tpm  # noqa: E402
 CACHE = os.path.expanduser("~/.cache/promenade/guest")
 LIMIT = 600  # seconds that a machine may take
 LUKS = "0d9f0a44-0000-4000-8000-00000000015c"
-QUIET = "quiet no_timer_check mitigations=off panic=-1 systemd.default_device_timeout_sec=600"
+QUIET = "quiet no_timer_check mitigations=off norandmaps panic=-1 systemd.default_device_timeout_sec=600"
 # The commands of FORMAT, which put the OS of /dev/vdb onto /dev/vda2, and what the kernel's root= says.
 CRYPT = (f"""printf {LUKS} >/key && cryptsetup luksFormat -q --uuid {LUKS} --key-file /key --pbkdf pbkdf2 \\
     --pbkdf-force-iterations 1000 /dev/vda2 && cryptsetup open --key-file /key /dev/vda2 cryptroot &&

@@ -204,7 +204,7 @@ def boot(case, switch, images, chosen):
     spec = machine.Spec(
         run_dir=os.path.join(TOP, "build", "qemu", "links", case.name), firmware="none", kernel=images.kernel,
         initrd=f"{switch.folder}/initramfs", memory_mib=384, cpus=1, accel=chosen, mac=mac, taps=switch.plug(case),
-        cmdline=f"console=ttyS0 quiet no_timer_check mitigations=off {words} "
+        cmdline=f"console=ttyS0 quiet no_timer_check mitigations=off norandmaps {words} "
         f"promenade.role=https://10.77.{case.number // 100}.1/{case.name}.yaml")
     os.makedirs(spec.run_dir, exist_ok=True)
     spec.disk = os.path.join(spec.run_dir, "disk.qcow2")

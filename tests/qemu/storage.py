@@ -482,7 +482,7 @@ def run(name, kind, cases, action):
     spec = machine.Spec(
         run_dir=folder, firmware="none", kernel=kernel, initrd=f"{folder}/initramfs", memory_mib=512, cpus=1,
         accel=accel.choose(kernel, os.path.join(TOP, "build", "qemu")), extra=extra,
-        cmdline="console=ttyS0 quiet no_timer_check mitigations=off")
+        cmdline="console=ttyS0 quiet no_timer_check mitigations=off norandmaps")
     with machine.Machine(spec) as vm:
         vm.run(LIMIT, until="^the end")
     with open(f"{folder}/console.log", encoding="utf-8", errors="replace") as file:
