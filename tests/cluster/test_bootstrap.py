@@ -199,7 +199,7 @@ class BootstrapCase(unittest.TestCase):
         # may have another address than the initramfs.
         cls.network = namespace.Host()
         with cls.network.entered():
-            cls.provision = Provision(cls.folder)
+            cls.provision = Provision(cls.folder, days=3650)
         done = subprocess.run([cls.bin / "kube-apiserver", "--version"], capture_output=True, text=True,
                               check=True)
         cls.version = done.stdout.split()[-1].removeprefix("v")

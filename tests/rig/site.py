@@ -25,11 +25,11 @@ class Answers(web.Handler):
 
 
 class Provision:
-    """Its self-signed certificate is https.crt in the folder. `answers` maps a path to a function that returns
-    (status, body). `asked` lists the paths of all requests, and `posted` their bodies."""
+    """Its self-signed certificate, valid for `days` from now, is https.crt in the folder. `answers` maps a path to a
+    function that returns (status, body). `asked` lists the paths of all requests, and `posted` their bodies."""
 
-    def __init__(self, folder, address="127.0.0.1"):
-        certificate = x509.create(folder / "https", names=f"IP:{address}", valid=(0, 3650 * x509.DAY))
+    def __init__(self, folder, address="127.0.0.1", days=2):
+        certificate = x509.create(folder / "https", names=f"IP:{address}", valid=(0, days * x509.DAY))
         self.server = web.Server(Answers, address, pem=certificate.pem)
         self.answers, self.asked, self.posted = {}, [], []
         vars(self.server).update(answers=self.answers, asked=self.asked, posted=self.posted)
