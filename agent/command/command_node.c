@@ -120,6 +120,7 @@ int command_validate(const struct options *options)
 {
 	struct strlist gaps CLEANUP(strlist_done) = STRLIST_INIT;
 	struct node node CLEANUP(node_done) = NODE_INIT;
+	struct role_mistakes mistakes = {.count = 0};
 	struct err err = ERR_INIT;
 
 	if (str_has_suffix(options->role, ".pem"))
@@ -128,9 +129,10 @@ int command_validate(const struct options *options)
 		return command_validate_cluster(options);
 	if (env_init(&node.env, &err) < 0 || node_read_role(&node, options, &err) < 0 ||
 		params_check_role(&node.role, &err) < 0 ||
-		review_role_ranges(&node.role, &err) < 0 ||
-		review_role(&node.role, &node.role_text, &gaps, &err) < 0)
+		review_role(&node.role, &node.role_text, &gaps, &mistakes, &err) < 0) {
+		command_print_mistakes(options->role, &mistakes, &err);
 		return command_fail(&err);
+	}
 	(void)printf("%s: role '%s' is good%s\n", options->role, node.role.name,
 		role_root_is_named(&node.role.os.root) || node.role.os.install.present
 			? ""

@@ -77,12 +77,16 @@ static int make_out(struct work *work, const char *path, struct err *err)
 }
 
 /* Where there are CAs there may be a cluster, whose roles must still be rendered. */
-static int review(const struct work *work, struct err *err)
+static int review(const struct work *work, const char *path, struct err *err)
 {
 	struct strlist warnings CLEANUP(strlist_done) = STRLIST_INIT;
+	struct role_mistakes mistakes = {.count = 0};
 
-	if (work->out_fd < 0 || !fs_exists(work->out_fd, "pki"))
-		TRY(review_cluster_ranges(&work->document, err));
+	if ((work->out_fd < 0 || !fs_exists(work->out_fd, "pki")) &&
+		review_cluster_ranges(&work->document, &mistakes, err) < 0) {
+		command_print_mistakes(path, &mistakes, err);
+		return err->code;
+	}
 	TRY(review_cluster(&work->document, NULL, &warnings, err));
 	for (size_t i = 0; i < warnings.count; i++)
 		(void)fprintf(stderr, "promenade: warning: %s\n", warnings.items[i]);
@@ -102,7 +106,7 @@ static int render_cluster(
 	if (options->key)
 		TRY(read_signing_key(work, options->key, err));
 	TRY(open_out(work, options->out, err));
-	TRY(review(work, err));
+	TRY(review(work, options->cluster, err));
 	input.out_fd = work->out_fd;
 	input.signing_key = work->signing_key;
 	TRY(render_make(&input, &work->files, err));

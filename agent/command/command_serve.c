@@ -67,19 +67,20 @@ static int read_document_as(
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	struct role_mistakes mistakes = {.count = 0};
 	struct stat status;
+	int rc;
 
 	if (stat(site->path, &status) == 0)
 		site->changed = status.st_ctim;
 	TRY(command_read_path(name, ROLE_BYTES_MAX, &text, err));
-	if (cluster_document_parse(buf_text(&text), text.len, &document, &mistakes, err) <
-		0) {
+	rc = cluster_document_parse(buf_text(&text), text.len, &document, &mistakes, err);
+	/* Where there are CAs there may be a cluster, which must still be served. */
+	if (rc == 0 && (is_dry || site->fd < 0 || !fs_exists(site->fd, "pki")))
+		rc = review_cluster_ranges(&document, &mistakes, err);
+	if (rc < 0) {
 		if (name != site->path)
 			command_print_mistakes(name, &mistakes, err);
 		return err->code;
 	}
-	/* Where there are CAs there may be a cluster, which must still be served. */
-	if (is_dry || site->fd < 0 || !fs_exists(site->fd, "pki"))
-		TRY(review_cluster_ranges(&document, err));
 	TRY(site_set_document(site, &document, is_dry, err));
 	return warn(site, is_dry, err);
 }

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "role/role_mistake.h"
+
 #define IN_CLUSTER_FILE "networking"
 #define IN_ROLE "cluster.networking"
 #define HOST_SIZE 256
@@ -29,6 +31,9 @@ struct review {
 	const char *section; /* the path of the map with the ranges */
 	struct range pods, services;
 	struct strlist *warnings;
+	/* Where a refusal is added with its line, and the map with the ranges; both may be NULL. */
+	struct role_mistakes *mistakes;
+	const struct tree_node *node;
 };
 
 /* Takes ADDRESS, ADDRESS/PREFIX and FIRST-LAST. */
@@ -74,20 +79,26 @@ static struct review review_of(const struct role_networking *networking,
 	const char *pods = networking->pod_cidr ? networking->pod_cidr : "";
 	const char *services = networking->service_cidr ? networking->service_cidr : "";
 
-	return (struct review){section, {"podCIDR", pods, span_of(pods), false},
-		{"serviceCIDR", services, span_of(services), false}, warnings};
+	return (struct review){.section = section,
+		.pods = {"podCIDR", pods, span_of(pods), false},
+		.services = {"serviceCIDR", services, span_of(services), false},
+		.warnings = warnings};
 }
 
 static int check_size(const struct review *review, const struct range *range,
 	unsigned int shortest, unsigned int longest, const char *result, struct err *err)
 {
 	const bool is_small = range->span.prefix > longest;
+	const struct tree_node *node = tree_child(review->node, range->key);
 
 	if (!range->span.bits || (!is_small && range->span.prefix >= shortest))
 		return 0;
-	return err_set(err, E_ROLE, "'%s.%s' %s is too %s: %s; use a /%u or a %s range",
+	(void)err_set(err, E_ROLE, "'%s.%s' %s is too %s: %s; use a /%u or a %s range",
 		review->section, range->key, range->text, is_small ? "small" : "large",
 		result, is_small ? longest : shortest, is_small ? "larger" : "smaller");
+	if (node)
+		role_mistake_add(review->mistakes, node->place, "%s", err->text);
+	return -E_ROLE;
 }
 
 /*
@@ -121,12 +132,19 @@ static int check_sizes(const struct review *review, const char *version, struct 
 		err);
 }
 
-int review_cluster_ranges(const struct cluster_document *document, struct err *err)
+int review_cluster_ranges(const struct cluster_document *document,
+	struct role_mistakes *mistakes, struct err *err)
 {
-	const struct review review =
+	struct review review =
 		review_of(&document->shared.networking, IN_CLUSTER_FILE, NULL);
 
-	return document->version ? check_sizes(&review, document->version, err) : 0;
+	review.mistakes = mistakes;
+	review.node = tree_child(document->tree.root, "networking");
+	if (!document->version || check_sizes(&review, document->version, err) == 0)
+		return 0;
+	return mistakes->count
+		       ? role_mistakes_report(mistakes, "cluster document", -E_ROLE, err)
+		       : -E_ROLE;
 }
 
 int review_role_ranges(const struct role *role, struct err *err)
@@ -136,10 +154,44 @@ int review_role_ranges(const struct role *role, struct err *err)
 	return check_sizes(&review, role->cluster.version, err);
 }
 
+/* Warns once for each of the cluster's ranges that overlaps one of the subnets. */
+static void compare_reserved(
+	const struct review *review, const char *ipv4, const char *ipv6, const char *what)
+{
+	const struct range *const ranges[] = {&review->pods, &review->services};
+
+	for (size_t i = 0; i < ARRAY_LEN(ranges); i++) {
+		const char *subnet = ranges[i]->span.bits == 32 ? ipv4 : ipv6;
+
+		if (overlap(ranges[i]->span, span_of(subnet)))
+			strlist_printf(review->warnings,
+				"'%s.%s' %s overlaps %s, %s: set it to an unused private range before the cluster is created",
+				review->section, ranges[i]->key, ranges[i]->text, subnet,
+				what);
+	}
+}
+
+static void compare_docker(const struct review *review)
+{
+	compare_reserved(review, "172.17.0.0/16", "",
+		"the default subnet of Docker's bridge, so traffic to these addresses can be misrouted");
+}
+
+/*
+ * The control plane starts with loopback, link-local and multicast ranges, so they are not refused.
+ * But the API server proxies only to pods with a global unicast address (pkg/registry/core/pod),
+ * and rejects loopback and link-local endpoints (ValidateEndpointIP in pkg/apis/core/validation).
+ */
 static void compare_ranges(const struct review *review)
 {
 	const struct range *pods = &review->pods, *services = &review->services;
 
+	compare_reserved(review, "127.0.0.0/8", "::1/128",
+		"the loopback range, whose traffic never leaves a pod");
+	compare_reserved(review, "169.254.0.0/16", "fe80::/10",
+		"the link-local range, which is not meant to be routed and cannot hold the endpoints of a Service");
+	compare_reserved(review, "224.0.0.0/4", "ff00::/8",
+		"the multicast range, which cannot carry TCP connections");
 	if (overlap(pods->span, services->span))
 		strlist_printf(review->warnings,
 			"'%s.podCIDR' %s overlaps '%s.serviceCIDR' %s: change one of them before the cluster is created",
@@ -268,6 +320,23 @@ static bool is_member(const struct cluster_machine *machine)
 	       machine->own.cluster.leave.ca_cert_hash;
 }
 
+static bool has_docker(const struct cluster_document *document)
+{
+	const struct tree_node *node = first_machine(document);
+
+	for (size_t i = 0; i < document->machine_count; i++, node = node->next) {
+		const struct cluster_machine *machine = &document->machines[i];
+		const struct tree_node *engine =
+			tree_child(tree_child(node, "node"), "engine");
+		const struct role *role =
+			tree_child(engine, "name") ? &machine->own : &document->defaults;
+
+		if (is_member(machine) && role->node.engine == ROLE_ENGINE_DOCKER)
+			return true;
+	}
+	return false;
+}
+
 static void check_capacity(const struct review *review, size_t nodes)
 {
 	const struct range *pods = &review->pods;
@@ -344,10 +413,12 @@ int review_cluster(const struct cluster_document *document, const char *link,
 		control_planes +=
 			is_member(machine) && machine->role == ROLE_NODE_CONTROL_PLANE;
 	}
-	if (review_cluster_ranges(document, &refusal) < 0)
+	if (check_sizes(&review, document->version, &refusal) < 0)
 		strlist_add(ret, refusal.text);
 	check_capacity(&review, nodes);
 	compare_ranges(&review);
+	if (has_docker(document))
+		compare_docker(&review);
 	compare_site(&review, document, link);
 	if (control_planes && first->role == ROLE_NODE_WORKER && is_member(first) &&
 		!tree_child(first_machine(document), "role"))
@@ -365,20 +436,23 @@ int review_cluster(const struct cluster_document *document, const char *link,
 
 /* The ranges in a role that joins may be defaults, and not those of its cluster. */
 int review_role(const struct role *role, const struct buf *text, struct strlist *ret,
-	struct err *err)
+	struct role_mistakes *mistakes, struct err *err)
 {
 	const struct role_cluster *cluster = &role->cluster;
 	struct review review = review_of(&cluster->networking, IN_ROLE, ret);
-	struct role_mistakes mistakes = {.count = 0};
 	struct tree tree CLEANUP(tree_done) = {NULL, NULL};
 
 	if (tree_read(buf_text(text), text->len, &(struct tree_format){.noun = "a role"},
-		    &tree, &mistakes) < 0)
+		    &tree, mistakes) < 0)
 		return err_errno(err, ENOMEM, "review the role");
-	if (cluster->action != ROLE_CLUSTER_BOOTSTRAP &&
-		!tree_child(tree_child(tree.root, "cluster"), "networking"))
+	review.mistakes = mistakes;
+	review.node = tree_child(tree_child(tree.root, "cluster"), "networking");
+	TRY(check_sizes(&review, cluster->version, err));
+	if (cluster->action != ROLE_CLUSTER_BOOTSTRAP && !review.node)
 		return 0;
 	compare_ranges(&review);
+	if (role->node.engine == ROLE_ENGINE_DOCKER)
+		compare_docker(&review);
 	compare_nodes(&review, cluster->advertise_address, "'advertiseAddress'", NULL);
 	compare_static(&review, tree.root, NULL);
 	compare_nodes(

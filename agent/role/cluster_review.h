@@ -12,11 +12,12 @@
 #include "base/str.h"
 #include "role/cluster_document.h"
 
-/* Refuses a pod or Service range with which the control plane does not start. Errors: E_ROLE. */
-int review_cluster_ranges(
-	const struct cluster_document *document, struct err *err) MUST_USE;
+/* Refuses a pod or Service range with which the control plane does not start, and adds the
+ * refusal to mistakes with its line. Errors: E_ROLE. */
+int review_cluster_ranges(const struct cluster_document *document,
+	struct role_mistakes *mistakes, struct err *err) MUST_USE;
 
-/* The same for a role. */
+/* Refuses the same ranges in a role. Errors: E_ROLE. */
 int review_role_ranges(const struct role *role, struct err *err) MUST_USE;
 
 /* Appends warnings, each of which names the key to edit; what review_cluster_ranges() refuses is
@@ -25,8 +26,8 @@ int review_cluster(const struct cluster_document *document, const char *link,
 	struct strlist *ret, struct err *err) MUST_USE;
 
 /* Appends those of the warnings that one role can show. text is what role was parsed from.
- * Errors: -ENOMEM. */
+ * Errors: that of review_role_ranges(), which is added to mistakes with its line; -ENOMEM. */
 int review_role(const struct role *role, const struct buf *text, struct strlist *ret,
-	struct err *err) MUST_USE;
+	struct role_mistakes *mistakes, struct err *err) MUST_USE;
 
 #endif

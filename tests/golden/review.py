@@ -60,7 +60,7 @@ class Review(unittest.TestCase):
                 self.assertEqual(said.strip(), expected.strip())
 
     def refuses_only_a_new_cluster(self, *words):
-        self.assertRegex(self.run_on(LAB % TOO_SMALL, *words), "podCIDR' 10.244.0.0/25 is too small.*\nexit 2")
+        self.assertRegex(self.run_on(LAB % TOO_SMALL, *words), "(?s)lab.yaml:6:23: [^\n]*/25 is too small.*\nexit 2")
         self.assertFalse((self.folder / "lab").exists())
         self.assertRegex(self.run_on(LAB % ONE_NODE, *words), "(?s)warning: [^\n]*room for 1 of the 2 machines.*exit 0")
         self.assertRegex(self.run_on(LAB % TOO_SMALL, *words), "(?s)warning: [^\n]*is too small.*exit 0")
