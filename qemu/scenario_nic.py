@@ -183,9 +183,9 @@ SCENARIOS = [
     # e100_request_firmware()); the device ignores what is in it.
     Scenario("firmware", "a NIC whose firmware the image lacks and the installed OS has",
              ("e100", "virtio_pci", "virtio_blk", "crc32c_generic", "ext4"), "\n".join([
-                 "nic=$(netdev 0000:00:07.0)", "ask refused ip link set $nic up", "ask brought answers firmware",
+                 "nic=$(netdev 0000:00:07.0)", "ask refused ip link set $nic up", "ask brought answers firmware /dev/vda",
                  "ask taken ip link set $nic up", "ask flags cat /sys/class/net/$nic/flags",
-                 "ask again answers firmware"]),
+                 "ask again answers firmware /dev/vda"]),
              (("without it", "refused", r"No such file or directory"),
               ("found on the disk", "brought", r"files: 1\n= 0"),
               ("the link takes it", "flags", r"^0x1.*3$"),

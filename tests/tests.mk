@@ -60,7 +60,7 @@ test: test-build ## set up, build, and run the quick suites and one boot of a VM
 	@$(PYTHON) tests/run.py $(SUITES)
 test-ci: test-build ## run what CI adds to make test: faults, fuzzing, lint, more boots and test-cluster
 	@agent/deps/need.sh lint cluster
-	+@$(JOBS_MAKE) $(FUZZERS)
+	+@$(JOBS_MAKE) long-programs
 	@$(PYTHON) tests/run.py --ci --cluster $(if $(RESUME),--resume) $(SUITES)
 test-long: test-build ## run the boots and tests that CI leaves out (hours); RESUME=1 continues the last run
 	@agent/deps/need.sh lint cluster
@@ -72,6 +72,7 @@ test-cluster: ## run the tests on real Kubernetes (20 minutes): CLUSTER="part of
 	@agent/deps/need.sh build test cluster
 	+@$(JOBS_MAKE) agent host test-programs
 	@$(PYTHON) $(if $(CLUSTER),tests/cluster/run.py $(CLUSTER),tests/run.py --cluster $(SUITES))
+# CI builds these too, so that a change of the agent cannot break them unnoticed.
 long-programs: $(FUZZERS)
 need-kube cloud-tree:
 	@agent/deps/need.sh build test cluster

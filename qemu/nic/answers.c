@@ -4,7 +4,7 @@
  *
  *   answers ethtool IF WHAT     answers devlink WHAT     answers log BDF IF DRIVER PORT
  *   answers died                answers clear           answers modalias ALIAS
- *   answers firmware
+ *   answers firmware DEVICE
  *
  * "= CODE" first, then the answer.
  */
@@ -68,7 +68,7 @@ static int say_died(struct env *env, bool clear)
 		code = pstore_judge(records, count, &panic);
 	(void)printf("= %d %s\nrecords: %zu\ndeaths: %zu\nline: %s\ndriver: %s\n"
 		     "bytes: %zu\nRIG BEFORE THE PANIC: %s\n",
-		code, err.text, panic.records, panic.deaths, panic.line, panic.driver,
+		code, err.text, panic.records, panic.deaths, panic.line, panic.module,
 		panic.text.len,
 		strstr(buf_text(&panic.text), "RIG BEFORE THE PANIC") ? "yes" : "no");
 	if (clear) {
@@ -88,7 +88,7 @@ static int say_result(int code, const struct err *err)
 }
 
 /* What the agent does when a link misses its file. */
-static int say_firmware(struct env *env)
+static int say_firmware(struct env *env, const char *device)
 {
 	struct facts facts CLEANUP(facts_done) = {0};
 	struct log_sink sink = log_sink_stderr();
@@ -100,7 +100,7 @@ static int say_firmware(struct env *env)
 	log_set_level(LOG_LEVEL_DEBUG);
 
 	if (code == 0)
-		code = blobs_bring(env, &facts, &count, &err);
+		code = blobs_bring(env, &facts, device, &count, &err);
 	(void)printf("files: %zu\n", count);
 	return say_result(code, &err);
 }
@@ -116,13 +116,13 @@ int main(int argc, char **argv)
 	if (argc == 4 && strcmp(argv[1], "ethtool") == 0)
 		return say(ethtool_ask(&env, argv[2], argv[3], &text), &text);
 	if (argc == 3 && strcmp(argv[1], "devlink") == 0)
-		return say(devlink_ask(&env, argv[2], &text), &text);
+		return say(devlink_ask(argv[2], &text), &text);
 	if (argc == 6 && strcmp(argv[1], "log") == 0)
 		return say_log(&env, argv + 2);
 	if (argc == 3 && strcmp(argv[1], "modalias") == 0)
 		return say_result(module_load(&env, argv[2], &err), &err);
-	if (argc == 2 && strcmp(argv[1], "firmware") == 0)
-		return say_firmware(&env);
+	if (argc == 3 && strcmp(argv[1], "firmware") == 0)
+		return say_firmware(&env, argv[2]);
 	if (argc == 2)
 		return say_died(&env, strcmp(argv[1], "clear") == 0);
 	return 2;
