@@ -7,6 +7,7 @@ usage: run.py [PART OF A NAME]...   PROMENADE=FILE names another program than th
 import concurrent.futures
 import os
 import pathlib
+import re
 import sys
 import tempfile
 
@@ -27,9 +28,15 @@ CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
          for name, function in vars(module).items() if name.startswith("case_")}
 
 
+def summary(said):
+    """The failing lines and the exception of a traceback, for the one line that CI's summary has of a case."""
+    places = re.findall(r'tests/serve/(\w+\.py)", line (\d+)', said)
+    return " ".join([*map(":".join, places[1:]), *re.findall(r"(?m)^[\w.]*(?:Error|Expired)\b.*", said)[-1:]])
+
+
 def run_case(programs, name):
     is_good, said = namespace.run_again("--inside", programs, name)
-    assert is_good, said[-8000:]
+    assert is_good, f"{summary(said)}\n{said[-8000:]}"
     print(said, end="")
 
 

@@ -213,6 +213,8 @@ class Machine:
     def is_released(self, serve):
         """As a control plane: asks, and a person types its code."""
         assert self.secret(".json") is None
+        # nginx logs a request after it has answered, and serve refuses a code that it has not read there.
+        until(lambda: self.key.encode() in (self.lab / "serve/machines.jsonl").read_bytes(), "its request in the log")
         serve.type(self.code())
         serve.says(f"{self.name}: sealed to the key {self.code()}")
 
