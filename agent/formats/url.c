@@ -41,3 +41,12 @@ bool url_host(const char *url, char ret[URL_HOST_SIZE])
 	return len > 0 &&
 	       snprintf(ret, URL_HOST_SIZE, "%.*s", (int)len, at) < URL_HOST_SIZE;
 }
+
+bool url_is_loopback(const char *url)
+{
+	char host[URL_HOST_SIZE];
+
+	return url_host(url, host) &&
+	       (str_has_prefix(host, "127.") || strcmp(host, "::1") == 0 ||
+		       strcmp(host, "localhost") == 0);
+}

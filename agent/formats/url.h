@@ -21,4 +21,7 @@ const char *url_at_port(const char *url, const char *port, char ret[URL_SERVER_S
  * optional. Returns false if url is not an HTTPS URL or its host is too long. */
 bool url_host(const char *url, char ret[URL_HOST_SIZE]);
 
+/* True if the host of such a URL is a loopback address or "localhost". */
+bool url_is_loopback(const char *url);
+
 #endif

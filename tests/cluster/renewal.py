@@ -215,7 +215,19 @@ class Disk(unittest.TestCase):
 
     def test_loopback_is_no_endpoint(self):
         self.edit("etc/kubernetes/admin.conf", "192.0.2.11", "127.0.0.1")
-        self.assertNotIn("step=settings", self.boot())
+        self.assertNotIn("step=settings", self.boot(day=200))
+        self.assertEqual(self.certificates.server("admin.conf"), "https://127.0.0.1:6443")
+        self.assertEqual(self.certificates.days_left("admin.conf"), 565)
+        self.assertIn("127.0.0.1", self.certificates.names("pki/apiserver"))
+
+    def test_keeps_the_port_of_a_proxy(self):
+        proxies = ["https://192.0.2.11:16443", "https://169.254.20.1:7445", "https://[fd00::1]:8443"]
+        for name, proxy in zip(LOCAL_CONFIGS, proxies, strict=True):
+            self.edit(f"etc/kubernetes/{name}", ENDPOINT, proxy)
+        self.boot(day=200)
+        self.assertEqual([self.certificates.server(name) for name in LOCAL_CONFIGS], proxies)
+        self.assertEqual(self.certificates.days_left("scheduler.conf"), 565)
+        self.assertIn("169.254.20.1", self.certificates.names("pki/apiserver"))
 
     def test_renews_with_a_role_of_an_unknown_version(self):
         self.edit("../out/roles/cp1.yaml", "1.34.3", "1.99.0")

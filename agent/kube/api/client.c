@@ -6,6 +6,7 @@
 
 #include "base/fs.h"
 #include "crypto/secret.h"
+#include "formats/url.h"
 
 /* Reads what the kubeconfig names by a path. */
 static int read_named(
@@ -34,6 +35,12 @@ int client_open(struct env *env, const char *path, char *const *urls, size_t cou
 	call.client_cert_pem = config->certificate_pem.bytes;
 	call.client_key_pem = config->key_pem.bytes;
 	return api_new(env, &call, &client->api, err);
+}
+
+const char *client_endpoint(const struct client *admin, const char *of_role)
+{
+	return of_role && url_is_loopback(admin->config.server) ? of_role
+								: admin->config.server;
 }
 
 void client_done(struct client *client)

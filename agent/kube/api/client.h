@@ -24,6 +24,10 @@ struct client {
 int client_open(struct env *env, const char *path, char *const *urls, size_t count,
 	struct client *client, struct err *err) MUST_USE;
 
+/* The cluster's endpoint according to a client of CLIENT_ADMIN: the server in that file, unless the
+ * operator has set it to a loopback address. The role's endpoint, if there is one, counts then. */
+const char *client_endpoint(const struct client *admin, const char *of_role) MUST_USE;
+
 /* Wipes and frees; takes one that is all zero. */
 void client_done(struct client *client);
 

@@ -155,10 +155,11 @@ static int check_needed(
 	if (next->leave.force)
 		return 0;
 	if (client_open(leave->env, CLIENT_ADMIN, NULL, 0, &admin, NULL) == 0 &&
-		strcmp(admin.config.server, servers->items[servers->count - 1]) == 0)
+		strcmp(client_endpoint(&admin, leave->earlier->cluster.endpoint),
+			servers->items[servers->count - 1]) == 0)
 		return err_set(err, E_CONFLICT,
 			"the cluster's endpoint '%.100s' is this machine, and the workers would be cut off",
-			admin.config.server);
+			servers->items[servers->count - 1]);
 	if (leave->earlier->cluster.control_planes.count &&
 		next->action != ROLE_CLUSTER_NONE &&
 		next->role == ROLE_NODE_CONTROL_PLANE)

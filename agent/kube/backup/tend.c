@@ -132,7 +132,8 @@ int control_plane_tend(struct env *env, const struct role *role, struct strlist 
 
 	if (rc < 0)
 		return fs_exists(env->target_fd, MOVE_PATH) ? rc : 0;
-	if (move_finish(env, admin.api, admin.config.server, changes, err) < 0)
+	if (move_finish(env, admin.api, client_endpoint(&admin, role->cluster.endpoint),
+		    changes, err) < 0)
 		return err_wrap(err, "finish the move to a new address");
 	if (move_repair_peer(env, changes, err) < 0)
 		return err_wrap(err, "correct etcd's peer URL after a restore");

@@ -142,8 +142,8 @@ static void add_names(struct pki_wanted *wanted, const struct strlist *names)
 		add_name_or_address(wanted, names->items[i]);
 }
 
-/* True if a local kubeconfig reaches this node's API server by a host name or the loopback
- * address. The operator has chosen that, and it stays valid when the node's address changes. */
+/* True if the operator has chosen the server of a local kubeconfig: a host name, a loopback address,
+ * or a port other than the default, such as that of a proxy. */
 static bool is_chosen_server(const struct pki_spec *spec, const char *server)
 {
 	char host[URL_HOST_SIZE];
@@ -151,26 +151,27 @@ static bool is_chosen_server(const struct pki_spec *spec, const char *server)
 
 	if (strcmp(server, spec->endpoint) == 0 || !url_host(server, host))
 		return false;
-	if (strchr(host, ':'))
-		return strcmp(host, "::1") == 0;
-	return inet_pton(AF_INET, host, &address) != 1 || str_has_prefix(host, "127.");
+	return url_is_loopback(server) || !str_has_suffix(server, ":" URL_API_PORT) ||
+	       (!strchr(host, ':') && inet_pton(AF_INET, host, &address) != 1);
 }
 
-/* Copies the server of a member's local kubeconfig to ret, if the kubeconfig keeps that server. */
+/* Copies the server of a member's kubeconfig to ret, if the kubeconfig keeps that server. admin.conf
+ * keeps a loopback address, because whatever provides the endpoint may depend on that file. */
 static bool find_kept_server(
 	const struct pki_spec *spec, const struct pki_row *row, char *ret, size_t size)
 {
 	struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
 	char path[PKI_PATH_SIZE];
+	bool is_kept;
 
-	if (!spec->member || !row->local)
+	if (!spec->member || (!row->local && row->kind != PKI_KUBECONFIG))
 		return false;
 	IGNORE_RESULT(pki_stored_read(spec->member->root_fd, pki_row_path(row, path),
 		&stored)); /* only the server counts */
-	return *stored.server &&
-	       (!spec->member->serves_at_address ||
-		       is_chosen_server(spec, stored.server)) &&
-	       str_copy(ret, size, stored.server);
+	is_kept = row->local ? !spec->member->serves_at_address ||
+				       is_chosen_server(spec, stored.server)
+			     : url_is_loopback(stored.server);
+	return is_kept && *stored.server && str_copy(ret, size, stored.server);
 }
 
 /* A kubeconfig that is written again has neither tls-server-name nor insecure-skip-tls-verify. */

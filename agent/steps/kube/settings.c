@@ -179,16 +179,6 @@ static int keep_virtual_address(
 	return replace_text(&wanted->address, address);
 }
 
-/* A person may have pointed admin.conf at this machine's own server. */
-static bool is_loopback(const char *url)
-{
-	char host[URL_HOST_SIZE];
-
-	return url_host(url, host) &&
-	       (str_has_prefix(host, "127.") || strcmp(host, "::1") == 0 ||
-		       strcmp(host, "localhost") == 0);
-}
-
 /* A control plane's own components do not use the endpoint, so only a worker must follow a cluster
  * that is gone from it. */
 static int keep_endpoint(struct env *env, const struct kubeconfig *config,
@@ -258,8 +248,9 @@ int settings_keep(struct env *env, struct role *role, struct err *err)
 		env, is_control_plane ? CLIENT_ADMIN : CLIENT_NODE, cluster, &config);
 	if (is_control_plane && (has_config || join_record_exists(env)))
 		rc = keep_networks(env, api_server, cluster);
+	/* An operator may have pointed admin.conf at this machine's own server. */
 	if (rc == 0 && has_config && strcmp(config.server, cluster->endpoint) != 0 &&
-		!(is_control_plane && is_loopback(config.server)) &&
+		!(is_control_plane && url_is_loopback(config.server)) &&
 		!moves_with_member(env, role, api_server, config.server))
 		rc = keep_endpoint(env, &config, cluster, err);
 	if (rc == 0 && is_control_plane && *cluster->next_host)
