@@ -26,6 +26,11 @@ def key_file(name):
                        "resources": [{"resources": ["secrets"], "providers": providers}]})
 
 
+def etcd_pod(data):
+    return {"spec": {"containers": [{"command": ["etcd", "--data-dir=/d"], "volumeMounts": [{"name": "d", "mountPath": "/d"}]}],
+                     "volumes": [{"name": "d", "hostPath": {"path": data}}]}}
+
+
 class Sole(test_etcd.EtcdCase):
     MACHINES = ("cp1",)
 
@@ -213,9 +218,7 @@ class Listeners(unittest.TestCase):
         cp1 = self.cp1
         self.addCleanup(cp1.make_disk)
         (cp1.root / POD).parent.mkdir(parents=True, exist_ok=True)
-        (cp1.root / POD).write_text(json.dumps({"spec": {
-            "containers": [{"command": ["etcd", "--data-dir=/d"], "volumeMounts": [{"name": "d", "mountPath": "/d"}]}],
-            "volumes": [{"name": "d", "hostPath": {"path": "/srv/etcd"}}]}}))
+        (cp1.root / POD).write_text(json.dumps(etcd_pod("/srv/etcd")))
         (cp1.root / test_etcd.MEMBER).mkdir(parents=True, exist_ok=True)
         self.assertIn("has been a control plane, with etcd's data in '/srv/etcd'", cp1.apply(status=1))
         self.assertTrue(cp1.exists(test_etcd.MEMBER))
@@ -242,6 +245,40 @@ class Listeners(unittest.TestCase):
             del role["cluster"]["credential"]
             self.assertIn("remove node.installAgent to rejoin it", self.cp1.apply(status=2))
         self.assertFalse(self.cp1.exists("var/lib/etcd"))
+
+    def bootstraps(self):
+        """Whether a boot gets as far as starting etcd, and what it says."""
+        said = self.cp1.apply(status=None)
+        return "start etcd and kube-apiserver" in said, said
+
+    def test_keys_that_remain_on_the_disk(self):
+        """The machine has lost its record and its data, and no other control plane answers."""
+        cp1 = self.cp1
+        cp1.make_disk()
+        self.addCleanup(cp1.make_disk)
+        shutil.copytree(self.fleet.folder / "out/pki", cp1.root / "etc/kubernetes/pki")
+        with cp1.other_role() as role:
+            role["node"]["installAgent"] = False
+            del role["cluster"]["credential"]
+            for _ in range(2):  # the operator has put the keys there, and the first attempt is interrupted
+                self.assertTrue(*self.bootstraps())
+            shutil.rmtree(cp1.root / "var/lib/etcd")
+            self.assertIn("remove node.installAgent to rejoin it", cp1.apply(status=2))
+        (cp1.root / POD).parent.mkdir(exist_ok=True)
+        (cp1.root / POD).write_text(json.dumps(etcd_pod("/var/lib/etcd")))
+        self.assertRegex(cp1.apply(status=1), f"has been a control plane.*move '/{POD}' to a backup directory")
+        self.assertFalse(cp1.exists("var/lib/etcd"))
+        (cp1.root / POD).rename(cp1.root / "etcd.yaml")
+        self.assertTrue(*self.bootstraps())
+
+    def test_endpoint_that_is_not_in_dns(self):
+        self.cp1.make_disk()
+        with self.cp1.other_role() as role:
+            role["cluster"]["endpoint"] = "https://api.invalid:6443"
+            began, said = self.bootstraps()
+        self.assertTrue(began, said)
+        self.assertRegex(said, "state=warn .*'api.invalid' does not resolve")
+        self.assertNotIn("does not resolve", self.bootstraps()[1])
 
     def test_another_cluster_does_not_count(self):
         with self.listener(7443, "other/pki/ca"), self.listener(2380, "other/pki/etcd/ca"):

@@ -9,7 +9,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/fs.h"
 #include "formats/json.h"
+#include "kube/api/client.h"
 #include "kube/assets/manifests.h"
 #include "kube/control/bootstrap_parts.h"
 #include "kube/etcd/data_dir.h"
@@ -23,11 +25,14 @@ int bootstrap_look(const struct control_plane_config *config, enum bootstrap_sta
 	return bootstrap_record_look(config->env, &claim, ret, err);
 }
 
-static int get_keys(struct control_plane *node, struct err *err)
+/* A role without the agent cannot say join, so serve withholds its credential once the cluster exists.
+ * The keys that the machine still has from that cluster must not take its place. */
+static bool is_withheld(const struct control_plane_config *config)
 {
-	if (control_plane_keys_found(node, &node->config->role->cluster.ca_cert_hashes))
-		TRY(control_plane_keys_delivered(node, err));
-	return control_plane_clients(node, err);
+	return !config->role->cluster.credential_url &&
+	       !config->role->node.install_agent &&
+	       fs_exists(config->env->target_fd, CLIENT_ADMIN) &&
+	       !bootstrap_record_has_marker(config->env);
 }
 
 static int write_files(const struct control_plane *node, struct err *err)
@@ -39,12 +44,16 @@ static int write_files(const struct control_plane *node, struct err *err)
 	return control_plane_write_kubelet_config(node, config, err);
 }
 
-/* A bootstrap uses the default directory, which may hold data from before a restore into another. */
-static int check_data_dir(const struct env *env, struct err *err)
+/* A bootstrap writes the static pods last, so a machine that has etcd's pod and this cluster's keys
+ * has been one of its control planes. The pod of any cluster stops it if that names another directory:
+ * the default one may then hold data from before a restore. */
+static int check_never_member(const struct env *env, bool had_keys, struct err *err)
 {
 	const struct etcd_paths paths = etcd_paths(env);
 
-	if (strcmp(paths.data, ETCD_DEFAULT_DATA_DIR) == 0)
+	if (strcmp(paths.data, ETCD_DEFAULT_DATA_DIR) == 0 &&
+		(!had_keys || bootstrap_record_has_marker(env) ||
+			!fs_exists(env->target_fd, MANIFEST_DIR "/etcd.yaml")))
 		return 0;
 	return err_set(err, E_EXISTS,
 		"this machine has been a control plane, with etcd's data in '%.150s'. Start the other control planes, or restore a backup with cluster.recover. To create a new cluster instead, move '" MANIFEST_DIR
@@ -57,16 +66,24 @@ static int make_cluster(struct bootstrap *bootstrap, struct err *err)
 	struct control_plane *node = &bootstrap->node;
 	const struct env *env = node->config->env;
 	uint64_t cluster_id;
+	bool had_keys;
 
 	TRY(review_role_ranges(node->config->role, err));
 	TRY(bootstrap_check_clock(node->config, err));
 	control_plane_say(node, "take the cluster's CA");
-	TRY(get_keys(node, err));
-	/* The keys go to the disk at once: a one-time URL does not give them twice. */
-	TRY(write_files(node, err));
+	had_keys = !is_withheld(node->config) &&
+		   control_plane_keys_found(
+			   node, &node->config->role->cluster.ca_cert_hashes) == 0;
+	if (!had_keys)
+		TRY(control_plane_keys_delivered(node, err));
+	TRY(control_plane_clients(node, err));
+	/* Delivered keys go to the disk at once: a one-time URL does not give them twice. */
+	if (!had_keys)
+		TRY(control_plane_write_pki(node, err));
 	TRY(bootstrap_check_alone(bootstrap, err));
-	TRY(check_data_dir(env, err));
+	TRY(check_never_member(env, had_keys, err));
 	TRY(bootstrap_record_begin(env, &bootstrap->claim, err));
+	TRY(write_files(node, err));
 	control_plane_say(node, "start etcd and kube-apiserver");
 	TRY(bootstrap_fill(bootstrap, err));
 	control_plane_say(node, "stop kube-apiserver and etcd");

@@ -42,6 +42,11 @@ int bootstrap_check_role(const struct role *role, struct err *err) MUST_USE;
 int bootstrap_backup_url(
 	const struct role_cluster *cluster, const char *name, struct buf *ret) MUST_USE;
 
+/* Downloads BOOTSTRAP_BACKUP_NOTE into ret, which is empty before and stays so unless the server has
+ * one of this cluster. Blocks up to 10 s. Caller buf_done()s. Errors: -ENOMEM. */
+int bootstrap_read_backup_note(const struct control_plane_config *config, struct buf *ret,
+	struct err *err) MUST_USE;
+
 /* Writes a program of the role's archives to wanted->path. 1: none has its image. Blocks on the
  * disk. Errors: those of image_program_extract(). */
 int bootstrap_extract(const struct env *env, const struct role_cluster *cluster,

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include "base/fs.h"
+#include "base/log.h"
 #include "formats/json.h"
 #include "kube/control/bootstrap_parts.h"
 #include "kube/control/survivors.h"
@@ -130,30 +131,44 @@ static int check_ports(const struct bootstrap *bootstrap, struct err *err)
 		port);
 }
 
-/* A cluster that has uploaded a backup has existed, though none of its machines answers. */
-static int check_no_backup(const struct control_plane *node, struct err *err)
+int bootstrap_read_backup_note(
+	const struct control_plane_config *config, struct buf *ret, struct err *err)
 {
-	const struct role_cluster *cluster = &node->config->role->cluster;
+	const struct role_cluster *cluster = &config->role->cluster;
 	struct buf url CLEANUP(buf_done) = BUF_INIT;
 	struct fetch_request request = {.limit = 4096, .max_ms = LOOK_MS};
 	struct fetch_answer answer = {.status = 0};
-	char pin[CERTIFICATE_PIN_SIZE], file[400];
+	char pin[CERTIFICATE_PIN_SIZE];
 
-	if (!cluster->backup.url || !node->config->fetch)
+	if (!cluster->backup.url || !config->fetch)
 		return 0;
 	if (bootstrap_backup_url(cluster, BOOTSTRAP_BACKUP_NOTE, &url) < 0)
 		return err_errno(err, ENOMEM, "look for a backup");
 	request.url = url.bytes;
-	IGNORE_RESULT(fetch_small(
-		node->config->fetch, &request, &answer, &(struct err)ERR_INIT));
+	IGNORE_RESULT(
+		fetch_small(config->fetch, &request, &answer, &(struct err)ERR_INIT));
 	claim_value(&answer.body, "caCertHash", pin, sizeof(pin));
-	claim_value(&answer.body, "file", file, sizeof(file));
-	buf_done(&answer.body);
-	if (!strlist_has(&cluster->ca_cert_hashes, pin))
+	if (strlist_has(&cluster->ca_cert_hashes, pin))
+		*ret = answer.body;
+	else
+		buf_done(&answer.body);
+	return 0;
+}
+
+/* A cluster that has uploaded a backup has existed, though none of its machines answers. */
+static int check_no_backup(const struct control_plane *node, struct err *err)
+{
+	struct buf note CLEANUP(buf_done) = BUF_INIT;
+	char file[400];
+
+	TRY(bootstrap_read_backup_note(node->config, &note, err));
+	if (!note.len)
 		return 0;
+	claim_value(&note, "file", file, sizeof(file));
 	return err_set(err, E_EXISTS,
-		"this cluster has existed, and a bootstrap would make it empty: start another control plane, or name the backup '%.120s' in cluster.recover; or, to start over with an empty cluster, rename '%.160s' on that server and keep the backups",
-		file, url.bytes);
+		"this cluster has existed, and a bootstrap would make it empty: start another control plane, or name the backup '%.120s' in cluster.recover; or, to start over with an empty cluster, rename '%.64s-" BOOTSTRAP_BACKUP_NOTE
+		"' at cluster.backup.url and keep the backups",
+		file, node->config->role->cluster.name);
 }
 
 int bootstrap_backup_url(
@@ -175,6 +190,12 @@ int bootstrap_check_alone(const struct bootstrap *bootstrap, struct err *err)
 
 	TRY(check_ports(bootstrap, err));
 	TRY(survivors_find(node, &survivor, err));
-	return *survivor.url ? check_joinable(node, &survivor, err)
-			     : check_no_backup(node, err);
+	if (*survivor.url)
+		return check_joinable(node, &survivor, err);
+	TRY(check_no_backup(node, err));
+	if (*survivor.unresolved)
+		log_event(LOG_LEVEL_WARN, "cluster", "warn",
+			"'%s' does not resolve, so this machine cannot ask there whether its cluster exists, and creates it. If the cluster does exist, restore DNS and run 'promenade etcd status' on another control plane",
+			survivor.unresolved);
+	return 0;
 }

@@ -78,8 +78,8 @@ static int add_address(struct probes *probes, const struct addrinfo *address,
 	return add_probe(probes, address, name, port, false);
 }
 
-/* A name that is not in DNS yet has no server. */
-static int add_endpoint(struct probes *probes, const char *url)
+/* A name that does not resolve is no error: it may not be in DNS before the cluster exists. */
+static int add_endpoint(struct probes *probes, const char *url, struct survivor *ret)
 {
 	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
 	const char *colon = strrchr(url, ':');
@@ -89,8 +89,12 @@ static int add_endpoint(struct probes *probes, const char *url)
 
 	if (colon && !strchr(colon, ']'))
 		(void)sscanf(colon, ":%5[0-9]", port);
-	if (!url_host(url, name) || getaddrinfo(name, NULL, &hints, &addresses) != 0)
+	if (!url_host(url, name))
 		return 0;
+	if (getaddrinfo(name, NULL, &hints, &addresses) != 0) {
+		(void)str_copy(ret->unresolved, sizeof(ret->unresolved), name);
+		return 0;
+	}
 	for (const struct addrinfo *at = addresses; at && rc == 0; at = at->ai_next)
 		rc = add_address(probes, at, name, port);
 	freeaddrinfo(addresses);
@@ -198,9 +202,11 @@ int survivors_find(
 		     ? 0
 		     : strlist_add(&urls, cluster->endpoint);
 	for (size_t i = 0; i < urls.count && rc == 0; i++)
-		rc = add_endpoint(&probes, urls.items[i]);
+		rc = add_endpoint(&probes, urls.items[i], ret);
 	if (rc < 0)
 		return err_errno(err, -rc, "look for the cluster");
+	if (cluster->control_planes.count) /* they stand for the endpoint's name */
+		*ret->unresolved = '\0';
 	await_connections(env, &probes);
 	/* With large packets a silent server would be reported as a fault of the network. */
 	env->small_packets = true;

@@ -15,6 +15,8 @@ struct survivor {
 	/* A port of etcd accepts connections and does not answer, as etcd does until it has had a
 	 * quorum, and nothing at that address shows that it belongs to another cluster. */
 	bool is_silent;
+	char unresolved
+		[URL_HOST_SIZE]; /* a name at which nothing could be asked, or "" */
 };
 
 /* Probes the API port and both ports of etcd at every address of the role's endpoint, endpoints
