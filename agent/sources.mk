@@ -69,7 +69,8 @@ SRC_kube/running := \
 SRC_kube/upgrade := \
 	drain merge rules settle turn upgrade upgrade_check upgrade_objects
 SRC_kube/backup := \
-	backup encryption leave members move networks reclaim recover scratch space tend wal
+	backup encryption leave members move networks reclaim recover recover_check scratch \
+	space tend wal
 SRC_kube/render := \
 	cluster_record expiry render render_credential render_files render_review render_role render_write \
 	seal

@@ -220,6 +220,16 @@ class One(EtcdCase):
         cp1.boot()
         self.assertLessEqual(names, self.written(cp1))
         self.write("again")
+        # The recovery stays in the role, and the next disk fails too.
+        cp1.run("etcd", "backup")
+        self.new_disk(cp1)
+        said = self.show(cp1.apply(status=1))
+        self.assertRegex(said, f"has had recovery {self.recovery} already.*set cluster.recover to id {self.recovery + 1}")
+        self.assertIn(max(path.name for path in (self.fleet.folder / "backups").glob("*.db")), said)
+        self.assertFalse(cp1.exists(MEMBER))
+        self.recover(cp1, **self.uploaded())
+        cp1.boot()
+        self.assertIn("again", self.written(cp1))
 
 
 class Three(EtcdCase):
@@ -318,7 +328,7 @@ class Members(Three):
         for machine in (self.cp1, self.cp3):
             machine.stop()
             (machine.root / MEMBER / "snap/db").write_bytes(os.urandom(50000))
-            record = re.search("seems damaged: .*remove '/(.*?)'", machine.apply()).group(1)
+            record = re.search("seems damaged: if etcd does not start.*remove '/(.*?)'", machine.apply()).group(1)
             shutil.rmtree(machine.root / MEMBER)
             (machine.root / record).unlink()
             self.come_back(machine)
@@ -332,7 +342,7 @@ class Members(Three):
             cp1.stop()
             subprocess.run(cp1.inside("sh", "-ec", f"ip addr flush eth0; ip addr add {address}/24 dev eth0"), check=True)
             cp1.address = cp1.role["cluster"]["advertiseAddress"] = cp1.role["node"]["kubelet"]["extraArgs"]["node-ip"] = address
-            record = re.search("To move it .*remove '/(.*?)'", cp1.apply()).group(1)
+            record = re.search("To move it while the other control planes have a quorum.*remove '/(.*?)'", cp1.apply()).group(1)
             shutil.rmtree(cp1.root / MEMBER)
             (cp1.root / record).unlink()
             self.fleet.api("DELETE", "/api/v1/nodes/cp1")  # these machines have no UUID to tell that it is theirs

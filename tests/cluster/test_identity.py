@@ -232,8 +232,28 @@ class Recovery(Identity):
         self.serves(cp1)
         self.moved(cp1, old)
 
+    def test_0_refusals_come_before_any_write(self):
+        """The role has another change too, which must not be applied."""
+        cp1, pod = self.cp1, f"{MANIFESTS}/etcd.yaml"
+        cp1.stop()
+        (cp1.root / "cut.db").write_bytes(bytes(4096))
+        with cp1.other_role() as role:
+            role["node"]["files"] = [{"path": "/etc/motd", "content": "new"}]
+            for file, cause in (("/missing.db", "is neither a snapshot nor"), ("/cut.db", "has no checksum")):
+                role["cluster"]["recover"] = {"id": 1, "on": "cp1", "file": file}
+                self.refused(cp1, f"data are as before: '{file}' {cause}", status=None)
+            role["cluster"]["recover"] = {"id": 1, "on": "cp1"}
+            for flag, cause in (("--config-file=/etcd.yaml", "it uses --config-file"),
+                                ("--wal-dir=/var/lib/etcd/log", "has no write-ahead log")):
+                cp1.edit(pod, "    - --data-dir=", f"    - {flag}\n    - --data-dir=")
+                self.refused(cp1, cause, status=None)
+                cp1.edit(pod, f"    - {flag}\n", "")
+
     def test_1_own_data(self):
+        """A loopback address in admin.conf stays there, and does not become the cluster's endpoint."""
+        self.cp1.edit("etc/kubernetes/admin.conf", OLD, "127.0.0.1")
         self.recover_at(NEW, id=1)
+        self.assertIn("server: https://127.0.0.1:6443", self.cp1.read("etc/kubernetes/admin.conf"))
 
     def test_2_blank_disk(self):
         self.cp1.etcdctl("snapshot", "save", self.cp1.folder / "snapshot.db")
@@ -259,6 +279,15 @@ class Recovery(Identity):
         self.serves(cp1)
         self.assertTrue(cp1.exists(Three.JOINED))
         self.assertTrue(list(cp1.root.glob("var/lib/etcd/promenade/aside/*/wal/*.wal")))
+
+    def test_4_snapshot_that_the_same_boot_downloads(self):
+        cp1 = self.cp1
+        cp1.etcdctl("snapshot", "save", cp1.folder / "snapshot.db")
+        data = (cp1.folder / "snapshot.db").read_bytes()
+        cp1.bring("brought.db", self.fleet.provision.serve("/brought.db", data), sha256(data))
+        cp1.role["cluster"]["recover"] = {"id": 4, "on": "cp1", "file": "/usr/local/bin/brought.db"}
+        self.assertIn("the recovered data have", cp1.boot())
+        self.serves(cp1)
 
 
 class Three(Identity):
@@ -302,7 +331,7 @@ class Three(Identity):
         cp3.stop()
         cp3.role["cluster"] = {key: value for key, value in cp3.role["cluster"].items()
                                if key not in ("exposeCAKeys", "advertiseAddress", "images")} | {"role": "worker"}
-        self.refused(cp3, "cluster.leave")
+        self.refused(cp3, "To remove the control plane, boot it once with 'leave")
         with cp3.other_role() as role:
             role["cluster"] = {"action": "none", "leave": {"caCertHash": self.fleet.pin}}
             cp3.apply()

@@ -295,6 +295,7 @@ int backup_upload(struct env *env, struct fetch *fetch, const struct role *role,
 	const struct strlist *pins = &role->cluster.ca_cert_hashes;
 	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
 	const struct encryption encryption = encryption_look(env, role, backup->path);
+	const unsigned int recovery = aside_recovered(env, ASIDE_RECOVERED_PATH);
 	char digest[65], note[1200];
 
 	TRY(fs_map(env->target_fd, backup->path, &map, err));
@@ -302,6 +303,9 @@ int backup_upload(struct env *env, struct fetch *fetch, const struct role *role,
 	TRY(put(fetch, role, name, &(struct fs_content){map.bytes, map.len, 0}, err));
 	(void)snprintf(note, sizeof(note), "file=%s-%s\nsha256=%s\ncaCertHash=%s\n",
 		role->cluster.name, name, digest, pins->count ? pins->items[0] : "");
+	if (recovery)
+		(void)snprintf(note + strlen(note), sizeof(note) - strlen(note),
+			"recovery=%u\n", recovery);
 	if (encryption.state != ENCRYPTION_NONE)
 		(void)snprintf(note + strlen(note), sizeof(note) - strlen(note),
 			"encryptionConfig=%s\nencryptionKeys=%s\n", encryption.file,

@@ -5,20 +5,18 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/fs.h"
 #include "base/fs_copy.h"
 #include "base/log.h"
-#include "crypto/base64.h"
 #include "crypto/certificate.h"
 #include "formats/json.h"
-#include "formats/url.h"
 #include "kube/assets/manifests.h"
 #include "kube/backup/backup.h"
 #include "kube/backup/encryption.h"
 #include "kube/backup/networks.h"
+#include "kube/backup/recover_check.h"
 #include "kube/backup/space.h"
 #include "kube/backup/wal.h"
 #include "kube/control/bootstrap_record.h"
@@ -27,7 +25,6 @@
 #include "kube/etcd/aside.h"
 
 #define WORK_DIR "%s/" CLAIM_OWN_NAME "/work" /* of the data directory */
-#define ID_FILE "/promenade-recovered"        /* in the folder member */
 /* A client that has seen a higher revision than etcd's gets no events, and no error. This is
  * eleven days of 1000 writes a second. */
 #define BUMP 1000000000ULL
@@ -69,11 +66,6 @@ bool recover_is_due(const struct env *env, const struct role *role)
 	return role->cluster.recover.id > aside_recovered(env, ASIDE_RECOVERED_PATH);
 }
 
-static bool is_on(const struct role *role)
-{
-	return strcmp(role->cluster.recover.on, role->name) == 0;
-}
-
 bool recover_look(const struct control_plane_config *config, struct strlist *changes,
 	struct strlist *warnings)
 {
@@ -93,7 +85,7 @@ bool recover_look(const struct control_plane_config *config, struct strlist *cha
 			recover->id);
 		return false;
 	}
-	if (is_on(config->role))
+	if (recover_is_on(config->role))
 		strlist_printf(changes, "recovery %u: make etcd anew from %s",
 			recover->id,
 			recover->url    ? recover->url
@@ -213,8 +205,8 @@ static int restore_folder(struct scratch *scratch, const char *member, struct er
 
 	TRY(fs_copy(
 		env->sys, env->target_fd, member, below(work.copy, "/member").text, err));
-	TRY(fs_remove(
-		env->sys, env->target_fd, below(work.copy, "/member" ID_FILE).text, err));
+	TRY(fs_remove(env->sys, env->target_fd,
+		below(work.copy, "/member" RECOVER_ID_FILE).text, err));
 	TRY(commit_log(env, err));
 	TRY(scratch_start(scratch, work.copy, true, err));
 	/* This commits them to the database, however etcd ends. */
@@ -231,37 +223,21 @@ static int restore(const struct control_plane_config *config, struct scratch *sc
 {
 	const struct env *env = config->env;
 	const struct role_recover *recover = &config->role->cluster.recover;
-	const struct etcd_paths paths = etcd_paths(env);
 	const struct work work = work_of(env);
-	const char *from = recover->url    ? work.file
-			   : recover->file ? recover->file
-					   : paths.member;
-	char aside[ASIDE_PATH_SIZE], db[SCRATCH_PATH_SIZE + 16];
-	struct stat st;
+	const struct recover_source source = recover_source_of(env, recover);
+	const char *from = recover->url ? work.file : source.path;
+	struct stat db;
 
 	if (recover->url)
 		TRY(backup_download(env, config->fetch, config->role, work.file, err));
-	/* This machine has followed an earlier recovery, which has not come about. */
-	if (!recover->url && !recover->file && !fs_exists(env->target_fd, from) &&
-		aside_is_parked(env) && aside_newest(env, aside)) {
-		from = aside;
+	if (source.is_aside)
 		log_event(LOG_LEVEL_NOTICE, "cluster", "recover",
-			"its data are those in '%s'", aside);
-	}
-	(void)snprintf(db, sizeof(db), "%s/snap/db", from);
-	if (fs_stat(env->target_fd, db, true, &st) == 0) {
-		TRY(scratch_check_room(env, work.dir, 2 * (uint64_t)st.st_size, err));
+			"its data are those in '%s'", from);
+	TRY(recover_check_source(env, from, err));
+	if (fs_stat(env->target_fd, below(from, "/snap/db").text, true, &db) == 0) {
+		TRY(scratch_check_room(env, work.dir, 2 * (uint64_t)db.st_size, err));
 		return restore_folder(scratch, from, err);
 	}
-	if (fs_stat(env->target_fd, from, true, &st) < 0 || !S_ISREG(st.st_mode))
-		return err_set(err, E_ROLE,
-			"'%.200s' is neither a snapshot nor the data of a member: name another machine, file or url in cluster.recover",
-			from);
-	/* A snapshot is whole pages and their SHA-256. */
-	if (st.st_size % 512 != 32 && !str_has_suffix(from, "/snap/db"))
-		return err_set(err, E_FORMAT,
-			"'%.200s' has no checksum: take a snapshot that is whole; or, if it is a copy of a member's database, give it a path that ends in /snap/db and name that as cluster.recover.file",
-			from);
 	TRY(scratch_restore(scratch, from, work.data, 0, err));
 	TRY(scratch_start(scratch, work.data, false, err));
 	TRY(scratch_stop(scratch, err));
@@ -296,7 +272,7 @@ static int make_data(const struct control_plane *node, struct err *err)
 		TRY(networks_check(&scratch, &node->params, err));
 	TRY(mark_data(&scratch, err));
 	TRY(scratch_stop(&scratch, err));
-	TRY(note_id(config, below(work.data, "/member" ID_FILE).text, err));
+	TRY(note_id(config, below(work.data, "/member" RECOVER_ID_FILE).text, err));
 	fd = fs_open(env->target_fd, work.dir, O_RDONLY | O_DIRECTORY);
 	if (fd < 0 || env->sys->syncfs(fd) < 0)
 		return err_errno(err, fd < 0 ? -fd : errno, "sync '%s'", work.dir);
@@ -328,7 +304,7 @@ static int replace_data(const struct control_plane *node, struct err *err)
 		/* It may have filled the disk that etcd needs. */
 		IGNORE_RESULT(
 			fs_remove_tree(env->sys, env->target_fd, work_of(env).dir, NULL));
-		return err_wrap(err, "recover etcd, whose data are as before");
+		return err_wrap(err, RECOVER_FAILED);
 	}
 	TRY(bootstrap_record_end(env, err));
 	TRY(fs_remove(env->sys, env->target_fd, PROMOTE_PATH, err));
@@ -403,53 +379,6 @@ static int complete_pods(
 	return 0;
 }
 
-/* The id of the last recovery in a member's own data, which needs no quorum; 0: no answer. */
-static unsigned int ask_for_id(const struct control_plane *node, char *url)
-{
-	const struct strlist one = {.items = &url, .count = 1};
-	struct call_config call = control_plane_etcd_client(node, &one);
-	struct buf key CLEANUP(buf_done) = BUF_INIT, id CLEANUP(buf_done) = BUF_INIT;
-	struct etcd *etcd CLEANUP(etcd_free) = NULL;
-	json_t *answer CLEANUP(json_done) = NULL;
-	const char *value;
-
-	call.limits = (struct call_limits){.connect_ms = 2000, .request_ms = 4000};
-	if (base64_add(&key, ASIDE_RECOVERED_KEY, strlen(ASIDE_RECOVERED_KEY)) < 0 ||
-		etcd_new(node->config->env, &call, &etcd, NULL) < 0 ||
-		etcd_post(etcd, url, "/v3/kv/range",
-			json_pack("{s:s,s:b}", "key", key.bytes, "serializable", 1),
-			&answer, NULL) < 0)
-		return 0;
-	value = json_text_at(json_array_get(json_object_get(answer, "kvs"), 0), "value");
-	return base64_decode(value, strlen(value), &id) < 0
-		       ? 0
-		       : (unsigned int)strtoul(buf_text(&id), NULL, 10);
-}
-
-/* A survivor that has had this recovery does not follow it again, so repeating it on a blank disk
- * would create a second cluster, with older data. */
-static int check_not_done(const struct control_plane *node, struct err *err)
-{
-	const struct role_cluster *cluster = &node->config->role->cluster;
-	struct strlist servers CLEANUP(strlist_done) = STRLIST_INIT;
-
-	TRY(api_endpoints(cluster, &servers, err));
-	for (size_t i = 0; i < servers.count; i++) {
-		char host[URL_HOST_SIZE], url[URL_SERVER_SIZE];
-		unsigned int id;
-
-		if (!url_host(servers.items[i], host))
-			continue;
-		(void)url_of_server(host, URL_ETCD_PORT, url);
-		id = ask_for_id(node, url);
-		if (id >= cluster->recover.id)
-			return err_set(err, E_NOT_YET,
-				"the etcd at %.100s has had recovery %u already, so repeating it here would create a second cluster. This machine cannot join, because no API server works. Start the other control planes. If they cannot reach a quorum, set cluster.recover to id %u, with 'on' naming a control plane that still has its data",
-				url, id, id + 1);
-	}
-	return 0;
-}
-
 /* 1: the recovery has been done, and this machine has lost its note with its disk. */
 static int lead(
 	const struct control_plane_config *config, bool is_member, struct err *err)
@@ -461,14 +390,13 @@ static int lead(
 	TRY(control_plane_check(config, "a recovery", err));
 	TRY(control_plane_params(&node, err));
 	TRY(is_member ? control_plane_renew(config, err) : write_files(&node, err));
-	if (aside_recovered(env, below(etcd_paths(env).member, ID_FILE).text) <
-		config->role->cluster.recover.id) {
+	if (!recover_has_data(env, config->role)) {
 		int rc = control_plane_find_recovered(config, err);
 
 		if (rc <= 0)
 			return rc < 0 ? rc : 1;
 		if (!is_member)
-			TRY(check_not_done(&node, err));
+			TRY(recover_check_not_done(&node, err));
 		TRY(replace_data(&node, err));
 	}
 	TRY(fs_remove_tree(env->sys, env->target_fd, work_of(env).dir, err));
@@ -487,25 +415,8 @@ static bool is_foreign(const struct env *env)
 	return fs_exists(env->target_fd, MANIFEST_DIR "/etcd.yaml") &&
 	       fs_exists(env->target_fd, etcd_paths(env).member) &&
 	       !join_record_has_marker(env) &&
-	       !fs_exists(env->target_fd, below(etcd_paths(env).member, ID_FILE).text);
-}
-
-/* Without a static pod nothing tells which of several data directories etcd has used last. */
-static int check_source(const struct control_plane_config *config, struct err *err)
-{
-	const struct role_recover *recover = &config->role->cluster.recover;
-	struct strlist found CLEANUP(strlist_done) = STRLIST_INIT;
-	json_t *pod CLEANUP(json_done) = NULL;
-
-	if (!is_on(config->role) || recover->file || recover->url ||
-		etcd_pod_read(config->env, &pod, &(struct err)ERR_INIT) != 1 ||
-		fs_glob(config->env->target_fd, "/var/lib/*etcd*/member", &found) < 0 ||
-		found.count < 2)
-		return 0;
-	return err_set(err, E_ROLE,
-		"etcd's static pod is missing, and both '%.100s' and '%.100s' have etcd data: put the pod back into '" MANIFEST_DIR
-		"', or name the right directory in cluster.recover.file",
-		found.items[0], found.items[1]);
+	       !fs_exists(env->target_fd,
+		       below(etcd_paths(env).member, RECOVER_ID_FILE).text);
 }
 
 int recover_run(const struct control_plane_config *config, struct err *err)
@@ -516,7 +427,7 @@ int recover_run(const struct control_plane_config *config, struct err *err)
 
 	if (!recover_is_due(env, config->role) || local_etcd_may_run(config->env))
 		return 0;
-	TRY(check_source(config, err));
+	TRY(recover_check_disk(config, err));
 	rc = claim_check_owner(env, join_record_path(env), &claim, err);
 	if (rc == 1 && is_foreign(env))
 		return err_set(err, E_EXISTS,
@@ -526,7 +437,7 @@ int recover_run(const struct control_plane_config *config, struct err *err)
 		return rc;
 	TRY(wal_gather(env, err));
 	TRY(etcd_paths_check(env, err));
-	rc = is_on(config->role) ? lead(config, rc == 0, err) : 1;
+	rc = recover_is_on(config->role) ? lead(config, rc == 0, err) : 1;
 	if (rc == 1)
 		rc = join_record_anew(env, &claim, err);
 	return rc < 0 ? rc : note_id(config, ASIDE_RECOVERED_PATH, err);

@@ -15,7 +15,7 @@
 /* Beside etcd's data while member/wal is a copy that etcd does not use yet. */
 #define MARKER "promenade-wal"
 
-static int copy_log(const struct env *env, const char *from, struct err *err)
+static int check_log(const struct env *env, const char *from, struct err *err)
 {
 	struct strlist files CLEANUP(strlist_done) = STRLIST_INIT;
 	const struct claim_marker marker = claim_marker(env, MARKER);
@@ -34,6 +34,16 @@ static int copy_log(const struct env *env, const char *from, struct err *err)
 		return err_set(err, E_UNSUPPORTED,
 			"etcd has a write-ahead log in its --wal-dir '%.100s' and another in '%.100s'. If the second is from a restore, remove that flag from etcd's static pod. Otherwise move the second to a backup directory",
 			from, to);
+	return 0;
+}
+
+static int copy_log(const struct env *env, const char *from, struct err *err)
+{
+	const struct claim_marker marker = claim_marker(env, MARKER);
+	char to[ETCD_PATH_SIZE];
+
+	(void)snprintf(to, sizeof(to), "%s/wal", etcd_paths(env).member);
+	TRY(check_log(env, from, err));
 	TRY(fs_replace(env->sys, env->target_fd, marker.path,
 		&(struct fs_content){"", 0, 0600}, err));
 	TRY(fs_remove_tree(env->sys, env->target_fd, to, err));
@@ -62,6 +72,28 @@ static int clear_flag(const struct env *env, struct err *err)
 	return fs_remove(env->sys, env->target_fd, claim_marker(env, MARKER).path, err);
 }
 
+/* True if --wal-dir is the only reason why the pod does not tell where etcd's data are. Clears that
+ * flag in pod. */
+static bool find_log(json_t *pod, char ret[HOST_PATH_SIZE])
+{
+	return etcd_paths_of_pod(pod).unknown &&
+	       host_path_of(pod, etcd_pod_flag(pod, "wal-dir"), ret) &&
+	       host_path_set_flag(pod, "wal-dir", "") == 0 &&
+	       !etcd_paths_of_pod(pod).unknown;
+}
+
+int wal_check(const struct env *env, struct err *err)
+{
+	json_t *pod CLEANUP(json_done) = NULL;
+	char from[HOST_PATH_SIZE];
+
+	if (etcd_pod_read(env, &pod, &(struct err)ERR_INIT) != 0 || !find_log(pod, from))
+		return etcd_paths_check(env, err);
+	return fs_exists(env->target_fd, etcd_paths(env).member)
+		       ? check_log(env, from, err)
+		       : 0;
+}
+
 int wal_gather(const struct env *env, struct err *err)
 {
 	json_t *pod CLEANUP(json_done) = NULL;
@@ -74,9 +106,7 @@ int wal_gather(const struct env *env, struct err *err)
 		return fs_exists(env->target_fd, claim_marker(env, MARKER).path)
 			       ? clear_flag(env, err)
 			       : 0;
-	if (!host_path_of(pod, etcd_pod_flag(pod, "wal-dir"), from) ||
-		host_path_set_flag(pod, "wal-dir", "") < 0 ||
-		etcd_paths_of_pod(pod).unknown)
+	if (!find_log(pod, from))
 		return 0;
 	if (fs_exists(env->target_fd, etcd_paths(env).member))
 		TRY(copy_log(env, from, err));

@@ -13,4 +13,7 @@
  * Errors: E_UNSUPPORTED with what to do, errno. */
 int wal_gather(const struct env *env, struct err *err) MUST_USE;
 
+/* Succeeds if wal_gather() would, and etcd_paths_check() after it. Reads the target. Errors: theirs. */
+int wal_check(const struct env *env, struct err *err) MUST_USE;
+
 #endif

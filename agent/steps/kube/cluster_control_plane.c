@@ -15,6 +15,7 @@
 #include "kube/backup/move.h"
 #include "kube/backup/reclaim.h"
 #include "kube/backup/recover.h"
+#include "kube/backup/recover_check.h"
 #include "kube/backup/space.h"
 #include "kube/control/bootstrap.h"
 #include "kube/control/bootstrap_record.h"
@@ -214,6 +215,8 @@ int cluster_control_plane_admit(struct step_context *context, struct err *err)
 	if (reclaim_is_due(&config))
 		TRY(check_reclaim(&config, &address, err));
 	TRY(member_guard_role(config.env, config.role, err));
+	if (recover_is_due(config.env, config.role))
+		TRY(recover_admit(&config, err));
 	if (reclaim_is_due(&config))
 		return 0;
 	if (address.is_stuck)
@@ -294,8 +297,7 @@ static int settle_identity(const struct control_plane_config *config,
 		return move_run(config, address->recorded, err);
 	}
 	if (!join_record_exists(config->env) &&
-		recover_is_due(config->env, config->role) &&
-		strcmp(config->role->cluster.recover.on, config->role->name) == 0)
+		recover_is_due(config->env, config->role) && recover_is_on(config->role))
 		return move_expect_restored(config->env, err);
 	return 0;
 }
