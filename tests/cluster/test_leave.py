@@ -8,7 +8,7 @@ import unittest
 import fleet
 import test_update
 from fleet import until
-from test_etcd import BACKUPS, MEMBER, POD, EtcdCase
+from test_etcd import ASIDE, BACKUPS, MEMBER, POD, EtcdCase
 from testrig import x509
 
 NODES = "/api/v1/nodes/"
@@ -149,9 +149,11 @@ class Leave(LeaveCase):
         cp3.stop()
         cp3.bring_programs(self.fleet.old, "etcdutl")
         cp3.role["cluster"]["recover"] = {"id": 1, "on": "cp3", "file": "/first.db"}
-        self.assertRegex(cp3.apply(status=2), "data are as before.*another CA")
+        self.assertRegex(cp3.apply(status=2), "data are as before.*add 'force: true' there if the CA has been replaced")
+        database = (cp3.root / MEMBER / "snap/db").read_bytes()
         cp3.role["cluster"]["recover"]["force"] = True
         cp3.apply()
+        self.assertEqual((cp3.root / ASIDE / "000001/snap/db").read_bytes(), database)
 
     def test_4_down_to_the_last(self):
         cp1, cp2 = self.cp1, self.cp2

@@ -7,6 +7,7 @@
 Finds the strings in the agent's C sources that tell the reader to delete, empty or overwrite something. Each must first
 advise a backup, or be listed here: in FOLLOWED with a test that shows that nothing is lost, or in HARMLESS with
 the reason. An entry that matches no string fails too. The last line counts the strings."""
+import ast
 import pathlib
 import re
 import sys
@@ -26,18 +27,19 @@ DELETES = re.compile(
     r"|set os\.install\.destroy|raise os\.install\.generation|with 'leave|force: true", re.IGNORECASE)
 BACKS_UP = re.compile(r"\bback (?:\w+ )?up\b|run 'promenade etcd backup'", re.IGNORECASE)
 
-# A part of the message: the test in tests/cluster that follows the advice, and then reads what was written before.
+# A part of the message: the test in tests/cluster that provokes it, follows it, and reads back what was written before.
+# The test must quote that part.
 FOLLOWED = {
-    "to a backup directory, remove '%s', and reboot to join again": "test_identity.test_3_lost_data",
+    "and reboot to join again": "test_identity.test_3_lost_data",
+    "To remove the control plane, boot it once with 'leave": "test_identity.test_4_becomes_a_worker_by_leaving",
     "seems damaged: if etcd does not start": "test_etcd.test_0_damaged_database",
     "To move it while the other control planes have a quorum": "test_etcd.test_0_another_address",
-    "promenade etcd remove ": "test_etcd.test_2_one_is_lost",
-    "remove those that are": "test_etcd.test_4_another_name_and_down_to_one",
-    "remove its member first": "test_etcd.test_2_one_is_lost",
-    "wait for its promotion, or remove it": "test_etcd.test_2_learner_loses_its_data",
-    "add 'force: true' there if the CA has been replaced": "test_etcd.test_2_back_to_a_file",
-    "To rename one of several control planes": "test_leave.test_4_down_to_the_last",
-    "To remove the control plane, boot it once with 'leave": "test_leave.test_4_down_to_the_last",
+    "add 'force: true' there if the CA has been replaced": "test_leave.test_3_one_of_three_makes_a_second_cluster",
+    "'promenade etcd remove NAME' on another control plane": "test_advice.test_1_damaged_log",
+    "if that machine is gone, run 'promenade etcd remove ": "test_advice.test_2_stuck_learner",
+    "To rename one of several control planes": "test_advice.test_3_new_name",
+    "first start or remove those that are down": "test_advice.test_4_one_is_down",
+    "etcd needs this member's vote; while the machine runs": "test_advice.test_5_leave_needs_the_vote",
 }
 # The reason: parts of messages.
 HARMLESS = {
@@ -52,6 +54,9 @@ HARMLESS = {
         "^remove one", "an invisible character; delete it", "of a web page; delete this line",
         "more follows; delete that", "this one closes; delete it", "delete this []",
         "remove that flag from etcd's static pod"),
+    "it takes a race or dozens of members to provoke, and names only the command that test_advice.py follows": (
+        "'promenade etcd remove NAME' if that machine is gone", "'promenade etcd remove NAME' for th",
+        "'promenade etcd remove NAME' for its member"),
     "the object holds no data": (
         "a FIFO, a socket or a device", "mounts an empty %s over", "remove its line by 'kubectl -n kube-system edit"),
     "it only skips a comparison; a recovery keeps the data that it replaces": ("if you have changed the network by hand",),
@@ -78,6 +83,13 @@ def is_unsafe(text):
     return bool(deletion) and not BACKS_UP.search(text[:deletion.end()])
 
 
+def source_of(test):
+    module, name = test.split(".")
+    text = (TOP / f"tests/cluster/{module}.py").read_text()
+    return "".join(ast.get_source_segment(text, node) for node in ast.walk(ast.parse(text))
+                   if isinstance(node, ast.FunctionDef) and node.name == name)
+
+
 def main():
     known = {*FOLLOWED, *(part for parts in HARMLESS.values() for part in parts)}
     problems = [f"the search misjudges '{text}'" for text in UNSAFE + SAFE if is_unsafe(text) != (text in UNSAFE)]
@@ -90,10 +102,7 @@ def main():
             passed += 1
             used |= parts
     problems += [f"no message with a deletion has '{part}'" for part in sorted(known - used)]
-    for test in sorted(set(FOLLOWED.values())):
-        module, name = test.split(".")
-        if f"def {name}(" not in (TOP / f"tests/cluster/{module}.py").read_text():
-            problems.append(f"there is no test {test}")
+    problems += [f"{test} does not quote '{part}'" for part, test in FOLLOWED.items() if part not in source_of(test)]
     tally.count(passed)
     for problem in problems:
         tally.add("messages", problem)

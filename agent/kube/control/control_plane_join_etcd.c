@@ -326,7 +326,7 @@ static int note_members(
 	if (!str_copy(params->initial_cluster, sizeof(params->initial_cluster),
 		    buf_text(&text)))
 		return err_set(err, E_TOO_BIG,
-			"etcd's %zu members do not fit into --initial-cluster; remove those that are gone",
+			"etcd's %zu members do not fit into --initial-cluster; run 'promenade etcd remove NAME' for those that are gone",
 			members->count);
 	params->initial_cluster_existing = true;
 	for (size_t i = 0; i < members->count; i++) {

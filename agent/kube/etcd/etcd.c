@@ -92,7 +92,7 @@ static int find_added_learner(struct etcd *etcd, const char *peer_url, uint64_t 
 	if (member->name[0] || !member->learner)
 		return err_set(err, E_EXISTS,
 			"'%s' is taken by member '%s' (%" PRIx64
-			"); if that machine was set up anew, remove its member first",
+			"); if that machine was set up anew, run 'promenade etcd remove NAME' for its member first",
 			peer_url, member->name, member->id);
 	*ret_id = member->id;
 	*ret = members;
