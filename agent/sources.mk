@@ -49,7 +49,7 @@ SRC_kube/api := \
 	api api_kind api_status call client delivery discovery sealed shared_config token
 SRC_kube/assets := \
 	blueprint host_path kubelet_config kubelet_config_merge manifests objects params params_role \
-	settings settings_apply settings_flagz yaml yaml_write
+	settings settings_apply settings_files settings_flagz yaml yaml_write
 SRC_kube/images := \
 	image_archive image_program
 SRC_kube/pki := \

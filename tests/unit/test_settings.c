@@ -77,6 +77,7 @@ static void add(
 
 static int apply(struct joiner *joiner)
 {
+	assert_int_equal(settings_drop_stale(&joiner->settings), 0);
 	return settings_apply(&joiner->settings, joiner->pod, &joiner->adopted,
 		joiner->paths, &joiner->err);
 }
@@ -158,6 +159,72 @@ static void running_default_beats_stale_sources(void **state)
 	assert_int_equal(apply(&joiner), 0);
 	assert_true(json_equal(joiner.pod, joiner.settings.standard));
 	expect(joiner.settings.overruled, "'authorization-mode':'pod four'", true);
+}
+
+static void dead_control_plane_counts_only_alone(void **state)
+{
+	(void)state;
+	for (int alone = 0; alone < 2; alone++) {
+		struct joiner joiner CLEANUP(joiner_done) =
+			joiner_of(34, COMPONENT_API_SERVER);
+
+		add(&joiner, &idle,
+			POD("command: [x, --token-auth-file=/old/tokens], volumeMounts: [{name: old, mountPath: /old}]",
+				"{name: old, hostPath: {path: /old, type: Directory}}"));
+		if (!alone)
+			add(&joiner, &first, POD("command: [x]", ""));
+		assert_int_equal(apply(&joiner), 0);
+		expect(joiner.pod, "/old", alone);
+		expect(joiner.settings.overruled, "'token-auth-file':'pod four'", !alone);
+	}
+}
+
+/* The API server exits if it has both. */
+static void oidc_flags_or_authentication_file(void **state)
+{
+	struct joiner joiner CLEANUP(joiner_done) = joiner_of(34, COMPONENT_API_SERVER);
+
+	(void)state;
+	add(&joiner, NULL, "extraArgs: {authentication-config: /in/authn}");
+	add(&joiner, &first, POD("command: [x, --oidc-client-id=a]", ""));
+	assert_int_equal(apply(&joiner), 0);
+	expect(joiner.pod, "--oidc-client-id=a", true);
+	expect(joiner.pod, "--authentication-config", false);
+	add(&joiner, &second, POD("command: [x, --authentication-config=/in/authn]", ""));
+	assert_int_equal(apply(&joiner), 0);
+	expect(joiner.pod, "--oidc-client-id", false);
+	expect(joiner.pod, "--authentication-config=/in/authn", true);
+}
+
+static void encryption_that_is_not_rolled_out(void **state)
+{
+	struct joiner joiner CLEANUP(joiner_done) = joiner_of(34, COMPONENT_API_SERVER);
+
+	(void)state;
+	add(&joiner, NULL, "extraArgs: {encryption-provider-config: /in/keys}");
+	add(&joiner, &first, POD("command: [x]", ""));
+	assert_int_equal(apply(&joiner), -E_CONFLICT);
+	assert_non_null(strstr(joiner.err.text,
+		"kubeadm-config has --encryption-provider-config, but the running"));
+	add(&joiner, &second,
+		POD("command: [x, --encryption-provider-config=/in/keys]", ""));
+	assert_int_equal(apply(&joiner), 0);
+}
+
+static void host_aliases_and_a_socket_directory(void **state)
+{
+	struct joiner joiner CLEANUP(joiner_done) = joiner_of(34, COMPONENT_API_SERVER);
+
+	(void)state;
+	add(&joiner, &first,
+		"spec: {hostAliases: [{ip: 192.0.2.9, hostnames: [sso.test]}],"
+		" containers: [{volumeMounts: [{name: kms, mountPath: /kms, readOnly: true}]}],"
+		" volumes: [{name: kms, hostPath: {path: /var/run/kms, type: Directory}}]}");
+	assert_int_equal(apply(&joiner), 0);
+	expect(joiner.pod, "'hostAliases':[{'hostnames':['sso.test'],'ip':'192.0.2.9'}]",
+		true);
+	expect(joiner.pod, "'path':'/var/run/kms'", true);
+	assert_int_equal(json_array_size(joiner.paths), 0);
 }
 
 static void other_certificates_directory(void **state)
@@ -265,6 +332,10 @@ int main(void)
 		cmocka_unit_test(unedited_pods_change_nothing),
 		cmocka_unit_test(kubeadm_config_survives_an_upgrade),
 		cmocka_unit_test(running_default_beats_stale_sources),
+		cmocka_unit_test(dead_control_plane_counts_only_alone),
+		cmocka_unit_test(oidc_flags_or_authentication_file),
+		cmocka_unit_test(encryption_that_is_not_rolled_out),
+		cmocka_unit_test(host_aliases_and_a_socket_directory),
 		cmocka_unit_test(other_certificates_directory),
 		cmocka_unit_test(self_hosted_pod),
 		cmocka_unit_test(running_control_planes_must_agree),

@@ -37,9 +37,12 @@ static bool matches(const char *const *patterns, const char *name)
 int settings_init(struct settings *ret, const struct cluster_params *params,
 	enum component component, struct err *err)
 {
-	*ret = (struct settings){
-		NULL, json_object(), json_object(), json_object(), json_object()};
-	if (!ret->flags || !ret->overruled || !ret->mounts || !ret->env)
+	*ret = (struct settings){.flags = json_object(),
+		.overruled = json_object(),
+		.mounts = json_object(),
+		.env = json_object(),
+		.hosts = json_object()};
+	if (!ret->flags || !ret->overruled || !ret->mounts || !ret->env || !ret->hosts)
 		return err_errno(err, ENOMEM, "collect the cluster's settings");
 	return manifest_make(params, component, &ret->standard, err);
 }
@@ -51,6 +54,7 @@ void settings_done(struct settings *settings)
 	json_done(&settings->overruled);
 	json_done(&settings->mounts);
 	json_done(&settings->env);
+	json_done(&settings->hosts);
 }
 
 bool settings_is_network(const char *name)
@@ -265,8 +269,11 @@ int settings_add_pod(struct settings *settings, const json_t *pod,
 	const json_t *container = manifest_container(pod);
 	const json_t *mounts = json_object_get(container, "volumeMounts");
 	const json_t *volumes = json_object_get(json_object_get(pod, "spec"), "volumes");
+	const json_t *hosts =
+		json_object_get(json_object_get(pod, "spec"), "hostAliases");
 	json_t *flags CLEANUP(json_done) = settings_flags_of(pod);
 
+	settings->has_running_pod |= source->rank >= SETTINGS_STATIC_POD;
 	/* kubeadm omits this flag where the network plugin assigns the pod ranges. */
 	if (*manifest_flag(settings->standard, ALLOCATE) &&
 		!json_object_get(flags, ALLOCATE))
@@ -282,7 +289,73 @@ int settings_add_pod(struct settings *settings, const json_t *pod,
 			settings_find(volumes, "name", json_text_at(mount, "name")),
 			source));
 	}
+	for (size_t i = 0; i < json_array_size(hosts); i++)
+		TRY(add_entry(settings->hosts,
+			json_text_at(json_array_get(hosts, i), "ip"),
+			json_pack("{s:O}", "item", json_array_get(hosts, i)), source));
 	return add_env(settings, json_object_get(container, "env"), source);
+}
+
+const char *settings_replacement(const char *name)
+{
+	if (str_has_prefix(name, "oidc-"))
+		return "authentication-config";
+	return str_has_prefix(name, "authorization-webhook-") ? "authorization-config"
+							      : NULL;
+}
+
+/* -1: there is no such entry. */
+static json_int_t rank_of(const json_t *entries, const char *key)
+{
+	const json_t *rank = json_object_get(json_object_get(entries, key), "rank");
+
+	return rank ? json_integer_value(rank) : -1;
+}
+
+/* Where both have the same rank, the configuration file wins, because a migration leads to it. */
+static bool is_stale_flag(const struct settings *settings, const char *name)
+{
+	const json_int_t rank = rank_of(settings->flags, name);
+	const char *file = settings_replacement(name), *other;
+	json_t *flag;
+
+	json_object_foreach(settings->flags, other, flag)
+	{
+		const char *replacement = settings_replacement(other);
+
+		if (replacement && strcmp(replacement, name) == 0 &&
+			rank_of(settings->flags, other) > rank)
+			return true;
+	}
+	return (file && rank_of(settings->flags, file) >= rank) ||
+	       (settings->has_running_pod && rank == SETTINGS_IDLE_POD);
+}
+
+int settings_drop_stale(struct settings *settings)
+{
+	json_t *const lists[] = {settings->mounts, settings->env, settings->hosts};
+	struct strlist stale CLEANUP(strlist_done) = STRLIST_INIT;
+	const char *key;
+	json_t *entry;
+	void *next;
+
+	json_object_foreach(settings->flags, key, entry)
+	{
+		if (!is_stale_flag(settings, key))
+			continue;
+		TRY(overrule(settings, key, json_text_at(entry, "from")));
+		TRY(strlist_add(&stale, key));
+	}
+	for (size_t i = 0; i < stale.count; i++)
+		(void)json_object_del(settings->flags, stale.items[i]);
+	for (size_t i = 0; i < ARRAY_LEN(lists) && settings->has_running_pod; i++) {
+		json_object_foreach_safe(lists[i], next, key, entry)
+		{
+			if (rank_of(lists[i], key) == SETTINGS_IDLE_POD)
+				(void)json_object_del(lists[i], key);
+		}
+	}
+	return 0;
 }
 
 /* v1beta4 has a list of names and values, the versions before it a map. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * How the other control planes run one component differently from this agent's default static
- * pod: flags, volumes and environment variables, without those that are specific to a machine.
- * The result is the union of all sources. Pure.
+ * pod: flags, volumes, environment variables and host aliases, without those that are specific to
+ * a machine. The result is the union of all sources. Pure, except for the last function.
  */
 #ifndef PROMENADE_KUBE_ASSETS_SETTINGS_H
 #define PROMENADE_KUBE_ASSETS_SETTINGS_H
@@ -35,8 +35,10 @@ struct settings {
 	/* name: the source whose value is not adopted, or "", for each flag that a running control
 	 * plane has with the default pod's value. */
 	json_t *overruled;
-	json_t *mounts; /* mount path: {mount, volume, from} */
-	json_t *env;    /* name: {item, from} */
+	json_t *mounts;                  /* mount path: {mount, volume, from} */
+	json_t *env;                     /* name: {item, from} */
+	json_t *hosts;                   /* address: {item, from}, of hostAliases */
+	bool has_running_pod, has_flagz; /* such a source was added */
 };
 
 /* Caller settings_done()s, also after a failure. Errors: those of manifest_make(). */
@@ -63,6 +65,13 @@ int settings_add_kubeadm(struct settings *settings, const json_t *section) MUST_
  * in the table of settings_flagz.c are considered. Errors: -ENOMEM. */
 int settings_add_flagz(struct settings *settings, const json_t *flagz,
 	const struct settings_source *source) MUST_USE;
+
+/* Call after the last source. Drops what only idle pods have if a running pod is known, and the
+ * flags that cannot be combined with those of a better source. Errors: -ENOMEM. */
+int settings_drop_stale(struct settings *settings) MUST_USE;
+
+/* The flag for a configuration file that cannot be combined with this flag, or NULL. */
+const char *settings_replacement(const char *name) MUST_USE;
 
 /* A flag's value as it is on this machine, where pki is the directory that has the other server's
  * certificates. NULL without memory. Caller json_decref()s. */
@@ -93,5 +102,15 @@ json_t *settings_find(const json_t *list, const char *key, const char *value) MU
  * Errors: E_CONFLICT (running control planes disagree), E_UNSUPPORTED, -ENOMEM. */
 int settings_apply(const struct settings *settings, json_t *pod,
 	struct strlist *ret_adopted, json_t *ret_paths, struct err *err) MUST_USE;
+
+/* Mounts a file that the file of a flag refers to, and adds it to ret_paths as settings_apply()
+ * does. Errors: -ENOMEM. */
+int settings_need_file(json_t *pod, const char *flag, const char *path, const char *from,
+	json_t *ret_paths) MUST_USE;
+
+/* Reads the configuration files of the adopted flags beneath root_fd, and gives pod what they refer
+ * to: further files, as settings_need_file() does, and the directories of sockets. Errors: -ENOMEM. */
+int settings_follow_references(int root_fd, json_t *pod, const struct strlist *adopted,
+	json_t *ret_paths, struct err *err) MUST_USE;
 
 #endif

@@ -10,6 +10,8 @@
 #include "kube/assets/host_path.h"
 #include "kube/assets/settings.h"
 
+#define ENCRYPTION_FLAG "encryption-provider-config"
+
 struct edit {
 	json_t *pod, *container;
 	json_t *paths;
@@ -61,7 +63,13 @@ static int add_volume(struct edit *edit, const json_t *mount, const json_t *volu
 	return json_array_append(list_at(edit->container, "volumeMounts"), own_mount);
 }
 
-/* kubelet starts no pod whose volume of type File or Directory is missing. */
+static bool is_volatile(const char *path)
+{
+	return str_is_beneath(path, "/run") || str_is_beneath(path, "/var/run");
+}
+
+/* kubelet starts no pod whose volume of type File or Directory is missing. A directory beneath /run,
+ * such as that of a KMS plugin's socket, exists only after the OS has started. */
 static int adopt_mount(struct edit *edit, const char *at, const json_t *entry)
 {
 	const json_t *mount = json_object_get(entry, "mount");
@@ -75,7 +83,8 @@ static int adopt_mount(struct edit *edit, const char *at, const json_t *entry)
 		    json_object_get(edit->container, "volumeMounts"), "mountPath", at))
 		return 0;
 	TRY(add_volume(edit, mount, volume));
-	if (!is_directory && strcmp(type, "File") != 0)
+	if (is_directory ? is_volatile(json_text_at(host, "path"))
+			 : strcmp(type, "File") != 0)
 		return 0;
 	(void)snprintf(by, sizeof(by), "volume %.63s", json_text_at(volume, "name"));
 	return need_path(edit, json_text_at(host, "path"), by,
@@ -120,6 +129,14 @@ static int need_file(
 		return 0;
 	(void)snprintf(by, sizeof(by), "--%.90s", name);
 	return need_path(edit, host, by, from, output);
+}
+
+int settings_need_file(json_t *pod, const char *flag, const char *path, const char *from,
+	json_t *ret_paths)
+{
+	struct edit edit = {pod, manifest_container(pod), ret_paths, NULL};
+
+	return need_file(&edit, flag, path, from) < 0 ? -ENOMEM : 0;
 }
 
 /* --tls-sni-cert-key has several: "CERT,KEY:NAMES". */
@@ -210,15 +227,25 @@ static int adopt_flags(const struct settings *settings, struct edit *edit)
 	{
 		const json_t *values = json_object_get(flag, "values");
 		const json_t *has = json_object_get(own, name);
+		const char *file = settings_replacement(name);
 
-		if (settings_is_network(name) ||
+		if (settings_is_network(name) || (file && json_object_get(own, file)) ||
 			(has ? json_equal(has, values) : !json_array_size(values)) ||
 			(has && is_file_flag(name) && json_array_size(values) == 1 &&
 				!json_equal(has, json_object_get(standard, name))))
 			continue;
 		TRY(set_flag(edit, name, flag));
 	}
-	/* The API server refuses to start with both. */
+	/* The API server refuses to start with both a configuration file and the flags that it replaces. */
+	json_object_foreach(own, name, flag)
+	{
+		const char *file = settings_replacement(name);
+
+		if (!file || !*manifest_flag(edit->pod, file))
+			continue;
+		remove_flag(json_object_get(edit->container, "command"), name);
+		remove_flag(json_object_get(edit->container, "args"), name);
+	}
 	if (*manifest_flag(edit->pod, "authorization-config"))
 		remove_flag(json_object_get(edit->container, "command"),
 			"authorization-mode");
@@ -242,14 +269,30 @@ static int adopt(const struct settings *settings, struct edit *edit)
 			list_at(edit->container, "env"), json_object_get(entry, "item")));
 		TRY(strlist_printf(edit->adopted, "$%s", key));
 	}
+	json_object_foreach(settings->hosts, key, entry)
+	{
+		json_t *hosts =
+			list_at(json_object_get(edit->pod, "spec"), "hostAliases");
+
+		if (settings_find(hosts, "ip", key))
+			continue;
+		TRY(json_array_append(hosts, json_object_get(entry, "item")));
+		TRY(strlist_printf(edit->adopted, "hostAliases[%s]", key));
+	}
 	return adopt_flags(settings, edit);
 }
 
 static int check_adoptable(const struct settings *settings, struct err *err)
 {
+	json_t *entry = json_object_get(settings->flags, ENCRYPTION_FLAG);
 	const char *name;
-	json_t *entry;
 
+	if (entry && (settings->has_running_pod || settings->has_flagz) &&
+		json_integer_value(json_object_get(entry, "rank")) < SETTINGS_STATIC_POD)
+		return err_set(err, E_CONFLICT,
+			"%.100s has --" ENCRYPTION_FLAG
+			", but the running API servers do not, so they could not read the Secrets that this machine writes. Enable encryption at rest on the running control planes first, or take the flag out of that object, then boot this machine again",
+			json_text_at(entry, "from"));
 	json_object_foreach(settings->flags, name, entry)
 	{
 		if (json_object_get(entry, "rival") && settings_is_shared(name))

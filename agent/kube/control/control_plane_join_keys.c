@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The keys that a joining control plane shares with the others: getting those that kubeadm has
- * uploaded to Secret kube-system/kubeadm-certs, and checking those for encryption at rest. */
+ * uploaded to Secret kube-system/kubeadm-certs, and checking those for encryption at rest
+ * and the files that configure authentication and authorization. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -115,7 +116,6 @@ int cp_join_keys_uploaded(struct cp_join *join, struct err *err)
  * whose values begin with "k8s:enc:PROVIDER:VERSION:NAME:" when they are encrypted.
  */
 #define FLAG "encryption-provider-config"
-#define DIGEST_METRIC "\napiserver_encryption_config_controller_last_config_info{"
 #define ENCRYPTED "k8s:enc:"
 #define PAGE_ITEMS 64U
 #define PAGES_MAX 64U /* the Secrets of a larger cluster are sampled */
@@ -127,9 +127,9 @@ struct check {
 	json_t *providers; /* for Secrets; the first one writes */
 	struct strlist urls;
 	struct etcd *etcd;
-	struct buf next; /* key at which the next page begins */
-	uint64_t newest; /* revision of the Secret that was written last */
-	bool newest_is_encrypted;
+	struct buf next;      /* key at which the next page begins */
+	uint64_t newest;      /* revision of the Secret that was written last */
+	char newest_key[280]; /* PROVIDER:NAME that encrypted it; "": none */
 };
 
 static void check_done(struct check *check)
@@ -189,29 +189,50 @@ static int refuse(const struct check *check, const char *evidence, struct err *e
 		check->path, evidence);
 }
 
-/* 1: no server publishes a digest. While keys are rotated, the servers have different ones. */
-static int compare_digests(const struct check *check, struct err *err)
+/* Compares a SHA-256 with those that the API servers publish of their configuration file of a kind.
+ * ret_other is a server that has a different file, or NULL if any server has this one, as during a
+ * rollout. 1: no server publishes a digest. */
+static int compare_digest(const struct cp_join *join, const char *kind,
+	const char *digest, const char **ret_other, struct err *err)
 {
-	const struct strlist *servers = &check->join->servers;
-	char evidence[URL_SERVER_SIZE + 64] = "";
+	const char *other = NULL;
+	char metric[96];
 
-	for (size_t i = 0; i < servers->count; i++) {
+	(void)snprintf(metric, sizeof(metric),
+		"\napiserver_%s_config_controller_last_config_info{", kind);
+	for (size_t i = 0; i < join->servers.count; i++) {
 		struct buf metrics CLEANUP(buf_done) = BUF_INIT;
 		const char *line;
 
-		TRY(cp_join_ask(check->join, servers->items[i], "/metrics", "text/plain",
+		TRY(cp_join_ask(join, join->servers.items[i], "/metrics", "text/plain",
 			&metrics, err));
-		line = strstr(buf_text(&metrics), DIGEST_METRIC);
+		line = strstr(buf_text(&metrics), metric);
 		if (!line)
 			continue;
-		if (*check->digest && memmem(line, 1 + strcspn(line + 1, "\n"),
-					      check->digest, strlen(check->digest)))
+		if (*digest && memmem(line, 1 + strcspn(line + 1, "\n"), digest,
+				       strlen(digest))) {
+			*ret_other = NULL;
 			return 0;
-		(void)snprintf(evidence, sizeof(evidence), "the API server at %s has %s",
-			servers->items[i],
-			*check->digest ? "a file with another SHA-256" : "it enabled");
+		}
+		other = join->servers.items[i];
 	}
-	return *evidence ? refuse(check, evidence, err) : 1;
+	*ret_other = other;
+	return other ? 0 : 1;
+}
+
+/* 1: no server publishes a digest. */
+static int compare_digests(const struct check *check, struct err *err)
+{
+	char evidence[URL_SERVER_SIZE + 64];
+	const char *other = NULL;
+	const int rc =
+		compare_digest(check->join, "encryption", check->digest, &other, err);
+
+	if (rc != 0 || !other)
+		return rc;
+	(void)snprintf(evidence, sizeof(evidence), "the API server at %s has %s", other,
+		*check->digest ? "loaded a file with another SHA-256" : "it enabled");
+	return refuse(check, evidence, err);
 }
 
 static bool has_key(
@@ -262,7 +283,8 @@ static int check_secret(struct check *check, const json_t *item, struct err *err
 		*kind = '\0';
 	if (etcd_json_u64(item, "mod_revision", &revision) && revision > check->newest) {
 		check->newest = revision;
-		check->newest_is_encrypted = *kind;
+		(void)snprintf(check->newest_key, sizeof(check->newest_key), "%s%s%s",
+			kind, *kind ? ":" : "", name);
 	}
 	if (can_read(check->providers, kind, name, &value))
 		return buf_add(&check->next, "", 1) < 0
@@ -310,6 +332,25 @@ static int connect_etcd(struct check *check, struct err *err)
 	return etcd_new(join->node.config->env, &call, &check->etcd, err);
 }
 
+/* Only a warning, because a correct file looks the same right after a key rotation. */
+static void warn_of_write_key(const struct check *check)
+{
+	void *first = json_object_iter(json_array_get(check->providers, 0));
+	const json_t *provider = json_object_iter_value(first);
+	const json_t *keys = json_object_get(provider, "keys");
+	const char *name =
+		json_text_at(keys ? json_array_get(keys, 0) : provider, "name");
+	char key[sizeof(check->newest_key)];
+
+	if (!*name)
+		return;
+	(void)snprintf(key, sizeof(key), "%s:%s", json_object_iter_key(first), name);
+	if (strcmp(key, check->newest_key) != 0)
+		log_event(LOG_LEVEL_WARN, "cluster", "warn",
+			"'%s' encrypts new Secrets with %s, which the cluster's newest Secret does not use: check that the other control planes have that key, or they cannot read the Secrets that this machine writes",
+			check->path, key);
+}
+
 static int compare_secrets(struct check *check, const char *prefix, struct err *err)
 {
 	char end[300];
@@ -329,11 +370,12 @@ static int compare_secrets(struct check *check, const char *prefix, struct err *
 			TRY(check_secret(check, json_array_get(items, k), err));
 		more = json_is_true(json_object_get(page, "more"));
 	}
-	if (check->newest_is_encrypted &&
+	if (*check->newest_key &&
 		json_object_get(json_array_get(check->providers, 0), "identity"))
 		return refuse(check,
 			"its first provider is identity, which would store new Secrets unencrypted",
 			err);
+	warn_of_write_key(check);
 	return 0;
 }
 
@@ -362,4 +404,37 @@ int cp_join_check_encryption(
 	warn_of_kms(&check);
 	rc = compare_digests(&check, err);
 	return rc == 1 ? compare_secrets(&check, prefix ? prefix : "/registry", err) : rc;
+}
+
+/* A member that joins again has run with its file, and a recovery may be waiting for it. */
+static int check_access_file(
+	const struct cp_join *join, const json_t *pod, const char *kind, struct err *err)
+{
+	struct buf text CLEANUP(secret_done) = BUF_INIT;
+	char flag[32], host[HOST_PATH_SIZE], digest[65];
+	const char *other = NULL;
+	int rc;
+
+	(void)snprintf(flag, sizeof(flag), "%s-config", kind);
+	if (!host_path_of(pod, manifest_flag(pod, flag), host))
+		return 0;
+	TRY(fs_read(join->node.config->env->target_fd, host, FS_TEXT_MAX, &text, err));
+	TRY(verify_sha256_of(buf_text(&text), text.len, digest, err));
+	rc = compare_digest(join, kind, digest, &other, err);
+	if (rc < 0 || !other)
+		return rc < 0 ? rc : 0;
+	rc = err_set(err, E_ROLE,
+		"this machine's '%.110s' (--%s) differs from the file that the API server at %.100s has loaded. Deliver an exact copy of that file, and boot again",
+		host, flag, other);
+	if (join->record.state != JOIN_ANEW)
+		return rc;
+	log_event(LOG_LEVEL_WARN, "cluster", "warn", "%s", err->text);
+	return 0;
+}
+
+int cp_join_check_access_files(
+	const struct cp_join *join, const json_t *pod, struct err *err)
+{
+	TRY(check_access_file(join, pod, "authentication", err));
+	return check_access_file(join, pod, "authorization", err);
 }

@@ -44,6 +44,11 @@ int cp_join_write_pods(const struct cp_join *join, struct err *err) MUST_USE;
 int cp_join_ask(const struct cp_join *join, const char *server, const char *path,
 	const char *accept, struct buf *ret, struct err *err) MUST_USE;
 
+/* 0 unless this pod's authentication or authorization file differs from the one that the API servers
+ * have loaded. Errors: E_ROLE with what to do, those of cp_join_ask() and fs_read(). */
+int cp_join_check_access_files(
+	const struct cp_join *join, const json_t *pod, struct err *err) MUST_USE;
+
 /* 0 when an API server with this static pod encrypts and decrypts Secrets as the others do.
  * Errors: E_ROLE with what to do, those of etcd_post() and fs_read(). */
 int cp_join_check_encryption(

@@ -259,6 +259,8 @@ static int collect(struct survey *survey, struct err *err)
 		survey->component = i;
 		TRY(add_pods(survey, "component", SETTINGS_STATIC_POD, err));
 		TRY(add_pods(survey, "k8s-app", SETTINGS_HOSTED_POD, err));
+		if (settings_drop_stale(&survey->of[i]) < 0)
+			return out_of_memory(err);
 	}
 	if (!survey->has_api_flags)
 		log_event(LOG_LEVEL_WARN, "cluster", "warn",
@@ -380,6 +382,8 @@ static int make_pod(struct survey *survey, enum component component,
 		before = json_deep_copy(pod);
 	TRY(rc == -ENOENT ? manifest_make(&join->node.params, component, &pod, err) : rc);
 	TRY(settings_apply(&survey->of[component], pod, &adopted, join->paths, err));
+	TRY(settings_follow_references(
+		join->node.config->env->target_fd, pod, &adopted, join->paths, err));
 	warn_of_overruled(&survey->of[component]);
 	if (adopted.count && buf_add_list(&list, &adopted, " ") == 0)
 		strlist_printf(notes, "%s adopts the cluster's settings: %s",
@@ -455,13 +459,14 @@ static int check_paths(const struct survey *survey, struct err *err)
 		missing.count > 1 ? " (and others, listed above)" : "");
 }
 
-static int check_encryption(const struct cp_join *join, struct err *err)
+static int check_contents(const struct cp_join *join, struct err *err)
 {
 	json_t *pod CLEANUP(json_done) = json_incref(join->pods[COMPONENT_API_SERVER]);
 
 	if (!pod)
 		TRY(manifest_read(join->node.config->env->target_fd, "",
 			COMPONENT_API_SERVER, &pod, err));
+	TRY(cp_join_check_access_files(join, pod, err));
 	return cp_join_check_encryption(join, pod, err);
 }
 
@@ -479,7 +484,7 @@ int cp_join_plan_settings(struct cp_join *join, struct err *err)
 	for (enum component i = COMPONENT_API_SERVER; i < COMPONENT_COUNT; i++)
 		TRY(make_pod(&survey, i, &notes, err));
 	TRY(check_paths(&survey, err));
-	TRY(check_encryption(join, err));
+	TRY(check_contents(join, err));
 	for (size_t i = 0; i < notes.count; i++)
 		control_plane_say(&join->node, notes.items[i]);
 	return 0;
