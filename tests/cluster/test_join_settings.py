@@ -20,6 +20,8 @@ FLAGS = (f"--encryption-provider-config={KEYS}", f"--audit-policy-file={POLICY}"
          "--feature-gates=ComponentStatusz=false,APIServingWithRoutine=false", "--runtime-config=batch/v1=false")
 NO_FLAGZ = "--feature-gates=ComponentFlagz=false"
 IDENTITY = {"identity": {}}
+KMS = {"kms": {"apiVersion": "v2", "name": "vault", "endpoint": "unix:///var/run/kms/socket"}}
+AUTHN, ADMISSION, LEVELS = "/etc/kubernetes/authn.yaml", "/etc/kubernetes/adm/all.yaml", "/etc/kubernetes/adm/pss.yaml"
 
 
 def secretbox(name, byte):
@@ -29,6 +31,15 @@ def secretbox(name, byte):
 def keys(*providers):
     return json.dumps({"apiVersion": "apiserver.config.k8s.io/v1", "kind": "EncryptionConfiguration",
                        "resources": [{"resources": ["secrets"], "providers": providers}]})
+
+
+def config_file(kind, group="apiserver.config.k8s.io", **fields):
+    return json.dumps({"apiVersion": f"{group}/v1", "kind": kind, **fields})
+
+
+def authentication(issuer):
+    return config_file("AuthenticationConfiguration", jwt=[{
+        "issuer": {"url": issuer, "audiences": ["lab"]}, "claimMappings": {"username": {"claim": "sub", "prefix": ""}}}])
 
 
 RIGHT_KEYS = keys(secretbox("one", 1), IDENTITY)
@@ -122,6 +133,24 @@ class Settings(unittest.TestCase):
         for name in ("kubelet", "controller-manager", "scheduler"):
             self.assertRegex(self.cp2.read(f"etc/kubernetes/{name}.conf"), "server: .*:8443")
 
+    def test_2_files_that_are_stale_or_incomplete(self):
+        files = {ADMISSION: config_file("AdmissionConfiguration", plugins=[{"name": "PodSecurity", "path": "pss.yaml"}]),
+                 AUTHN: authentication("https://192.0.2.1:1"),
+                 LEVELS: config_file("PodSecurityConfiguration", "pod-security.admission.config.k8s.io")}
+        for path, text in files.items():
+            (self.cp1.root / path[1:]).parent.mkdir(exist_ok=True)
+            (self.cp1.root / path[1:]).write_text(text)
+        self.run_cp1_with(f"--admission-control-config-file={ADMISSION}", f"--authentication-config={AUTHN}")
+        with self.cp2.other_role() as role:
+            role["node"]["files"] = given = [{"path": path, "content": text} for path, text in files.items()]
+            levels = given.pop()
+            self.refused(f"--admission-control-config-file, and this machine lacks its file '{LEVELS}'")
+            given.append(levels)
+            given[1]["content"] = authentication("https://192.0.2.1:2")
+            self.refused(f"'{AUTHN}' .--authentication-config. differs .*192.0.2.11:6443")
+            given[1]["content"] = files[AUTHN]
+            self.assertIn("settings: --admission-control-config-file --authentication-config", self.cp2.apply())
+
     def test_3_edited_static_pod(self):
         for path, text in ((KEYS, RIGHT_KEYS), (POLICY, AUDIT)):
             (self.cp1.root / path[1:]).parent.mkdir(exist_ok=True)
@@ -143,7 +172,22 @@ class Settings(unittest.TestCase):
         self.assertNotIn("lacks the key", self.cp2.run("etcd", "status"))
         (self.cp2.root / KEYS[1:]).write_text(keys(secretbox("one", 2), IDENTITY))
         self.assertIn("its key of that name has a different secret", self.cp2.run("etcd", "status"))
-        (self.cp2.root / KEYS[1:]).write_text(RIGHT_KEYS)
+        self.check_lost_key_file()
+
+    def check_lost_key_file(self):
+        """What status says here is what a backup and a recovery say."""
+        cp2, file, pod = self.cp2, self.cp2.root / KEYS[1:], self.cp2.read(API_POD)
+        file.write_text("")  # as kubelet leaves it for a hostPath of type FileOrCreate
+        self.assertIn(f"'{KEYS}' is missing or is not an EncryptionConfiguration", cp2.run("etcd", "status"))
+        cp2.edit(API_POD, f"    - {FLAGS[0]}\n", "")
+        file.write_text(json.dumps({**json.loads(RIGHT_KEYS), "apiVersion": "v1", "kind": "EncryptionConfig"}))
+        self.assertIn(f"Add that flag for '{KEYS}'", cp2.run("etcd", "status"))
+        for name, text in (("new", keys(secretbox("two", 2), secretbox("one", 1))), ("old", RIGHT_KEYS)):
+            file.with_name(name).write_text(text)
+        file.unlink()
+        self.assertRegex(cp2.run("etcd", "status"), "Both '.*/enc/(new|old)' and '.*/enc/(new|old)' have those keys")
+        file.write_text(RIGHT_KEYS)
+        (cp2.root / API_POD).write_text(pod)
 
     def flags_of(self, machine):
         text = self.fleet.request("GET", "/flagz", at=machine)[1]
@@ -175,14 +219,17 @@ class Settings(unittest.TestCase):
         self.refused("needs the provider secretbox with the key one.*exact copy")
         self.deliver(keys(IDENTITY, secretbox("one", 1)))
         self.refused("would store new Secrets unencrypted")
-        self.deliver(RIGHT_KEYS)
+        self.deliver(keys(KMS, secretbox("one", 1), IDENTITY))
         for name in ("etcd", "kube-scheduler"):  # cp1's API server is not ready, so only a mirror pod leads to etcd
             self.fleet.api("POST", f"{SYSTEM}/pods", {
                 "metadata": {"name": f"{name}-cp1", "labels": {"component": name, "tier": "control-plane"}, "annotations": {
                     "kubernetes.io/config.mirror": "1",
                     "kubeadm.kubernetes.io/etcd.advertise-client-urls": "https://192.0.2.11:2379"}},
                 "spec": {"nodeName": "cp1", "containers": [{"name": "a", "image": "a", "args": ["--profiling=false"]}]}})
-        self.cp2.apply()
+        said = self.cp2.apply()
+        self.assertRegex(said, "state=warn .*KMS plugin 'vault' is not adopted.*unix:///var/run/kms/socket")
+        self.assertRegex(said, "state=warn .*encrypts new Secrets with kms:vault, which the cluster's newest Secret does not")
+        self.assertRegex(self.cp2.read(API_POD), "(?s)mountPath: /var/run/kms\n.* path: /var/run/kms\n")
         self.assertIn(FLAGS[0], self.cp2.read(API_POD))
         self.assertIn("--profiling=false", self.cp2.read("etc/kubernetes/manifests/kube-scheduler.yaml"))
 

@@ -15,12 +15,19 @@
 #include "kube/etcd/etcd_files.h"
 
 #define FLAG "encryption-provider-config"
+#define KIND "EncryptionConfig" /* the legacy name, and a prefix of the current one */
 #define SOCKET_SCHEME "unix://"
 
 struct needs {
 	const struct fs_map *db;
 	const struct strlist *keys; /* that its values name, as PROVIDER:NAME */
 };
+
+static bool read_config(const struct env *env, const char *path, struct buf *ret)
+{
+	return fs_read(env->target_fd, path, FS_TEXT_MAX, ret, NULL) == 0 &&
+	       strstr(buf_text(ret), KIND);
+}
 
 /* The providers of all resources in one list; NULL: the file is no EncryptionConfiguration that
  * can be read here. The parser's message is dropped, because it might quote a key. */
@@ -30,8 +37,7 @@ static json_t *read_providers(const struct env *env, const char *path)
 	json_t *config CLEANUP(json_done) = NULL, *providers;
 	const json_t *resources;
 
-	if (fs_read(env->target_fd, path, FS_TEXT_MAX, &text, NULL) < 0 ||
-		!strstr(buf_text(&text), "EncryptionConfiguration") ||
+	if (!read_config(env, path, &text) ||
 		yaml_read(text.bytes, text.len, path, &config, NULL) < 0)
 		return NULL;
 	providers = json_array();
@@ -101,7 +107,7 @@ static const char *first_missing(const json_t *providers, const struct needs *ne
 
 /* Of two different files that both fit, neither is chosen: they may write with different keys. */
 static bool choose_file(const struct env *env, const struct strlist *paths,
-	const struct needs *needs, char ret[HOST_PATH_SIZE])
+	const struct needs *needs, struct encryption *ret)
 {
 	json_t *chosen CLEANUP(json_done) = NULL;
 
@@ -111,16 +117,20 @@ static bool choose_file(const struct env *env, const struct strlist *paths,
 
 		if (first_missing(providers, needs))
 			continue;
-		if (chosen && !json_equal(chosen, providers))
+		if (chosen && !json_equal(chosen, providers)) {
+			(void)str_copy(ret->rivals[0], sizeof(ret->rivals[0]), ret->file);
+			(void)str_copy(
+				ret->rivals[1], sizeof(ret->rivals[1]), paths->items[i]);
 			return false;
-		if (!chosen && str_copy(ret, HOST_PATH_SIZE, paths->items[i]))
+		}
+		if (!chosen && str_copy(ret->file, sizeof(ret->file), paths->items[i]))
 			chosen = json_incref(providers);
 	}
 	return chosen != NULL;
 }
 
 static bool find_file(const struct env *env, const struct role *role,
-	const struct needs *needs, char ret[HOST_PATH_SIZE])
+	const struct needs *needs, struct encryption *ret)
 {
 	static const char *const patterns[] = {
 		"/etc/kubernetes/*", "/etc/kubernetes/*/*", "/etc/kubernetes/*/*/*"};
@@ -142,8 +152,10 @@ static enum encryption_state check_file(
 {
 	json_t *providers CLEANUP(json_done) = read_providers(env, ret->file);
 	const char *missing = providers ? first_missing(providers, needs) : NULL;
+	struct buf text CLEANUP(secret_done) = BUF_INIT;
 
-	if (!fs_exists(env->target_fd, ret->file))
+	/* kubelet creates an empty file or a directory in the place of a missing hostPath. */
+	if (!read_config(env, ret->file, &text))
 		return ENCRYPTION_NO_FILE;
 	(void)str_copy(ret->missing, sizeof(ret->missing), missing ? missing : "");
 	ret->has_namesake = missing && has_key(providers, missing, NULL);
@@ -173,9 +185,8 @@ struct encryption encryption_look(
 			(void)str_copy(found.file, sizeof(found.file), flag);
 		found.state = check_file(env, &needs, &found);
 	} else if (keys.count) {
-		found.state = find_file(env, role, &needs, found.file)
-				      ? ENCRYPTION_FOUND
-				      : ENCRYPTION_NO_FLAG;
+		found.state = find_file(env, role, &needs, &found) ? ENCRYPTION_FOUND
+								   : ENCRYPTION_NO_FLAG;
 	}
 	if (found.state == ENCRYPTION_NO_FLAG)
 		found.file[0] = '\0';
@@ -212,6 +223,14 @@ const char *encryption_advice(
 			keys, file);
 		break;
 	case ENCRYPTION_NO_FLAG:
+		if (*encryption->rivals[0]) {
+			SAY(UNREADABLE
+				"its static pod lacks --" FLAG
+				", so it also stores new Secrets in clear text. Both '%s' and '%s' have those keys, but the files differ. Add that flag and a mount for the current one to " MANIFEST_DIR
+				"/kube-apiserver.yaml, and keep a copy of it with the backups",
+				keys, encryption->rivals[0], encryption->rivals[1]);
+			break;
+		}
 		SAY(UNREADABLE
 			"its static pod lacks --" FLAG
 			", so it also stores new Secrets in clear text. No backup contains the key. Put the cluster's EncryptionConfiguration file, which has those keys, on each control plane, for example with 'artifacts', and add that flag and a mount for it to " MANIFEST_DIR
@@ -220,7 +239,7 @@ const char *encryption_advice(
 		break;
 	case ENCRYPTION_NO_FILE:
 		SAY("the cluster encrypts data at rest%s%s, and the API server cannot start: its --" FLAG
-		    " file '%s' is missing. No backup contains the key. Put the file back from your copy or from another control plane, for example with 'artifacts'",
+		    " file '%s' is missing or is not an EncryptionConfiguration. No backup contains the key. Put the file back from your copy or from another control plane, for example with 'artifacts'",
 			*keys ? " with " : "", keys, file);
 		break;
 	case ENCRYPTION_NO_KEY:

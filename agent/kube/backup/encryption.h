@@ -16,16 +16,17 @@ enum encryption_state {
 	ENCRYPTION_CONFIGURED, /* the API server's file has all keys */
 	ENCRYPTION_FOUND,      /* the API server has no flag, but file has those keys */
 	ENCRYPTION_NO_FLAG,    /* it has no flag, and no single file has them */
-	ENCRYPTION_NO_FILE,    /* its file is missing */
+	ENCRYPTION_NO_FILE,    /* its file is missing, empty or of another kind */
 	ENCRYPTION_NO_KEY      /* its file lacks one */
 };
 
 struct encryption {
 	enum encryption_state state;
 	char file[HOST_PATH_SIZE]; /* on the host; "": unknown */
-	char keys[160];            /* "aescbc:key1,kms:vault", as many as fit */
-	char missing[100];         /* of ENCRYPTION_NO_KEY */
-	bool has_namesake;         /* the file has a different key of that name */
+	char rivals[2][100]; /* of ENCRYPTION_NO_FLAG: different files that fit, or "" */
+	char keys[160];      /* "aescbc:key1,kms:vault", as many as fit */
+	char missing[100];   /* of ENCRYPTION_NO_KEY */
+	bool has_namesake;   /* the file has a different key of that name */
 };
 
 /* Compares the database or snapshot at path db with the API server's static pod. Without the flag,
