@@ -66,19 +66,21 @@ def check(expected):
     before = identity()
     for name in ("rack.json", "metrics"):
         (PAGE / name).unlink()
+    # The first machine of the file would become the control plane, had the site not recorded which one that is. The
+    # order changes before the start, because serve would write a missing record again.
+    stage.write(*workers, first)
     with Serve() as serve:
         until(lambda: history() == expected["history"], lambda: f"{expected['history']}, from the log, in {history()}")
         for name, found in page(serve, "still no disk").items():
             answers.require_all(name, expected["page"][name], found)
-        first.key = expected["key"]
-        assert until(lambda: first.secret(".json")), "the control plane's key is no longer released"
-        # The first machine of the file would become the control plane, had the site not recorded which one that is.
-        serve.takes(*workers, {**first.entry, "role": "control-plane"})
-        serve.settle()
         for machine in (first, *workers):
-            old, new = expected["roles"][machine.name], machine.awaits_role()["cluster"]
+            old, new = expected["roles"][machine.name], until(machine.role, f"the role of {machine.name}")["cluster"]
             for key in ("action", "role", "endpoint", "caCertHashes", "credential"):
                 assert old.get(key) == new.get(key), f"{machine.name}: cluster.{key} was {old.get(key)}, and is {new.get(key)}"
+        first.key = expected["key"]
+        assert first.secret(".json"), "the stored sealed credential is not served"
+        (LAB / "serve/https/sealed/cp.json").unlink()
+        until(lambda: first.secret(".json"), "a credential that is sealed to the released key again, without a code")
         for port, path in expected["urls"]:
             assert first.request(path, port=port)[0] == 200, f"{path} is no longer served"
     assert identity() == before, "the site's CAs have changed"
