@@ -5,8 +5,13 @@ PACKAGE = PYTHONDONTWRITEBYTECODE=1 $(PYTHON) agent/package/package.py --build $
 deb: initramfs $(BUILD)/musl/sources ## make the Debian package, build/promenade_VERSION_amd64.deb, with its kernel's source beside it
 	$(Q)$(PACKAGE) deb
 release: initramfs $(BUILD)/musl/sources ## make build/release: package, archive, sources, SHA256SUMS and its signature: KEY=file
-	@agent/deps/need.sh release test cluster
+	@agent/deps/need.sh release
 	$(Q)$(PACKAGE) release $(call option,--key,KEY)
+	+@if [ "$$(id -u)" = 0 ] || sudo true 2>/dev/null; then $(MAKE) --no-print-directory release-corpus; else \
+		echo "warning: $(BUILD)/release is complete, but its compatibility corpus was not recorded, because that needs root." \
+			"Run 'make release-corpus' on this commit as root, or as a user who can use sudo." >&2; fi
+release-corpus: agent ## record what this release accepts and stores, in tests/compat/releases; needs root or sudo
+	@agent/deps/need.sh test cluster
 	+@$(JOBS_MAKE) host
 	$(Q)tests/cluster/kube/build.sh patch >/dev/null
 	$(Q)$(if $(filter 0,$(shell id -u)),,sudo --preserve-env=HOME,XDG_CACHE_HOME,KUBE_BIN) \
@@ -14,4 +19,4 @@ release: initramfs $(BUILD)/musl/sources ## make build/release: package, archive
 $(BUILD)/musl/sources: $(DEPS_STAMP_musl) always
 	+@$(DEPS_DRY) $(MAKE) --no-print-directory -f $(DEPS_DIR)/build.mk sources VARIANT=musl \
 		DEPS_DIR=$(DEPS_DIR) CACHE=$(DEPS_CACHE) CC='$(DEPS_CC_musl)' OUT=$(@D)
-.PHONY: deb release
+.PHONY: deb release release-corpus

@@ -90,10 +90,36 @@ class Release(unittest.TestCase):
             versions.append(run(script).strip())
         for earlier, later in itertools.pairwise(versions):
             run("dpkg", "--compare-versions", earlier, "lt", later)
+        self.assertEqual(run("sort", "-V", input="\n".join(reversed(versions))).split(), versions)
         run("git", "branch", "early", "HEAD~1", cwd=tree)
         run("git", "clone", "--depth=1", "--branch=early", f"file://{tree}", WORK / "shallow")
         self.assertEqual(run(WORK / "shallow/agent/package/version.sh").strip(), versions[-2])
         self.assertEqual(f"promenade {run('dpkg-deb', '--field', RELEASE / DEB, 'Version')}", run(TOP / "build/promenade", "--version"))
+
+    def test_make_release_records_the_corpus_only_with_root(self):
+        """The real recipes, with a stub for each command that they run."""
+        tree = WORK / "recipe"
+        stubs = {"bin/id": "echo $USER_ID", "bin/sudo": '[ "$HAS_SUDO" ] || exit 1; [ "$1" = true ] || shift; exec "$@"',
+                 "bin/python": 'echo "python $*"; [ "$2" != tests/compat/run.py ] || exit "$RECORDER"',
+                 "agent/deps/need.sh": 'echo "need $*"', "tests/cluster/kube/build.sh": ":"}
+        for path, script in stubs.items():
+            (tree / path).parent.mkdir(parents=True, exist_ok=True)
+            (tree / path).write_text(f"#!/bin/sh\n{script}\n")
+            (tree / path).chmod(0o755)
+        (tree / "Makefile").write_text(
+            "BUILD = build\nPYTHON = python\nVERSION = 1.2+git3\nQ = @\nDEPS_DRY = :\nJOBS_MAKE = :\n"
+            f".PHONY: agent initramfs always\ninclude {TOP}/agent/package/package.mk\n")
+        for user, has_sudo, recorder, status in ((1000, "", 1, 0), (1000, "yes", 0, 0), (1000, "yes", 1, 2), (0, "", 0, 0),
+                                                 (0, "", 1, 2)):
+            with self.subTest(user=user, has_sudo=has_sudo, recorder=recorder):
+                said = run("make", "release", cwd=tree, status=status, env={
+                    "PATH": f"{tree}/bin:{os.environ['PATH']}", "USER_ID": str(user), "HAS_SUDO": has_sudo,
+                    "RECORDER": str(recorder)})
+                is_recorded = user == 0 or bool(has_sudo)
+                self.assertIn("package.py --build build release", said)
+                for text in ("need test cluster", "--record 1.2\n"):
+                    self.assertEqual(text in said, is_recorded, said)
+                self.assertEqual("Run 'make release-corpus'" in said, not is_recorded, said)
 
     def test_serve_runs_from_the_package_and_from_the_archive(self):
         run("tar", "-C", WORK, "-xf", RELEASE / f"promenade-{VERSION}-amd64.tar.gz")
