@@ -11,6 +11,9 @@
 #include "steps/edit/original.h"
 
 #define V2_PREFIX "v2 "
+/* An older agent drops the lines with that prefix when it rewrites the record. This copy of the last
+ * settled record still has them. */
+#define COPY_PATH MADE_PATH ".v2"
 
 int made_add(struct made *made, const struct made_thing *thing)
 {
@@ -28,6 +31,27 @@ int made_add(struct made *made, const struct made_thing *thing)
 	made->things[at] = copy;
 	made->settled[0] = '\0';
 	return 0;
+}
+
+static bool has_original(const struct env *env, const char *path)
+{
+	struct original at;
+	struct stat st;
+
+	for (int follow = 0; follow < 2; follow++)
+		if (original_locate(env, path, follow, &at, NULL) == 0 &&
+			fs_stat(env->target_fd, at.saved, false, &st) == 0)
+			return true;
+	return false;
+}
+
+/* The older agent may have used up an original. The line would then have a file of the OS deleted. */
+static bool is_recoverable(const struct env *env, const struct made_thing *thing)
+{
+	return thing->is_v2 &&
+	       (strcmp(thing->sha256, MADE_DIR) == 0 ||
+		       (thing->shared && strstr(thing->path, "promenade")) ||
+		       has_original(env, thing->path));
 }
 
 static int parse_line(struct made *made, char *line)
@@ -52,17 +76,53 @@ static int parse_line(struct made *made, char *line)
 	return thing.path[0] == '/' ? made_add(made, &thing) : 0;
 }
 
-int made_read(const struct env *env, struct made *ret, struct err *err)
+static int read_file(
+	const struct env *env, const char *path, struct made *made, struct err *err)
 {
-	struct made made CLEANUP(made_done) = {NULL, 0, ""};
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = fs_read(env->target_fd, MADE_PATH, FS_TEXT_MAX, &text, err);
+	int rc = fs_read(env->target_fd, path, FS_TEXT_MAX, &text, err);
 
 	if (rc < 0 && rc != -ENOENT)
 		return rc;
 	for (char *rest = text.bytes, *line; rest && (line = strsep(&rest, "\n"));)
-		if (parse_line(&made, line) < 0)
-			return err_errno(err, ENOMEM, "read '" MADE_PATH "'");
+		if (parse_line(made, line) < 0)
+			return err_errno(err, ENOMEM, "read '%s'", path);
+	return 0;
+}
+
+/* Adds what an older agent has dropped, as older than the lines that it has written. */
+static int recover(const struct env *env, struct made *made, struct err *err)
+{
+	struct made copy CLEANUP(made_done) = {NULL, 0, ""};
+	struct made all CLEANUP(made_done) = {NULL, 0, ""};
+	int rc = 0;
+
+	TRY(read_file(env, COPY_PATH, &copy, err));
+	for (size_t i = 0; i < copy.count && rc == 0; i++)
+		if (is_recoverable(env, &copy.things[i]))
+			rc = made_add(&all, &copy.things[i]);
+	if (rc == 0 && !all.count)
+		return 0;
+	for (size_t i = 0; i < made->count && rc == 0; i++)
+		rc = made_add(&all, &made->things[i]);
+	if (rc < 0)
+		return err_errno(err, ENOMEM, "read '" COPY_PATH "'");
+	made_done(made);
+	*made = all;
+	all = (struct made){NULL, 0, ""};
+	return 0;
+}
+
+int made_read(const struct env *env, struct made *ret, struct err *err)
+{
+	struct made made CLEANUP(made_done) = {NULL, 0, ""};
+	bool has_v2 = false;
+
+	TRY(read_file(env, MADE_PATH, &made, err));
+	for (size_t i = 0; i < made.count; i++)
+		has_v2 |= made.things[i].is_v2;
+	if (!has_v2)
+		TRY(recover(env, &made, err));
 	*ret = made;
 	made = (struct made){NULL, 0, ""};
 	return 0;
@@ -120,22 +180,13 @@ int made_expect_parents(const struct env *env, struct made *made,
 	return 0;
 }
 
-static bool has_original(const struct env *env, const char *path, bool follow)
-{
-	struct original at;
-
-	return original_locate(env, path, follow, &at, NULL) == 0 &&
-	       fs_stat(env->target_fd, at.saved, false, &(struct stat){0}) == 0;
-}
-
 /* Every agent may see a line about an absent file: none deletes anything for it, and those that
  * know of originals restore the OS's network configuration from it. */
 static bool needs_prefix(const struct env *env, const struct made_thing *thing)
 {
 	return strcmp(thing->sha256, MADE_ABSENT) != 0 &&
 	       (thing->shared || strcmp(thing->sha256, MADE_DIR) == 0 ||
-		       has_original(env, thing->path, false) ||
-		       has_original(env, thing->path, true));
+		       has_original(env, thing->path));
 }
 
 bool made_needs_migration(const struct env *env, const struct made *made)
@@ -150,16 +201,15 @@ int made_write(const struct env *env, const struct made *made, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	struct fs_content content = {.mode = 0600};
+	bool has_v2 = false;
 
-	if (!made->count)
-		return fs_remove(env->sys, env->target_fd, MADE_PATH, err);
 	for (size_t i = 0; i < made->count; i++) {
 		const struct made_thing *thing = &made->things[i];
+		const bool is_v2 = thing->is_v2 || needs_prefix(env, thing);
 
-		buf_printf(&text, "%s%s%s %s %s\n",
-			thing->is_v2 || needs_prefix(env, thing) ? V2_PREFIX : "",
-			thing->step, thing->shared ? "+" : "", thing->sha256,
-			thing->path);
+		has_v2 |= is_v2;
+		buf_printf(&text, "%s%s%s %s %s\n", is_v2 ? V2_PREFIX : "", thing->step,
+			thing->shared ? "+" : "", thing->sha256, thing->path);
 	}
 	if (made->settled[0])
 		buf_printf(&text, "settled %s\n", made->settled);
@@ -167,7 +217,13 @@ int made_write(const struct env *env, const struct made *made, struct err *err)
 		return err_errno(err, ENOMEM, "write '" MADE_PATH "'");
 	content.bytes = text.bytes;
 	content.len = text.len;
-	return fs_replace(env->sys, env->target_fd, MADE_PATH, &content, err);
+	if (!has_v2 && fs_exists(env->target_fd, COPY_PATH))
+		TRY(fs_remove(env->sys, env->target_fd, COPY_PATH, err));
+	if (has_v2 && made->settled[0])
+		TRY(fs_replace(env->sys, env->target_fd, COPY_PATH, &content, err));
+	return made->count
+		       ? fs_replace(env->sys, env->target_fd, MADE_PATH, &content, err)
+		       : fs_remove(env->sys, env->target_fd, MADE_PATH, err);
 }
 
 void made_done(struct made *made)

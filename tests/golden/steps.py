@@ -58,7 +58,7 @@ node: {swap: keep, installAgent: false, pinAddress: false}
 
 
 # What the agent keeps to take its changes back.
-KEPT = re.compile(r"/\.[^/]*\.promenade-saved(-\d+)?$|/etc/promenade/(made|written(/.*)?)$")
+KEPT = re.compile(r"/\.[^/]*\.promenade-saved(-\d+)?$|/etc/promenade/(made(\.v2)?|written(/.*)?)$")
 
 
 def body(data):
@@ -144,7 +144,8 @@ def run(binary, case, work):
 
 def check_record(argv, target, pristine):
     """The first agents delete any file that a line "WORD SHA256 PATH" of the record names, so no file of the OS
-    has such a line. Step leftovers converts a record without prefixes, as their successors wrote it."""
+    has such a line. Step leftovers converts a record without prefixes, as their successors wrote it, and
+    recovers the lines that an earlier agent has dropped, unless a file's original is gone."""
     record = target / "etc/promenade/made"
     text = record.read_text() if record.exists() else ""
     bad = [f"an earlier agent would delete {path}" for path in re.findall(r"(?m)^\S+ [0-9a-f]{64} (/.*)$", text)
@@ -154,6 +155,23 @@ def check_record(argv, target, pristine):
         subprocess.run(argv, stdout=subprocess.DEVNULL, timeout=60, check=True)
         if record.read_text() != text:
             bad.append("a record without prefixes is not converted:\n" + record.read_text())
+        bad += check_recovery(argv, target, text)
+    return bad
+
+
+def check_recovery(argv, target, text):
+    saved = {path: "{0}/.{2}.promenade-saved".format(*path.rpartition("/"))
+             for path in re.findall(r"(?m)^v2 \S+ [0-9a-f]{64} /(.*)$", text)}
+    saved, bad = {path: name for path, name in saved.items() if (target / name).exists()}, []
+    for has_originals in (True, False) if saved else ():
+        other = shutil.copytree(target, target.with_name(f"recovery-{has_originals}"), symlinks=True)
+        record = other / "etc/promenade/made"
+        record.write_text(re.sub(r"(?m)^v2 .*\n", "", text))
+        for name in () if has_originals else saved.values():
+            (other / name).unlink()
+        subprocess.run([other if word == target else word for word in argv], stdout=subprocess.DEVNULL, timeout=60, check=True)
+        bad += [f"the line of /{path} is {'not ' * has_originals}recovered" for path in saved
+                if (record.exists() and f" /{path}\n" in record.read_text()) != has_originals]
     return bad
 
 

@@ -162,11 +162,12 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
             self.assertEqual(file.read(), "of an older day\n")
         os.remove(kept)
         # The record marks a file that has an original, so that earlier agents do not delete it.
-        with open(os.path.join(root, "etc/promenade/made"), "r+", encoding="ascii") as file:
-            text, marked = re.subn(r"(?m)^v2 (.* /usr/local/bin/tool)$", r"\1", file.read())
-            file.seek(0)
-            file.truncate(file.write(text))
-        self.assertEqual(marked, 1)
+        for name in ("made", "made.v2"):
+            with open(os.path.join(root, "etc/promenade", name), "r+", encoding="ascii") as file:
+                text, marked = re.subn(r"(?m)^v2 (.* /usr/local/bin/tool)$", r"\1", file.read())
+                file.seek(0)
+                file.truncate(file.write(text))
+            self.assertEqual(marked, 1)
         self.check_tree()
 
     if not LOOP:  # there the downloads' back-off takes its full time
