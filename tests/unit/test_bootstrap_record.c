@@ -197,6 +197,20 @@ static void record_of_an_earlier_release(void **state)
 	assert_int_equal(join_record_read(&root.env, &text, NULL), 0);
 	assert_non_null(strstr(buf_text(&text), "caCertHash=" PIN));
 	assert_string_equal(join_record_path(&root.env), "/etc/promenade/genesis");
+	/* A release that knew only the new name has taken the machine out of its cluster. */
+	temp_root_shell(&root, "rm -r var/lib/etcd/member; touch etc/promenade/left");
+	assert_false(join_record_exists(&root.env));
+	assert_int_equal(look(), BOOTSTRAP_NEW);
+}
+
+static void record_for_an_earlier_release(void **state)
+{
+	(void)state;
+	begin();
+	finish();
+	temp_root_shell(&root, "cmp etc/promenade/bootstrap etc/promenade/genesis");
+	temp_root_shell(&root, "rm etc/promenade/bootstrap");
+	assert_false(join_record_exists(&root.env));
 }
 
 int main(void)
@@ -210,6 +224,7 @@ int main(void)
 		EACH(claims_that_say_nothing),
 		EACH(records),
 		EACH(record_of_an_earlier_release),
+		EACH(record_for_an_earlier_release),
 	};
 #undef EACH
 

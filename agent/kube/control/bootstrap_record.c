@@ -3,12 +3,18 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/fs.h"
 
+/* Written by kube/backup/leave.c. */
+#define LEFT_PATH "/etc/promenade/left"
+
+/* A release that did not know the earlier name kept that file when the machine left its cluster. */
 const char *bootstrap_record_path(const struct env *env)
 {
 	return !fs_exists(env->target_fd, BOOTSTRAP_RECORD_PATH) &&
+			       !fs_exists(env->target_fd, LEFT_PATH) &&
 			       fs_exists(env->target_fd, BOOTSTRAP_GENESIS_PATH)
 		       ? BOOTSTRAP_GENESIS_PATH
 		       : BOOTSTRAP_RECORD_PATH;
@@ -53,6 +59,10 @@ int bootstrap_record_done(const struct env *env, const struct claim *claim,
 
 	(void)snprintf(more, sizeof(more), "caCertHash=%s\netcdCluster=%016" PRIx64 "\n",
 		pin, cluster_id);
+	/* Without the earlier name, the first agents advise emptying etcd's data directory. A link
+	 * does not outlive the record, whichever release removes that. */
+	TRY(fs_replace_link(env->sys, env->target_fd, BOOTSTRAP_GENESIS_PATH,
+		strrchr(BOOTSTRAP_RECORD_PATH, '/') + 1, err));
 	return claim_write(env, BOOTSTRAP_RECORD_PATH, claim, more, err);
 }
 
