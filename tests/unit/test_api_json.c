@@ -40,6 +40,22 @@ static void test_refusal_with_nul_keeps_its_reason(void **state UNUSED)
 	assert_non_null(strstr(err.text, " is taken"));
 }
 
+static void test_keys_that_collide_after_replacement(void **state UNUSED)
+{
+	static const char *const texts[] = {
+		"{\"\\u0000\":1,\"\xef\xb7\x90\xef\xb7\x91\":2}",
+		"{\"\\ufffd\":1,\"\\ufffd\":2}"};
+
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+		struct buf body CLEANUP(buf_done) = BUF_INIT;
+		json_t *json CLEANUP(json_done) = NULL;
+
+		buf_add_str(&body, texts[i]);
+		json = api_json_load(&body, NULL);
+		assert_int_equal(json_object_size(json), 1);
+	}
+}
+
 static void test_any_string_survives_a_round_trip(void **state UNUSED)
 {
 	static const char *const parts[] = {"\\u0000", "\\\\", "u0000", "\\\"", "\\n",
@@ -73,6 +89,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_nul_shortens_no_name_and_no_key),
 		cmocka_unit_test(test_refusal_with_nul_keeps_its_reason),
+		cmocka_unit_test(test_keys_that_collide_after_replacement),
 		cmocka_unit_test(test_any_string_survives_a_round_trip),
 	};
 

@@ -19,6 +19,9 @@
 /* A page that does not fit into CALL_ANSWER_MAX is asked for again with fewer. */
 #define PAGE_ITEMS 50U
 
+/* One object: up to 3 MiB (the API server's limit for a request), and JSON escapes a byte as six. */
+#define ITEM_MAX (20U * 1024U * 1024U)
+
 struct api {
 	struct env *env;
 	struct caller *caller;
@@ -143,6 +146,34 @@ int api_delete(struct api *api, const char *path, struct err *err)
 	return exchange_json(api, &call, NULL, NULL, err);
 }
 
+static int add_to_item(void *context, const void *bytes, size_t len, struct err *err)
+{
+	struct buf *answer = context;
+
+	if (answer->len + len > ITEM_MAX)
+		return err_set(err, E_TOO_BIG,
+			"an object of the list is larger than %u bytes", ITEM_MAX);
+	return secret_add(answer, bytes, len) < 0
+		       ? err_errno(err, ENOMEM, "read the list")
+		       : 0;
+}
+
+/* Reads a page of one item, which may exceed CALL_ANSWER_MAX. */
+static int get_large_item(
+	struct api *api, const char *path, json_t **ret, struct err *err)
+{
+	struct buf answer CLEANUP(secret_done) = BUF_INIT;
+	const struct call call = {.method = "GET",
+		.path = path,
+		.accept = "application/json",
+		.once = true,
+		.write = add_to_item,
+		.context = &answer};
+
+	TRY(caller_run(api->caller, &call, NULL, err));
+	return api_json_parse("read the list", &answer, ret, err);
+}
+
 static int get_page(struct api *api, const char *path, const char *token, json_t **ret,
 	struct err *err)
 {
@@ -154,7 +185,8 @@ static int get_page(struct api *api, const char *path, const char *token, json_t
 		if (buf_printf(&page, "%s%climit=%u&continue=%s", path,
 			    strchr(path, '?') ? '&' : '?', items, token) < 0)
 			return err_errno(err, ENOMEM, "make the path");
-		rc = api_get(api, page.bytes, ret, err);
+		rc = items > 1 ? api_get(api, page.bytes, ret, err)
+			       : get_large_item(api, page.bytes, ret, err);
 	}
 	return rc;
 }

@@ -23,15 +23,19 @@
 json_t *api_json_load(const struct buf *body, json_error_t *why)
 {
 	struct buf copy CLEANUP(secret_done) = BUF_INIT;
+	const bool has_nul = strstr(buf_text(body), NUL_ESCAPED);
+	/* Different keys may become equal when characters are replaced: a NUL here, and invalid
+	 * UTF-8 by the API server. */
+	const size_t flags =
+		has_nul || strstr(buf_text(body), "\\ufffd") ? 0 : JSON_REJECT_DUPLICATES;
 
-	if (!strstr(buf_text(body), NUL_ESCAPED) ||
-		secret_add(&copy, body->bytes, body->len) < 0)
-		return json_loadb(buf_text(body), body->len, JSON_REJECT_DUPLICATES, why);
+	if (!has_nul || secret_add(&copy, body->bytes, body->len) < 0)
+		return json_loadb(buf_text(body), body->len, flags, why);
 	/* The character after a backslash is skipped, because it may be an escaped backslash. */
 	for (char *at = copy.bytes; (at = strchr(at, '\\')) && at[1]; at += 2)
 		if (strncmp(at, NUL_ESCAPED, NUL_LEN) == 0)
 			memcpy(at, NUL_STAND_IN, NUL_LEN);
-	return json_loadb(copy.bytes, copy.len, JSON_REJECT_DUPLICATES, why);
+	return json_loadb(copy.bytes, copy.len, flags, why);
 }
 
 char *api_json_dump(const json_t *value)
