@@ -32,18 +32,48 @@ void kubelet_config_restore_fraction(json_t *config)
 			json_object_set_new(config, key, json_real(strtod(text, NULL))));
 }
 
+bool kubelet_config_needs_resolved(const json_t *config)
+{
+	const char *path = json_text_at(config, "resolvConf");
+
+	return str_has_prefix(path, "/run/systemd/resolve/") ||
+	       str_has_prefix(path, "/var/run/systemd/resolve/");
+}
+
 bool kubelet_config_has_own_resolver(const json_t *config)
 {
 	const char *path = json_string_value(json_object_get(config, "resolvConf"));
 
 	return path && strcmp(path, "/etc/resolv.conf") != 0 &&
-	       strcmp(path, KUBELET_RESOLVED_CONF) != 0;
+	       !kubelet_config_needs_resolved(config);
+}
+
+/* kubeadm uploads the whole configuration of the first control plane, including values that are
+ * wrong on any other machine. kubelet_config_merge() keeps those in the machine's own file. */
+static void drop_foreign(json_t *config)
+{
+	static const char *const listeners[] = {"address", "healthzBindAddress"};
+
+	IGNORE_RESULT(json_object_del(config, "providerID"));
+	/* Without this key, kubelet uses the endpoint of its own runtime. */
+	if (json_equal(json_object_get(config, "imageServiceEndpoint"),
+		    json_object_get(config, "containerRuntimeEndpoint")))
+		IGNORE_RESULT(json_object_del(config, "imageServiceEndpoint"));
+	for (size_t i = 0; i < ARRAY_LEN(listeners); i++) {
+		const char *address = json_text_at(config, listeners[i]);
+		const bool is_wildcard = !address[strspn(address, "0.:")];
+
+		if (!is_wildcard && !str_has_prefix(address, "127.") &&
+			strcmp(address, "::1") != 0)
+			IGNORE_RESULT(json_object_del(config, listeners[i]));
+	}
 }
 
 static int localize(
 	json_t *config, unsigned int minor, const struct kubelet_config_local *local)
 {
 	kubelet_config_restore_fraction(config);
+	drop_foreign(config);
 	TRY(json_object_set_new(config, "cgroupDriver",
 		json_string(local->cgroupfs ? "cgroupfs" : "systemd")));
 	/* The flag of this name left kubelet's documentation with 1.27, which has the
@@ -60,7 +90,7 @@ static int localize(
 			config, "resolvConf", json_string(KUBELET_RESOLVED_CONF)));
 	/* An older ConfigMap has the value of the first control plane. */
 	if (!local->systemd_resolved && !local->links_to_resolved &&
-		strcmp(json_text_at(config, "resolvConf"), KUBELET_RESOLVED_CONF) == 0)
+		kubelet_config_needs_resolved(config))
 		IGNORE_RESULT(json_object_del(config, "resolvConf"));
 	return 0;
 }

@@ -66,12 +66,15 @@ enum kubelet_config_rule {
 int kubelet_config_merge(int dirfd, const char *path, enum kubelet_config_rule rule,
 	struct buf *ret, struct err *err) MUST_USE;
 
-/* True when the resolvConf of config is an operator's choice: neither kubelet's default nor
- * KUBELET_RESOLVED_CONF. */
+/* True when the resolvConf of config is one of the files that systemd-resolved writes. */
+bool kubelet_config_needs_resolved(const json_t *config) MUST_USE;
+
+/* True when the resolvConf of config is an operator's choice: neither kubelet's default nor a
+ * file of systemd-resolved. */
 bool kubelet_config_has_own_resolver(const json_t *config) MUST_USE;
 
-/* 1 when the file at path beneath dirfd names KUBELET_RESOLVED_CONF on a machine without
- * systemd-resolved, so that kubelet starts no pod: ret, which was empty, is then its text without
+/* 1 when the file at path beneath dirfd names a file of systemd-resolved on a machine without
+ * that service, so that kubelet starts no pod: ret, which was empty, is then its text without
  * that key. Otherwise 0, also for a file that cannot be read. Errors: -ENOMEM. */
 int kubelet_config_repair(int dirfd, const char *path,
 	const struct kubelet_config_local *local, struct buf *ret,

@@ -4,9 +4,11 @@
  * that do not change keep their lines, with the comments in them.
  */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"
+#include "base/log.h"
 #include "formats/json.h"
 #include "kube/assets/kubelet_config.h"
 #include "kube/assets/yaml.h"
@@ -47,10 +49,7 @@ static int merge(json_t *config, json_t *ours, bool ours_wins)
  * its own configuration. */
 static void drop_stale(json_t *config, const json_t *ours, enum kubelet_config_rule rule)
 {
-	const char *resolv = json_string_value(json_object_get(config, "resolvConf"));
-
-	if (resolv && strcmp(resolv, KUBELET_RESOLVED_CONF) == 0 &&
-		!json_object_get(ours, "resolvConf"))
+	if (kubelet_config_needs_resolved(config) && !json_object_get(ours, "resolvConf"))
 		IGNORE_RESULT(json_object_del(config, "resolvConf"));
 	if (rule == KUBELET_CONFIG_OF_CLUSTER)
 		IGNORE_RESULT(json_object_del(config, "featureGates"));
@@ -142,6 +141,26 @@ static int write_checked(
 	return 0;
 }
 
+/* /run is empty before the OS has booted. NetworkManager and resolvconf write to a directory there
+ * that has the name of their binary. */
+static void check_resolver(int dirfd, const json_t *config)
+{
+	const char *path = json_text_at(config, "resolvConf"),
+		   *run = strstr(path, "/run/");
+	char name[64], binary[80];
+
+	if (!*path || !kubelet_config_has_own_resolver(config) || fs_exists(dirfd, path))
+		return;
+	if (run && sscanf(run, "/run/%63[^/]", name) == 1) {
+		(void)snprintf(binary, sizeof(binary), "/usr/sbin/%s", name);
+		if (fs_exists(dirfd, binary) || fs_exists(dirfd, binary + strlen("/usr")))
+			return;
+	}
+	log_event(LOG_LEVEL_WARN, "cluster", "warn",
+		"resolvConf '%.200s' is not on this node, and kubelet starts no pod without it: provide the file, or set 'resolv-conf' in node.kubelet.extraArgs",
+		path);
+}
+
 int kubelet_config_merge(int dirfd, const char *path, enum kubelet_config_rule rule,
 	struct buf *ret, struct err *err)
 {
@@ -149,11 +168,13 @@ int kubelet_config_merge(int dirfd, const char *path, enum kubelet_config_rule r
 	json_t *found CLEANUP(json_done) = NULL, *merged CLEANUP(json_done) = NULL;
 	json_t *ours CLEANUP(json_done) = NULL;
 	const char *kind;
-	int rc = fs_read(dirfd, path, FS_TEXT_MAX, &text, err);
+	int rc;
 
+	TRY(yaml_read(buf_text(ret), ret->len, path, &ours, err));
+	check_resolver(dirfd, ours);
+	rc = fs_read(dirfd, path, FS_TEXT_MAX, &text, err);
 	if (rc < 0)
 		return rc == -ENOENT ? 0 : rc == -E_TOO_BIG ? 1 : rc;
-	TRY(yaml_read(buf_text(ret), ret->len, path, &ours, err));
 	rc = yaml_read(buf_text(&text), text.len, path, &found, err);
 	if (rc < 0)
 		return rc == -ENOMEM ? rc : 1;
@@ -184,7 +205,7 @@ int kubelet_config_repair(int dirfd, const char *path,
 	if (local->systemd_resolved || local->links_to_resolved ||
 		fs_read(dirfd, path, FS_TEXT_MAX, &text, NULL) < 0 ||
 		yaml_read(buf_text(&text), text.len, path, &found, NULL) < 0 ||
-		strcmp(json_text_at(found, "resolvConf"), KUBELET_RESOLVED_CONF) != 0)
+		!kubelet_config_needs_resolved(found))
 		return 0;
 	repaired = json_deep_copy(found);
 	if (json_object_del(repaired, "resolvConf") < 0 ||
