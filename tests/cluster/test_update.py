@@ -2,6 +2,7 @@
 """`promenade update` on the machines of fleet.py: turns, drains, and a fleet that follows its roles.
 
 No systemd runs there, so that the command says "reboot the machine yourself", and the test does so."""
+import base64
 import concurrent.futures
 import contextlib
 import itertools
@@ -16,7 +17,7 @@ import yaml
 
 import fleet
 from fleet import KUBELET, until
-from testrig import namespace, web
+from testrig import namespace, web, x509
 
 NOTE, REBOOTS = "etc/promenade/turn", "reboot the machine yourself"
 MAPS = "/api/v1/namespaces/kube-system/configmaps/"
@@ -50,6 +51,18 @@ class FleetLock(web.Handler):
         else:
             holders.pop(asker["group"], None)
         self.reply(status)
+
+
+class DenyEviction(web.Handler):
+    """An admission webhook that protects the pod "vm". The server's `asked` has the dryRun of each refusal."""
+
+    def do_POST(self):
+        review = json.loads(self.read_body())
+        request = review.pop("request")
+        review["response"] = {"uid": request["uid"], "allowed": request["name"] != "vm"}
+        if request["name"] == "vm":
+            self.server.asked.append(request["dryRun"])
+        self.reply(200, json.dumps(review).encode())
 
 
 class UpdateCase(fleet.FleetCase):
@@ -114,11 +127,12 @@ class UpdateCase(fleet.FleetCase):
         events = map(json.loads, self.fleet.provision.posted)
         return [e for e in events if e["node"]["hostname"] == machine.name and text in e["description"]]
 
-    def pod(self, name, phase="Running", grace=0, node="w1", **metadata):
+    def pod(self, name, phase="Running", grace=0, node="w1", spec=(), **metadata):
         until("the namespace has its account", lambda: self.fleet.request(
             "GET", "/api/v1/namespaces/default/serviceaccounts/default")[0] == 200)
         self.fleet.api("POST", PODS, {"metadata": {"name": name, "labels": {"app": name}, **metadata}, "spec": {
-            "nodeName": node, "terminationGracePeriodSeconds": grace, "containers": [{"name": "a", "image": "a"}]}})
+            "nodeName": node, "terminationGracePeriodSeconds": grace, "containers": [{"name": "a", "image": "a"}],
+            **dict(spec)}})
         self.addCleanup(self.fleet.request, "DELETE", f"{PODS}/{name}?gracePeriodSeconds=0")
         self.fleet.api("PATCH", f"{PODS}/{name}/status", {"status": {
             "phase": phase, "conditions": [{"type": "Ready", "status": "True"}]}})
@@ -231,6 +245,68 @@ class Turns(UpdateCase):
             self.roll(self.w1, drainSeconds=30)
             self.assertIn(REBOOTS, self.w1.run("update"))
 
+    def test_3_budget_of_a_whole_namespace(self):
+        """The pods have no label in common, and the last one is not covered."""
+        self.cp1.run("update")
+        for name in ("db", "queue", "web"):
+            self.pod(name)
+        self.budget("most", None, 2, minAvailable=1,
+                    selector={"matchExpressions": [{"key": "app", "operator": "NotIn", "values": ["web"]}]})
+        with self.rolled(self.w1, drainSeconds=1):
+            self.assertRegex(self.w1.run("update", status=3), "pods/queue/eviction.*budget most")
+            self.assertEqual(self.running(), {"queue", "web"})
+
+    def test_3_budget_of_longhorn(self):
+        """Longhorn removes the budget of its instance manager when the pods with volumes have left."""
+        self.cp1.run("update")
+        self.pod("manager", labels={"app": "manager", "longhorn.io/component": "instance-manager"})
+        self.pod("web")
+        self.budget("manager", "manager", 1, minAvailable=1)
+        with self.rolled(self.w1, drainSeconds=30):
+            update = self.w1.begin("update")
+            until("the workload has left", lambda: self.running() == {"manager"} or update.poll() is not None)
+            self.fleet.api("DELETE", BUDGETS + "/manager")
+            self.assertIn(REBOOTS, self.w1.finish(update))
+
+    def test_3_webhook_refuses_an_eviction(self):
+        """The webhook gets the real eviction, on which it may move the pod. The other pods wait for that."""
+        hooks = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
+        certificate = x509.create(self.fleet.folder / "hook", names=f"IP:{fleet.HUB}")
+        server = self.enterContext(web.Server(DenyEviction, fleet.HUB, pem=certificate.pem))
+        server.asked = []
+        self.cp1.run("update")
+        for name in ("app", "vm"):
+            self.pod(name)
+        self.fleet.api("POST", hooks, {"metadata": {"name": "vm"}, "webhooks": [{
+            "name": "vm.example.com", "admissionReviewVersions": ["v1"], "sideEffects": "NoneOnDryRun",
+            "clientConfig": {"url": server.base,
+                             "caBundle": base64.b64encode((self.fleet.folder / "hook.crt").read_bytes()).decode()},
+            "rules": [{"operations": ["CREATE"], "apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods/eviction"]}]}]})
+        self.addCleanup(self.fleet.api, "DELETE", hooks + "/vm")
+        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "vm"}}
+        until("the webhook is called", lambda: self.fleet.request("POST", PODS + "/vm/eviction?dryRun=All", eviction)[0] == 400)
+        with self.rolled(self.w1, drainSeconds=1):
+            self.assertRegex(self.w1.run("update", status=3), "pods/vm/eviction.*vm.example.com")
+            self.assertIn(False, server.asked)
+            self.assertEqual(self.running(), {"app", "vm"})
+
+    def test_3_settings_of_another_node(self):
+        """kubeadm uploads all that the first control plane's KubeletConfiguration has. These roles name no engine."""
+        w2, crio = self.w2, "unix:///run/crio/crio.sock"
+        shared = self.fleet.api("GET", MAPS + "kubelet-config")["data"]["kubelet"]
+        self.addCleanup(self.fleet.api, "PATCH", MAPS + "kubelet-config", {"data": {"kubelet": shared}})
+        foreign = {"providerID": "metal://cp1", "address": "192.0.2.1", "imageServiceEndpoint": crio,
+                   "resolvConf": "/run/systemd/resolve/stub-resolv.conf"}
+        self.fleet.api("PATCH", MAPS + "kubelet-config", {"data": {"kubelet": json.dumps({
+            **yaml.safe_load(shared), **foreign, "containerRuntimeEndpoint": crio, "cgroupDriver": "cgroupfs", "maxPods": 50})}})
+        w2.new_disk()
+        (w2.root / KUBELET_CONFIG).parent.mkdir(parents=True, exist_ok=True)
+        (w2.root / KUBELET_CONFIG).write_text("kind: KubeletConfiguration\nproviderID: metal://w2\n")
+        w2.boot()
+        self.assertEqual(yaml.safe_load(w2.read(KUBELET_CONFIG)), {
+            **yaml.safe_load(shared), "providerID": "metal://w2", "maxPods": 50, "failSwapOn": False,
+            "containerRuntimeEndpoint": crio})
+
     def test_3_resolver_is_each_nodes_own(self):
         w2, resolved = self.w2, "/run/systemd/resolve/resolv.conf"
         shared = self.fleet.api("GET", MAPS + "kubelet-config")["data"]["kubelet"]
@@ -244,7 +320,7 @@ class Turns(UpdateCase):
                 w2.new_disk()
                 if has_resolved:
                     enable_resolved(w2)
-                w2.boot()
+                self.assertEqual("is not on this node" in w2.boot(), wanted == "/etc/own")
                 self.assertEqual(yaml.safe_load(w2.read(KUBELET_CONFIG)).get("resolvConf"), wanted)
 
     def test_3_change_during_the_drain(self):
@@ -265,7 +341,9 @@ class Turns(UpdateCase):
                 self.is_free(w1)
 
     def test_3_pods_too_large_for_one_page(self):
+        """The API server writes six bytes for each "<", so that one pod alone is larger than a page."""
         self.cp1.run("update")
+        self.pod("markup", spec={"containers": [{"name": "a", "image": "a", "args": ["<" * 100000] * 8}]})
         for i in range(18):
             self.pod(f"large{i}", annotations={"a": "a" * 250000})
         with self.rolled(self.w1, drainSeconds=30):

@@ -11,13 +11,29 @@
 #define PAUSE_MS 2000U
 #define CONFLICTS_MAX 5
 
+/* The order of the evictions. While one is refused, the pods of all later ranks stay. */
+enum rank {
+	/* Some admission webhooks refuse an eviction and then move the pod themselves, which a dry
+	 * run does not trigger. */
+	RANK_WEBHOOK,
+	/* Dry runs do not use up a budget, so they all pass where it allows one eviction at a time.
+	 * A node may not read budgets, but pods under one budget share a namespace and usually a
+	 * label. */
+	RANK_SHARES_LABEL,
+	RANK_SHARES_NAMESPACE,
+	RANK_ALONE,
+	/* Longhorn lifts the budget of its instance managers only after the pods with volumes have
+	 * left, so a dry run would always fail. */
+	RANK_STORAGE,
+	RANK_COUNT
+};
+
 struct drain {
 	struct api *api;
 	json_t *pods; /* that must still leave, each with its metadata alone */
-	/* The UIDs of the pods that passed the dry run. One that tolerates the cordon may come
-	 * back under another, and would be evicted for ever. */
-	struct strlist uids;
-	struct strlist sharing; /* those of them that may share a budget */
+	/* The rank of each pod of the last dry run, by UID. A pod that tolerates the cordon may come
+	 * back under another UID, and would be evicted for ever. */
+	json_t *ranks;
 	bool has_begun;
 	struct err
 		why; /* one of them is left; a refusal says more than a pod that ends */
@@ -26,8 +42,7 @@ struct drain {
 static void drain_done(struct drain *drain)
 {
 	json_done(&drain->pods);
-	strlist_done(&drain->uids);
-	strlist_done(&drain->sharing);
+	json_done(&drain->ranks);
 }
 
 static int try_cordon(struct api *api, const char *path, bool cordons, struct err *err)
@@ -127,8 +142,8 @@ static int collect_pod(void *context, const json_t *pod, struct err *err)
 	struct drain *drain = context;
 	json_t *metadata = json_object_get(pod, "metadata");
 
-	if (stays(pod) || (drain->has_begun &&
-				  !strlist_has(&drain->uids, metadata_text(pod, "uid"))))
+	if (stays(pod) || (drain->has_begun && !json_object_get(drain->ranks,
+						       metadata_text(pod, "uid"))))
 		return 0;
 	if (json_array_append_new(drain->pods, json_pack("{s:O}", "metadata", metadata)) <
 		0)
@@ -136,96 +151,105 @@ static int collect_pod(void *context, const json_t *pod, struct err *err)
 	return 0;
 }
 
-/* Some admission webhooks refuse an eviction and then move the pod themselves, which a dry run
- * does not trigger. Only the message tells their 429 from a budget's. */
-static bool is_of_webhook(const struct err *refusal)
+static json_t *labels_of(const json_t *pod)
 {
-	return strstr(refusal->text, "admission webhook") != NULL;
+	return json_object_get(json_object_get(pod, "metadata"), "labels");
 }
 
-/* A node may not read budgets, but pods under one budget have a namespace and, as a rule, a
- * label in common. */
-static bool may_share_budget(const struct drain *drain, const json_t *pod)
+static enum rank rank_of(const struct drain *drain, const json_t *pod)
 {
-	json_t *labels = json_object_get(json_object_get(pod, "metadata"), "labels"),
-	       *other, *value;
+	enum rank rank = RANK_ALONE;
+	json_t *other, *value;
 	const char *key;
 	size_t i;
 
+	if (strcmp(json_text_at(labels_of(pod), "longhorn.io/component"),
+		    "instance-manager") == 0)
+		return RANK_STORAGE;
 	json_array_foreach(drain->pods, i, other)
 	{
 		if (other == pod || strcmp(metadata_text(other, "namespace"),
 					    metadata_text(pod, "namespace")) != 0)
 			continue;
-		json_object_foreach(
-			json_object_get(json_object_get(other, "metadata"), "labels"),
-			key, value)
+		rank = RANK_SHARES_NAMESPACE;
+		json_object_foreach(labels_of(other), key, value)
 		{
-			if (json_equal(value, json_object_get(labels, key)))
-				return true;
+			if (json_equal(value, json_object_get(labels_of(pod), key)))
+				return RANK_SHARES_LABEL;
 		}
 	}
-	return false;
+	return rank;
 }
 
-/* Begins the drain if a dry run shows that every pod can be evicted. */
+/* Begins the drain if a dry run shows that no budget blocks it. */
 static int try_begin(struct drain *drain, struct err *err)
 {
 	json_t *pod;
 	size_t i;
 
+	(void)json_object_clear(drain->ranks);
 	json_array_foreach(drain->pods, i, pod)
 	{
+		enum rank rank = rank_of(drain, pod);
 		struct err why = ERR_INIT;
 
-		if (evict(drain, pod, true, &why) < 0 && !is_of_webhook(&why)) {
-			*err = why;
-			return why.code;
+		if (rank != RANK_STORAGE && evict(drain, pod, true, &why) < 0) {
+			/* Only the message tells a webhook's refusal from a budget's. */
+			if (!strstr(why.text, "admission webhook")) {
+				*err = why;
+				return why.code;
+			}
+			rank = RANK_WEBHOOK;
 		}
-	}
-	json_array_foreach(drain->pods, i, pod)
-	{
-		const char *uid = metadata_text(pod, "uid");
-
-		if (strlist_add(&drain->uids, uid) < 0 ||
-			(may_share_budget(drain, pod) &&
-				strlist_add(&drain->sharing, uid) < 0))
+		if (json_object_set_new(drain->ranks, metadata_text(pod, "uid"),
+			    json_integer(rank)) < 0)
 			return err_errno(err, ENOMEM, "list the node's pods");
 	}
 	drain->has_begun = true;
 	return 0;
 }
 
-/* Dry runs do not use up a budget, so they all pass where it allows one eviction at a time. Pods
- * that may share a budget therefore go first, and the others stay while a budget refuses one. */
-static void evict_pods(struct drain *drain)
+/* False if an eviction is refused. Refusals are expected in the first two ranks, whose pods are
+ * all tried so that their replacements start in parallel. */
+static bool evict_rank(struct drain *drain, enum rank rank)
 {
-	const json_t *first = json_array_get(drain->pods, 0);
-	bool is_blocked = false;
+	bool is_accepted = true;
 	json_t *pod;
 	size_t i;
 
+	json_array_foreach(drain->pods, i, pod)
+	{
+		const json_t *own =
+			json_object_get(drain->ranks, metadata_text(pod, "uid"));
+		struct err why = ERR_INIT;
+
+		if (json_integer_value(own) != rank ||
+			evict(drain, pod, false, &why) == 0)
+			continue;
+		drain->why = why;
+		is_accepted = false;
+		if (rank > RANK_SHARES_LABEL)
+			break;
+	}
+	return is_accepted;
+}
+
+static void evict_pods(struct drain *drain)
+{
+	const json_t *first = json_array_get(drain->pods, 0);
+
 	(void)err_set(&drain->why, E_NOT_YET, "pod %s/%s has not ended",
 		metadata_text(first, "namespace"), metadata_text(first, "name"));
-	for (int shares = 1; shares >= 0 && !is_blocked; shares--) {
-		json_array_foreach(drain->pods, i, pod)
-		{
-			struct err why = ERR_INIT;
-
-			if (strlist_has(&drain->sharing, metadata_text(pod, "uid")) !=
-					shares ||
-				evict(drain, pod, false, &why) == 0)
-				continue;
-			drain->why = why;
-			is_blocked |= !is_of_webhook(&why);
-		}
-	}
+	for (enum rank rank = RANK_WEBHOOK; rank < RANK_COUNT; rank++)
+		if (!evict_rank(drain, rank))
+			return;
 }
 
 int drain_node(struct env *env, struct api *api, const char *name, unsigned int seconds,
 	struct err *err)
 {
-	struct drain drain CLEANUP(drain_done) = {.api = api, .pods = json_array()};
+	struct drain drain CLEANUP(drain_done) = {
+		.api = api, .pods = json_array(), .ranks = json_object()};
 	struct wait wait = {.what = "the node's pods to leave",
 		.since_ms = env->now_ms(),
 		.seen = drain.why.text};

@@ -14,7 +14,7 @@
 
 /* Cordons the node, evicts its pods as far as their PodDisruptionBudgets allow, and waits until
  * they are gone. Those of DaemonSets, static pods and finished ones stay. No pod is evicted until
- * a dry run succeeds for all of them. Blocks up to seconds for that, and as long again for the pods.
+ * a dry run finds no budget in the way. Blocks up to seconds for that, and as long again for the pods.
  * The node stays cordoned, also on failure. Errors: E_TIMEOUT naming a pod and what keeps it;
  * E_NOT_YET if somebody has uncordoned the node meanwhile; those of api_patch(). */
 int drain_node(struct env *env, struct api *api, const char *name, unsigned int seconds,
