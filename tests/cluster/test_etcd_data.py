@@ -257,16 +257,19 @@ class Listeners(unittest.TestCase):
         cp1.make_disk()
         self.addCleanup(cp1.make_disk)
         shutil.copytree(self.fleet.folder / "out/pki", cp1.root / "etc/kubernetes/pki")
+        shutil.copy(self.fleet.folder / "out/admin.conf", cp1.root / "etc/kubernetes")
         with cp1.other_role() as role:
             role["node"]["installAgent"] = False
             del role["cluster"]["credential"]
-            for _ in range(2):  # the operator has put the keys there, and the first attempt is interrupted
+            for _ in range(2):  # the operator has put these files there, and the first attempt is interrupted
                 self.assertTrue(*self.bootstraps())
             shutil.rmtree(cp1.root / "var/lib/etcd")
             self.assertIn("remove node.installAgent to rejoin it", cp1.apply(status=2))
         (cp1.root / POD).parent.mkdir(exist_ok=True)
         (cp1.root / POD).write_text(json.dumps(etcd_pod("/var/lib/etcd")))
         self.assertRegex(cp1.apply(status=1), f"has been a control plane.*move '/{POD}' to a backup directory")
+        (cp1.root / "etc/kubernetes/pki/sa.key").unlink()  # so the keys are fetched again
+        self.assertIn("has been a control plane", cp1.apply(status=1))
         self.assertFalse(cp1.exists("var/lib/etcd"))
         (cp1.root / POD).rename(cp1.root / "etcd.yaml")
         self.assertTrue(*self.bootstraps())

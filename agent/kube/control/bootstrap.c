@@ -10,11 +10,14 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "crypto/certificate.h"
 #include "formats/json.h"
 #include "kube/api/client.h"
 #include "kube/assets/manifests.h"
 #include "kube/control/bootstrap_parts.h"
 #include "kube/etcd/data_dir.h"
+#include "kube/node/join.h"
+#include "kube/pki/identity.h"
 #include "role/cluster_review.h"
 
 int bootstrap_look(const struct control_plane_config *config, enum bootstrap_state *ret,
@@ -26,13 +29,28 @@ int bootstrap_look(const struct control_plane_config *config, enum bootstrap_sta
 }
 
 /* A role without the agent cannot say join, so serve withholds its credential once the cluster exists.
- * The keys that the machine still has from that cluster must not take its place. */
+ * The keys that the machine still has from that cluster must not take its place.
+ * Kubelet's configuration tells them from keys that were put there for a first bootstrap. */
 static bool is_withheld(const struct control_plane_config *config)
 {
 	return !config->role->cluster.credential_url &&
 	       !config->role->node.install_agent &&
 	       fs_exists(config->env->target_fd, CLIENT_ADMIN) &&
+	       fs_exists(config->env->target_fd, JOIN_KUBELET_CONFIG) &&
 	       !bootstrap_record_has_marker(config->env);
+}
+
+static bool has_cluster_ca(const struct control_plane_config *config)
+{
+	const struct strlist *pins = &config->role->cluster.ca_cert_hashes;
+	struct buf pem CLEANUP(buf_done) = BUF_INIT;
+
+	return pins->count &&
+	       fs_read(config->env->target_fd, IDENTITY_CA_PATH, FS_TEXT_MAX, &pem,
+		       NULL) == 0 &&
+	       certificate_pin_check(
+		       &(struct certificate_text){buf_text(&pem), pem.len, "ca.crt"},
+		       pins, NULL) == 0;
 }
 
 static int write_files(const struct control_plane *node, struct err *err)
@@ -44,15 +62,15 @@ static int write_files(const struct control_plane *node, struct err *err)
 	return control_plane_write_kubelet_config(node, config, err);
 }
 
-/* A bootstrap writes the static pods last, so a machine that has etcd's pod and this cluster's keys
+/* A bootstrap writes the static pods last, so a machine that has etcd's pod and this cluster's CA
  * has been one of its control planes. The pod of any cluster stops it if that names another directory:
  * the default one may then hold data from before a restore. */
-static int check_never_member(const struct env *env, bool had_keys, struct err *err)
+static int check_never_member(const struct env *env, bool had_ca, struct err *err)
 {
 	const struct etcd_paths paths = etcd_paths(env);
 
 	if (strcmp(paths.data, ETCD_DEFAULT_DATA_DIR) == 0 &&
-		(!had_keys || bootstrap_record_has_marker(env) ||
+		(!had_ca || bootstrap_record_has_marker(env) ||
 			!fs_exists(env->target_fd, MANIFEST_DIR "/etcd.yaml")))
 		return 0;
 	return err_set(err, E_EXISTS,
@@ -65,6 +83,7 @@ static int make_cluster(struct bootstrap *bootstrap, struct err *err)
 {
 	struct control_plane *node = &bootstrap->node;
 	const struct env *env = node->config->env;
+	const bool had_ca = has_cluster_ca(node->config);
 	uint64_t cluster_id;
 	bool had_keys;
 
@@ -81,7 +100,7 @@ static int make_cluster(struct bootstrap *bootstrap, struct err *err)
 	if (!had_keys)
 		TRY(control_plane_write_pki(node, err));
 	TRY(bootstrap_check_alone(bootstrap, err));
-	TRY(check_never_member(env, had_keys, err));
+	TRY(check_never_member(env, had_ca, err));
 	TRY(bootstrap_record_begin(env, &bootstrap->claim, err));
 	TRY(write_files(node, err));
 	control_plane_say(node, "start etcd and kube-apiserver");
