@@ -59,7 +59,10 @@ class Site(unittest.TestCase):
         cp1.new_disk("etcd", "etcdutl", "kube-apiserver")
         with cp1.other_role() as role:
             role["cluster"]["timeouts"]["api"] = 1
-            self.assertIn("cluster.recover", cp1.apply(status=None))
+            role["cluster"]["recover"] = {"id": 1, "on": "cp1", "file": "/var/snapshot.db"}
+            self.assertIn("is neither a snapshot nor", cp1.apply(status=2))
+            del role["cluster"]["recover"]
+            self.assertRegex(cp1.apply(status=None), "cluster.recover.*Starting over.*no connection")
         self.assertFalse(cp1.exists("var/lib/etcd/member") or cp1.exists("etc/kubernetes/manifests/etcd.yaml"))
 
         snapshot.rename(cp1.root / "var/snapshot.db")

@@ -155,7 +155,7 @@ static int join_cluster(struct cp_join *join, struct err *err)
 	rc = control_plane_check_name(node, join->api, err);
 	if (rc < 0 && err_class(rc) == ERR_CLASS_RETRY)
 		return err_wrap(err,
-			"no API server works, so this machine cannot join. Start the other control planes. If there are none, or half of all have lost their data, restore the cluster with 'recover' in the cluster file (cluster.recover in a role)");
+			"no API server works, so this machine cannot join. Start the other control planes. If there are none, or half of all have lost their data, restore the cluster with 'recover' in the cluster file (cluster.recover in a role). To create a new cluster instead, see \"Starting over\" in serve.md");
 	TRY(rc);
 	TRY(cp_join_plan_settings(join, err));
 	TRY(join->record.state == JOIN_ANEW ? keep_files(join, err)
