@@ -20,9 +20,10 @@ class NodeList(web.Handler):
 class ApiServer(web.Server):
     """Answers each request with `status` and a list of `nodes`. Its certificate is of the CA in the directory `pki`."""
 
-    def __init__(self, address="10.9.0.11", pki=LAB / "pki", status=200, nodes=()):
+    def __init__(self, address="10.9.0.11", pki=LAB / "pki", status=200, nodes=(), **certificate):
         self.status, self.nodes = status, list(nodes)
-        super().__init__(NodeList, address, 6443, pem=x509.Certificate(pki / "ca").issue(WORK / "api", f"IP:{address}").pem)
+        issued = x509.Certificate(pki / "ca").issue(WORK / "api", f"IP:{address}", **certificate)
+        super().__init__(NodeList, address, 6443, pem=issued.pem)
 
 
 def bootstrapping():
@@ -171,3 +172,23 @@ def case_render():
     render(WORK / "offline")
     (WORK / "offline/cluster-exists").touch()
     assert render(WORK / "offline") == "wrote roles/cp.yaml\n"
+
+
+def case_expired_certificate():
+    write(*pair())
+    promenade("serve", "--write", DOCUMENT)
+    with ApiServer(valid=(-60, -1)):
+        has(promenade("serve", "--write", DOCUMENT), "has answered")
+    assert not bootstrapping()
+
+
+def case_render_after_the_first_machine_was_renamed():
+    write_for_render()
+    render()
+    RECORD.touch()
+    DOCUMENT.write_text(DOCUMENT.read_text().replace('"cp"', '"renamed"').replace('"w1"', '"w2"'))
+    said = render()
+    has(said, "warning: 'roles/cp.yaml' belongs to no machine .* move it out of 'roles'")
+    assert said.count("warning") == 1, said
+    (LAB / "roles/cp.yaml").rename(LAB / "cp.yaml")
+    assert render() == "" and not bootstrapping()

@@ -2,9 +2,10 @@
 #include "kube/render/cluster_record.h"
 
 #include "base/fs.h"
+#include "crypto/certificate_issuer.h"
 #include "crypto/secret.h"
+#include "fetch/fetch.h"
 #include "formats/url.h"
-#include "kube/api/api.h"
 #include "kube/pki/kubeconfig.h"
 
 #define CONNECT_MS 2000U
@@ -36,25 +37,24 @@ static void list_urls(const struct cluster_document *document, struct strlist *r
 		add_url(ret, document->endpoints.items[i]);
 }
 
-/* Only a verified server gets to send an HTTP status. */
-static int note_status(const char *where UNUSED, long status UNUSED,
-	const struct buf *body UNUSED, struct err *err)
+/* The certificate is checked here, because one that has expired or lacks the name counts too.
+ * Only a server that holds its key gets to send an HTTP status. */
+static bool answers(struct fetch *fetch, const struct buf *ca, const char *server)
 {
-	return err_set(err, E_EXISTS, "the API server answers");
-}
+	struct buf url CLEANUP(buf_done) = BUF_INIT, shown CLEANUP(buf_done) = BUF_INIT;
+	struct fetch_request request = {.limit = 4096,
+		.stay = true,
+		.max_ms = REQUEST_MS,
+		.certificates = &shown};
+	struct fetch_answer answer = {.status = 0};
 
-static bool answers(struct env *env, struct call_config config, char *url)
-{
-	const struct call call = {.method = "GET", .path = "/version", .once = true};
-	struct caller *caller CLEANUP(caller_free) = NULL;
-	struct err err = ERR_INIT;
-	int rc;
-
-	config.endpoints = &(struct strlist){.items = &url, .count = 1};
-	if (caller_new(env, &config, "API server", note_status, &caller, &err) < 0)
+	if (buf_printf(&url, "%s/version", server) < 0)
 		return false;
-	rc = caller_run(caller, &call, NULL, &err);
-	return rc == 0 || rc == -E_EXISTS;
+	request.url = url.bytes;
+	IGNORE_RESULT(fetch_small(fetch, &request, &answer,
+		&(struct err)ERR_INIT)); /* any status will do */
+	buf_done(&answer.body);
+	return answer.status && certificate_is_issued_by(&shown, ca);
 }
 
 bool cluster_record_probe(
@@ -63,23 +63,23 @@ bool cluster_record_probe(
 	struct buf ca CLEANUP(buf_done) = BUF_INIT, text CLEANUP(secret_done) = BUF_INIT;
 	struct kubeconfig admin CLEANUP(kubeconfig_done) = {.document = NULL};
 	struct strlist urls CLEANUP(strlist_done) = STRLIST_INIT;
-	struct call_config config = {
-		.limits = {.connect_ms = CONNECT_MS, .request_ms = REQUEST_MS}};
+	struct fetch_config config = {.trust = FETCH_TRUST_CLUSTER,
+		.unverified = true,
+		.user_agent = "promenade",
+		.limits = FETCH_LIMITS_DEFAULT};
+	struct fetch *fetch CLEANUP(fetch_free) = NULL;
 
-	if (fs_read(dir_fd, "pki/ca.crt", FS_TEXT_MAX, &ca, NULL) < 0 || !ca.len)
+	config.limits.connect_ms = CONNECT_MS;
+	if (fs_read(dir_fd, "pki/ca.crt", FS_TEXT_MAX, &ca, NULL) < 0 || !ca.len ||
+		fetch_new(env, &config, &fetch, &(struct err)ERR_INIT) < 0)
 		return false;
-	config.ca_pem = ca.bytes;
 	list_urls(document, &urls);
 	if (fs_read(dir_fd, "admin.conf", FS_TEXT_MAX, &text, NULL) == 0 &&
 		kubeconfig_read(buf_text(&text), text.len, "admin.conf", &admin, NULL) ==
 			0)
 		add_url(&urls, admin.server);
-	if (admin.certificate_pem.len && admin.key_pem.len) {
-		config.client_cert_pem = admin.certificate_pem.bytes;
-		config.client_key_pem = admin.key_pem.bytes;
-	}
 	for (size_t i = 0; i < urls.count; i++)
-		if (answers(env, config, urls.items[i]))
+		if (answers(fetch, &ca, urls.items[i]))
 			return true;
 	return false;
 }

@@ -19,8 +19,8 @@
 bool cluster_record_exists(int dir_fd) MUST_USE;
 
 /* True when a server with a certificate from the directory's CA answers at an endpoint or a control plane of the
- * document, or at the server of admin.conf. Any HTTP status counts: an API server without etcd is still the cluster's.
- * Blocks for a few seconds per address that is silent. */
+ * document, or at the server of admin.conf. Any HTTP status counts, and so does an expired certificate: such an API
+ * server is still the cluster's. Blocks for a few seconds per address that is silent. */
 bool cluster_record_probe(
 	struct env *env, const struct cluster_document *document, int dir_fd) MUST_USE;
 

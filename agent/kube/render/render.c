@@ -3,7 +3,9 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/fs.h"
 #include "crypto/secret.h"
 #include "kube/pki/pki.h"
 #include "kube/render/cluster_record.h"
@@ -140,6 +142,41 @@ static int check_document(const struct cluster_document *document, struct err *e
 	return 0;
 }
 
+static bool is_rendered(const struct render *render, const char *path)
+{
+	for (size_t i = 0; i < render->files->count; i++)
+		if (strcmp(render->files->items[i].path, path) == 0)
+			return true;
+	return false;
+}
+
+/* The role of a machine that was renamed or taken out stays in OUT/roles, and still matches that machine. */
+static void warn_of_stale_roles(const struct render *render)
+{
+	const int out_fd = render->input->out_fd;
+	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
+
+	if (out_fd < 0 || fs_list(out_fd, "roles", &names) < 0)
+		return;
+	for (size_t i = 0; i < names.count; i++) {
+		struct buf text CLEANUP(buf_done) = BUF_INIT;
+		struct role role CLEANUP(role_done) = {.name = NULL};
+		char path[300];
+
+		(void)snprintf(path, sizeof(path), "roles/%s", names.items[i]);
+		if (!is_rendered(render, path) &&
+			fs_read(out_fd, path, FS_TEXT_MAX, &text, NULL) == 0 &&
+			role_parse(buf_text(&text), text.len, &role,
+				&(struct role_mistakes){.count = 0},
+				&(struct err)ERR_INIT) == 0 &&
+			role.cluster.action == ROLE_CLUSTER_BOOTSTRAP &&
+			strlist_has(&role.cluster.ca_cert_hashes, render->pin))
+			strlist_printf(&render->files->remarks,
+				"warning: '%s' belongs to no machine of the cluster file, but it still bootstraps this cluster, and on a blank disk it could create a second one. Stop serving that role, and move it out of 'roles'",
+				path);
+	}
+}
+
 static void add_warnings(const struct render *render)
 {
 	const struct render_input *input = render->input;
@@ -152,6 +189,8 @@ static void add_warnings(const struct render *render)
 				"warning: 'roles/%s.yaml' bootstraps the cluster, and on a blank disk it could create a second, empty one. Once the cluster is up, run this command again and serve the new role. If this host cannot reach the API server, first create the file '" CLUSTER_RECORD_PATH
 				"' in the output directory",
 				input->document->machines[i].name);
+	if (!input->refresh) /* serve withdraws such roles itself */
+		warn_of_stale_roles(render);
 	expiry_read_all(input->out_fd, input->now, expiries);
 	for (size_t i = 0; i < EXPIRY_FILES; i++)
 		if (expiries[i].is_ca && expiry_is_near(&expiries[i], input->now))
