@@ -5,6 +5,7 @@ import re
 import shutil
 
 import test_etcd
+from fleet import until
 from test_etcd import ASIDE, MEMBER
 from test_leave import LeaveCase
 
@@ -31,7 +32,8 @@ class Removal(LeaveCase):
 
     def test_2_stuck_learner(self):
         cp1, cp4 = self.cp1, self.cp4
-        cp1.etcdctl("member", "add", "gone", "--learner", "--peer-urls=https://192.0.2.99:2380")
+        until("etcd takes a learner",  # it refuses for 5 s after a member has connected
+              lambda: cp1.etcdctl("member", "add", "gone", "--learner", "--peer-urls=https://192.0.2.99:2380", check=False))
         with cp4.other_role() as role:
             role["cluster"]["timeouts"]["etcd"] = 3
             said = cp4.apply(status=3)

@@ -209,6 +209,7 @@ class One(EtcdCase):
 
     def test_4_new_disk(self):
         """The snapshot is of a cluster that is full."""
+        self.write("first")
         cp1, names = self.cp1, self.written(self.cp1)
         self.fill()
         cp1.run("etcd", "backup")
