@@ -42,6 +42,10 @@ LDFLAGS_resolve := -Wl,--wrap=getaddrinfo -Wl,-u,__wrap_getaddrinfo
 LDFLAGS_musl += $(LDFLAGS_resolve)
 LDFLAGS_host += $(LDFLAGS_resolve)
 
+# Objects for the tests come from ccache where it is installed, so that a new clone reuses them. The release never does.
+CCACHE_host := $(if $(shell command -v ccache),CCACHE_DIR='$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/promenade/ccache' \
+	CCACHE_MAXSIZE=1G CCACHE_NOHASHDIR=1 ccache)
+
 # 3 Pins and third-party libraries: agent/deps/pins says which, deps.mk builds them once.
 include agent/deps/deps.mk
 
@@ -55,7 +59,7 @@ OBJECTS_$(1) := $$(SOURCES:%.c=$(BUILD)/$(1)/%.o)
 $$(OBJECTS_$(1)): $(BUILD)/$(1)/%.o: agent/%.c $$(DEPS_STAMP_$(1)) $(BUILD)/$(1)/flags | \
 		$(addprefix $(BUILD)/generated/,build_info.h help.h blueprints.h templates.h)
 	@mkdir -p $$(@D)
-	$$(Q)$$(DEPS_CC_$(1)) $$(CPPFLAGS_all) $$(DEPS_CPPFLAGS_$(1)) $$(CFLAGS_all) $$(CFLAGS_$(1)) \
+	$$(Q)$$(CCACHE_$(1)) $$(DEPS_CC_$(1)) $$(CPPFLAGS_all) $$(DEPS_CPPFLAGS_$(1)) $$(CFLAGS_all) $$(CFLAGS_$(1)) \
 		-MMD -MP -c -o $$@ $$<
 $(BUILD)/$(1)/flags: always
 	@mkdir -p $$(@D)

@@ -13,8 +13,9 @@ TEST_TOOLS := $(patsubst tests/%.c,$(BUILD)/host/%,$(wildcard tests/golden/*.c t
 	tests/http/*.c tests/hostile/*.c tests/fault/*.c tests/cluster/*.c))
 $(TEST_PROGRAMS) $(TEST_TOOLS): $(BUILD)/host/%: tests/%.c $(HOST_LIB)
 	@mkdir -p $(@D)
-	$(Q)$(DEPS_CC_host) $(CPPFLAGS_all) -Itests $(DEPS_CPPFLAGS_host) $(CFLAGS_all) $(CFLAGS_host) \
-		-MMD -MP -MF $@.d $(LDFLAGS_host) -o $@ $< $(HOST_LIB) $(DEPS_LIBS_host) -lcmocka
+	$(Q)$(CCACHE_host) $(DEPS_CC_host) $(CPPFLAGS_all) -Itests $(DEPS_CPPFLAGS_host) $(CFLAGS_all) $(CFLAGS_host) \
+		-MMD -MP -MF $@.d -MT $@ -c -o $@.o $<
+	$(Q)$(DEPS_CC_host) $(LDFLAGS_host) -o $@ $@.o $(HOST_LIB) $(DEPS_LIBS_host) -lcmocka && rm $@.o
 -include $(TEST_PROGRAMS:=.d) $(TEST_TOOLS:=.d)
 $(BUILD)/host/unit/test_model_memory $(BUILD)/host/unit/test_check_memory: private LDFLAGS_host += \
 	-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=strdup
@@ -37,6 +38,7 @@ $(BOOT_AGENT): tests/fake/sys_fault.c tests/fake/boot_seams.c $(HOST_LIB) $(BUIL
 # The fuzzers of tests/fuzz/run.py: the agent as clang's libFuzzer wants it. A target may bring functions of its own in
 # place of the agent's. Without PIE the addresses that entered.c writes are those that nm shows.
 DEPS_CC_fuzz := clang
+CCACHE_fuzz = $(CCACHE_host)
 DEPS_STAMP_fuzz = $(DEPS_STAMP_host)
 DEPS_CPPFLAGS_fuzz = $(DEPS_CPPFLAGS_host)
 CFLAGS_fuzz := -w -O1 -g -fno-inline -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=undefined
