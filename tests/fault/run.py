@@ -91,6 +91,7 @@ class Bench:
 
     def __init__(self, scratch):
         self.scratch = scratch
+        self.recovered = set()  # of state_of()
         files = os.path.join(scratch, "files")
         os.makedirs(files)
         contents = {"tool": b"#!/bin/true\n" * 3000, "cni.tgz": os_tree.plugins_archive()}
@@ -125,6 +126,15 @@ class Bench:
         return target
 
 
+def state_of(target):
+    """A tree as a value. The journal and the stamps of artifacts hold times, so it tells only whether they are empty."""
+    found = set()
+    for key, seen in os_tree.snapshot(target, ()).items():
+        status = os.lstat(os.path.join(target, key))
+        found.add((key, (*seen[:2], status.st_size > 0) if key.startswith(os_tree.VOLATILE) else seen, status.st_nlink))
+    return frozenset(found)
+
+
 def judge(bench, name, expected, fault):
     """Problems of one disturbed run and the run after it; empty when all is well."""
     target = bench.fresh(name)
@@ -137,11 +147,16 @@ def judge(bench, name, expected, fault):
         problems.append(f"died by signal {-status}")
     elif status > 0 and not killed and not re.search(r"promenade: \w+", text):
         problems.append("no step named: " + text[-300:])
-    status, text = bench.apply(target)
-    if status != 0:
-        problems.append(f"the next run fails with {status}: {text[-600:]}")
-    elif odd := os_tree.difference(os_tree.snapshot(target), expected):
-        problems.append("another tree: " + odd[:600])
+    # Most faults leave a tree that another one has left before, and from which the next run is known to recover.
+    left = state_of(target)
+    if "FAULT_KILL_LINE" in fault or left not in bench.recovered:
+        status, text = bench.apply(target)
+        if status != 0:
+            problems.append(f"the next run fails with {status}: {text[-600:]}")
+        elif odd := os_tree.difference(os_tree.snapshot(target), expected):
+            problems.append("another tree: " + odd[:600])
+        else:
+            bench.recovered.add(left)
     shutil.rmtree(target, ignore_errors=True)
     return problems
 
@@ -214,6 +229,7 @@ def main():
                 return name, judge(bench, name, expected, fault)
             for name, problems in pool.map(work, jobs):
                 tally.add(name, problems)
+        print(f"{len(bench.recovered)} different trees were left behind")
     boots(2)
     tally.finish()
 

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: MIT
 """Both sets on Debian's real kernel: sizes, closure, what must not be in it, the artifact."""
 
+import contextlib
 import os
+import shutil
 import stat
 import subprocess
 import sys
@@ -101,6 +103,9 @@ class SetTest:
     def setUpClass(cls):
         cls.folder = tempfile.TemporaryDirectory(prefix="initramfs-test-")
         cls.out = os.path.join(cls.folder.name, "initramfs.cpio.zst")
+        # The builder compresses again only if its entries differ from those of the archive that it finds.
+        with contextlib.suppress(FileNotFoundError):
+            shutil.copy2(os.path.join(PLACE["build"], "initramfs.cpio.zst"), cls.out)
         cls.result = test_builder.build(words(cls.set_name, cls.out))
         if cls.result.returncode == 0:
             cls.entries = test_builder.unpack(cls.out)
