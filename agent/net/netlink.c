@@ -113,6 +113,9 @@ static int read_answer(struct netlink *netlink, netlink_take take, void *context
 			changed |= (view.flags & NLM_F_DUMP_INTR) != 0;
 			if (view.type == NLMSG_DONE && changed)
 				return -EAGAIN;
+			/* devlink ends a diagnosis without a code (devlink_fmsg_snd()). */
+			if (view.type == NLMSG_DONE && !view.len)
+				return 0;
 			/* Both hold the code; an acknowledgement is the error 0. */
 			if (view.type == NLMSG_DONE || view.type == NLMSG_ERROR)
 				return -nlmsg_error(&view);
