@@ -14,6 +14,7 @@ import sys
 import tempfile
 import unittest
 
+import yaml
 from aging import SIGNERS, Certificates
 from testrig import TOP, namespace, os_tree, tally, x509
 from testrig.x509 import DAY, openssl
@@ -237,6 +238,14 @@ class Disk(unittest.TestCase):
         self.edit(API_POD, "v1.34.3", "v1.99.0")
         self.boot(day=200)
         self.assertEqual(self.certificates.days_left("admin.conf"), 565)
+
+    def test_role_without_a_cluster_after_kubeadm_reset(self):
+        role = self.out / "roles/cp1.yaml"
+        role.write_text(json.dumps({key: value for key, value in yaml.safe_load(role.read_text()).items() if key != "cluster"}))
+        for path in ("var/lib/etcd/member", "etc/kubernetes/manifests", "etc/kubernetes/pki"):
+            self.assertIn("this machine is a control plane", self.boot(status=1))
+            shutil.rmtree(self.root / path)
+        self.boot()
 
     def test_warns_without_a_timer(self):
         self.edit("../out/roles/cp1.yaml", "swap: keep", "swap: keep\n  installAgent: false")

@@ -30,13 +30,24 @@ static bool has_member(const struct env *env)
 	       fs_exists(env->target_fd, etcd_paths(env).member);
 }
 
+/* `kubeadm reset` removes the static pods, the keys and etcd's data, but not the agent's record. */
+static bool was_reset(const struct env *env)
+{
+	json_t *pod CLEANUP(json_done) = NULL;
+
+	return etcd_pod_read(env, &pod, &(struct err)ERR_INIT) == 1 &&
+	       !fs_exists(env->target_fd, etcd_paths(env).member) &&
+	       !fs_exists(env->target_fd, "/etc/kubernetes/pki/ca.key");
+}
+
 /* A role without a cluster may prepare a machine that kubeadm manages. */
 static int check_demotion(const struct env *env, const struct role *role, struct err *err)
 {
 	const bool is_worker = role->cluster.action != ROLE_CLUSTER_NONE;
 
-	if (!join_record_exists(env) &&
-		!(is_worker && (has_member(env) || members_learner_id(env))))
+	if (join_record_exists(env)
+			? was_reset(env)
+			: !(is_worker && (has_member(env) || members_learner_id(env))))
 		return 0;
 	TRY(leave_check_pin(env, role, err));
 	return err_set(err, E_EXISTS,
