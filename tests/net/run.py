@@ -1328,10 +1328,10 @@ def ipv6_before_a_slow_dhcp_server(lab):
     lab.link("eth0", "fd00:77::1/64")
     run("ip", "-n", lab.outside, "address", "add", OWN + "/24", "dev", "seth0")
     router(lab, "eth0", 4)
-    lab.dnsmasq("eth0", "--dhcp-reply-delay=12")
     client = lab.up("keep=600")
-    expect(client, lease_due="1")
     claim(client.values()["address"].startswith("fd00:77::"), client.text())
+    claim_soon(client.values()["lease_due"] == "1", client.text() + client.log())
+    lab.dnsmasq("eth0")  # only now, so that its lease cannot overtake a late router advertisement
     client.await_text("\nup\n", count=2)
     expect(client, gateway=OWN)
 
