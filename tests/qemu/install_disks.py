@@ -77,8 +77,8 @@ CASES = [
          "role 'kind: ssd'", "raise os.install.generation",
          "role \"$disk\" 'generation: 2'; give_up 'generation: 2'; one && whole $ssd 2"),
     # The agent itself puts an image with LVM in the place of a group of the same name, on two paths.
-    Case("enter", "table $ssd 22; vg vg0 ${ssd}1; lv usr -L 4M vg0; lv root -L 16M vg0; ext4 usr /dev/vg0/usr; "
-         "ext4 root -d /os /dev/vg0/root; volumes release; take $ssd lvm 24; rm -r /dev/vg0; "
+    Case("enter", "table $ssd 26; vg vg0 ${ssd}1; lv usr -L 8M vg0; lv root -L 16M vg0; ext4 usr /dev/vg0/usr; "
+         "ext4 root -d /os /dev/vg0/root; volumes release; take $ssd lvm 28; rm -r /dev/vg0; "
          "lvm vgcreate -qq --devices $path vg0 $path; "
          "lv root --devices $path -L 8M vg0; ext4 old /dev/vg0/root; image=lvm root='root: {lv: vg0/root},'; "
          'role "$PATHS"; give_up; volumes release; exec /agent init', "^left: /dev/mapper/vg0-root / /dev/mapper/vg0-usr /usr"),
