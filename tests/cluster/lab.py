@@ -316,8 +316,15 @@ class Lab:
     def wait(self, component, path, limit=180):
         """Until the API server answers PATH with ok. Says which process died, with its last words."""
         ask = [self.bin / "kubectl", "--kubeconfig", self.folder / "super-admin.conf", "--request-timeout=5s", "get", "--raw", path]
-        wait.within(limit, lambda: self.pid(component) is None or commands.output(*ask, status=None) == "ok", pause=0.25)
-        if (said := commands.output(*ask, status=None)) != "ok":
+        said = ""
+
+        def is_over():
+            nonlocal said
+            said = commands.output(*ask, status=None)
+            return said == "ok" or self.pid(component) is None
+
+        wait.within(limit, is_over, pause=0.25)
+        if said != "ok":
             raise LabError(f"{component} is not ready: {said}{tail(self.folder / 'log' / (component + '.log'))}")
 
     def wait_cluster_info(self, limit=120, token=None, signed=True):

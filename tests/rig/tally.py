@@ -98,6 +98,16 @@ class Result(unittest.TextTestResult):
         count(passed=1)
         super().addSuccess(test)
 
+    def printErrors(self):
+        """Ends with one line for each failure, which tests/run.py repeats in its summary."""
+        super().printErrors()
+        for _, trace in self.failures + self.errors:
+            places = list(re.finditer(r'^  File ".*/(.*)", line (\d+).*\n(?:    .*\n)*', trace, re.MULTILINE))
+            if places:
+                place = next((one for one in reversed(places) if one[1].startswith("test_")), places[-1])
+                first, _, rest = trace[places[-1].end():].strip().partition("\n")
+                self.stream.writeln(f"FAIL {place[1]}:{place[2]}: {first[:60]} ... {(rest or first)[-110:]!r}")
+
     def stopTest(self, test):
         self.stream.writeln(f"    {time.monotonic() - self.began:.1f} s")
         self.stream.flush()
