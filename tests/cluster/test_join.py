@@ -315,7 +315,7 @@ class Join(unittest.TestCase):
             processes = [worker.start(kind, url, api=300, certificate=120)
                          for worker, kind, url in zip(workers, ("token", "credential"), urls)]
             self.knocks(6)
-            self.assertEqual([process.poll() for process in processes], [None, None])
+            self.assertEqual([Worker.outcome(process) for process in processes if process.poll() is not None], [])
         self.cluster.wait("kube-apiserver", "/readyz")
         for worker, process in zip(workers, processes):
             status, said = worker.finish(process)

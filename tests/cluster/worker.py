@@ -9,7 +9,7 @@ import subprocess
 import threading
 import time
 
-from testrig import x509
+from testrig import namespace, x509
 from testrig.disk import Candidate, Disk
 
 AGENT = Disk.agent
@@ -73,6 +73,10 @@ class Worker(Candidate):
     def __init__(self, tests, name):
         super().__init__(tests)
         self.name = name
+
+    def inside(self, *words):
+        """Workers run side by side, and each needs its own /run for its machine key."""
+        return super().inside(*namespace.new("mount"), "sh", "-ec", 'mount -t tmpfs run /run; exec "$@"', "sh", *words)
 
     def start(self, secret, url, agent=AGENT, env=None, **more):
         """The agent at work. secret is "credential" or "token", url where it gets that."""

@@ -2,6 +2,7 @@
 """Runs and counts the cases of a suite, and prints its last line: N passed, N failed, N skipped."""
 import concurrent.futures
 import inspect
+import os
 import re
 import sys
 import threading
@@ -98,15 +99,28 @@ class Result(unittest.TextTestResult):
         count(passed=1)
         super().addSuccess(test)
 
-    def printErrors(self):
-        """Ends with one line for each failure, which tests/run.py repeats in its summary."""
-        super().printErrors()
-        for _, trace in self.failures + self.errors:
-            places = list(re.finditer(r'^  File ".*/(.*)", line (\d+).*\n(?:    .*\n)*', trace, re.MULTILINE))
-            if places:
-                place = next((one for one in reversed(places) if one[1].startswith("test_")), places[-1])
-                first, _, rest = trace[places[-1].end():].strip().partition("\n")
-                self.stream.writeln(f"FAIL {place[1]}:{place[2]}: {first[:60]} ... {(rest or first)[-110:]!r}")
+    def addError(self, test, err):
+        super().addError(test, err)
+        self.summarize(err)
+
+    def addFailure(self, test, err):
+        super().addFailure(test, err)
+        self.summarize(err)
+
+    def addSubTest(self, test, subtest, err):
+        super().addSubTest(test, subtest, err)
+        if err:
+            self.summarize(err)
+
+    def summarize(self, err):
+        """Prints the line that tests/run.py repeats in its summary. An agent's last words are at the end of a message."""
+        kind, error, trace = err
+        frames = traceback.extract_tb(trace)
+        place = next((frame for frame in frames if frame.name.startswith(("test", "setUp"))
+                      and "/unittest/" not in frame.filename), frames[-1])
+        text = " ".join(f"{kind.__name__}: {error}".split())
+        self.stream.writeln(f"FAIL {os.path.basename(place.filename)}:{place.lineno}: "
+                            + (text if len(text) <= 165 else f"{text[:50]} ... {text[-110:]}"))
 
     def stopTest(self, test):
         self.stream.writeln(f"    {time.monotonic() - self.began:.1f} s")

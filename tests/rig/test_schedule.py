@@ -54,6 +54,27 @@ class Runner(unittest.TestCase):
         self.add("slow", "sleep 60", "0.002 0.1 -")
         self.assertIn("failed: slow: stopped after", self.expect("2 passed, 3 failed, 0 skipped"))
 
+    def test_the_summary_has_the_line_and_message_of_a_failure(self):
+        (self.folder / "cases.py").write_text("""import tally, unittest
+class Cases(unittest.TestCase):
+    def test_failure(self): self.fail("first\\n" + 500 * "x" + " last")
+    def test_error(self): int("text")
+    def test_subtest(self):
+        with self.subTest(): self.assertEqual(1, 2)
+tally.unittests(Cases)
+tally.finish()
+""")
+        self.add("a", f"PYTHONPATH={schedule.TOP}/tests/rig {sys.executable} cases.py")
+        output = self.expect("0 passed, 3 failed, 0 skipped")
+        for line in ("3: AssertionError: first x+ ... x+ last", "4: ValueError: .*'text'", "6: AssertionError: 1 != 2"):
+            self.assertRegex(output, f"\nfailed: a: FAIL cases.py:{line}\n")
+
+    @unittest.skipIf(os.geteuid(), "only root can write to /run")
+    def test_suites_do_not_share_the_agents_runtime_directory(self):
+        for name in "ab":
+            self.add(name, f"mkdir /run/promenade/{self.folder.name} && {GOOD}")
+        self.expect("4 passed, 0 failed, 0 skipped")
+
     def test_only_listed_skips_pass_in_ci(self):
         self.add("a", "echo 1 passed, 0 failed, 1 skipped")
         self.expect("1 passed, 0 failed, 1 skipped")
