@@ -62,7 +62,9 @@ class Machine(fleet.Machine):
         self.os = None
         subprocess.run(self.inside("ip", "route", "add", "default", "via", fleet.HUB), check=True)
         self.role["node"]["engine"] = {"name": "containerd", "sandboxImage": system.old.archive("pause")["image"]}
-        self.role["node"]["kubelet"]["extraArgs"].update({"cgroups-per-qos": "false", "enforce-node-allocatable": "none"})
+        # kubelet's default thresholds are percentages of the host's disk, which may be large and nearly full.
+        self.role["node"]["kubelet"]["extraArgs"].update({"cgroups-per-qos": "false", "enforce-node-allocatable": "none",
+                                                          "eviction-hard": "nodefs.available<100Mi", "image-gc-high-threshold": "100"})
         self.role["cni"] = {"config": {"name": "10-none.conflist", "content": json.dumps(NETWORK)}}
         if name == "cp1":
             self.role["cluster"]["addons"] = {"flannel": False}
