@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Runs suites side by side and adds up their results.
 
-Each suite's output goes to build/test/NAME.log, and a suite that fails shows the end of it. A suite that
+Each suite's output goes to build/test/NAME.log or long-NAME.log, and a suite that fails shows the end of it. A suite that
 prints no result, runs out of time, or exits with a status that contradicts its result counts as one more
 failure. With CI set in the environment, so does a skip that tests/skips does not list."""
 import argparse
@@ -54,12 +54,16 @@ def allowed_skips(tables):
 
 def choose(options):
     """The suites of the chosen tiers. A name without a tier is looked up in all of them, the quickest first."""
-    tiers = options.tiers or (TIERS if options.names else ["quick"])
     suites = {}
-    for tier in tiers:
+    for tier in dict.fromkeys(options.tiers or (TIERS if options.names else ["quick"])):
         for job in schedule.read_table(options.tables / TIERS[tier]):
-            suites.setdefault(job.name, job)
-    unknown = set(options.names) - set(suites)
+            # The long version of a suite may have the same name, and a quick run must not replace its result.
+            job.log = options.logs / f"{'long-' * (tier == 'long')}{job.name}.log"
+            if job.log in suites:
+                sys.exit(f"tests/run.py: there are two suites named {job.name}")
+            if options.tiers or all(job.name != other.name for other in suites.values()):
+                suites[job.log] = job
+    unknown = set(options.names) - {job.name for job in suites.values()}
     if unknown:
         sys.exit(f"tests/run.py: no such suite: {', '.join(sorted(unknown))}")
     return [job for job in suites.values() if not options.names or job.name in options.names]
@@ -91,13 +95,12 @@ def main():
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda number, _: sys.exit(128 + number))
     options.logs.mkdir(parents=True, exist_ok=True)
-    skips = allowed_skips(options.tables) if os.environ.get("CI") else None
+    skips = allowed_skips(options.tables)
     commit = subprocess.run(["git", "-C", schedule.TOP, "describe", "--always", "--dirty", "--exclude=*"],
                             capture_output=True, text=True, check=False).stdout.strip() or "unknown"
-    # A name may be in two tiers, so a record holds the command that passed.
     results, failures, suites = [], [], []
     for job in [] if options.inputs else choose(options):
-        job.log, record = options.logs / f"{job.name}.log", options.logs / f"{job.name}.passed"
+        record = job.log.with_suffix(".passed")
         earlier = record.read_text().split() if options.resume and record.exists() else []
         if earlier[4:] == job.command:
             results.append([int(number) for number in earlier[1:4]])
@@ -119,7 +122,7 @@ def main():
                 elif job.seconds > 10:
                     print(f"input {job.name}: prepared in {job.seconds:.0f} s", flush=True)
                 continue
-            counts, remark = judge(job, None if skips is None else skips[job.name])
+            counts, remark = judge(job, skips[job.name] if os.environ.get("CI") else None)
             results.append(counts)
             report(job.name, counts, f"{job.seconds:>6.0f} s of {job.minutes * 60:<5.0f} "
                                      f"{job.cpu_seconds:>5.0f} s of CPU {remark}".rstrip())
@@ -127,7 +130,7 @@ def main():
                 show_tail(job)
                 named = list(dict.fromkeys(line.strip()[:200] for line in lines_of(job) if FAILED.search(line)))
                 failures += [f"failed: {job.name}: {line}" for line in named[:NAMED] or [remark]]
-            else:
+            elif counts[2] <= skips[job.name]:
                 job.log.with_suffix(".passed").write_text(" ".join(map(str, [commit, *counts, *job.command])) + "\n")
     finally:
         jobs.close()

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The tables of suites and inputs, and the scheduler that runs their rows side by side."""
+import contextlib
 import dataclasses
 import os
 import pathlib
@@ -9,6 +10,7 @@ import time
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 NOISE = 3  # a job is stopped at this multiple of its minutes
+GRACE_S = 10  # for a job that is stopped to remove its loop devices, mounts and servers
 OVERCOMMIT = 1.25  # jobs are started until their cores add up to this share of the machine
 MIRROR = "mirror"  # in NEEDS: the job downloads, so it keeps the host's network
 
@@ -67,6 +69,11 @@ class Scheduler:
                 yield from self.reap()
         finally:
             for _, process, _ in self.running:
+                kill_group(process, signal.SIGINT)
+            end = time.monotonic() + GRACE_S
+            for _, process, _ in self.running:
+                with contextlib.suppress(subprocess.TimeoutExpired, KeyboardInterrupt):
+                    process.wait(end - time.monotonic())
                 kill_group(process)
                 process.wait()
 
@@ -95,7 +102,7 @@ class Scheduler:
         with job.log.open("wb") as log:
             try:
                 process = subprocess.Popen([*confine, *job.command], cwd=TOP, stdin=subprocess.DEVNULL, stdout=log,
-                                           stderr=subprocess.STDOUT, start_new_session=True)
+                                           stderr=subprocess.STDOUT, start_new_session=True, preexec_fn=allow_interrupts)
             except OSError as error:
                 job.problem = str(error)
                 return
@@ -105,8 +112,11 @@ class Scheduler:
         for entry in list(self.running):
             job, process, start = entry
             job.seconds = time.monotonic() - start
-            if job.seconds > job.minutes * 60 * NOISE:
+            overdue = job.seconds - job.minutes * 60 * NOISE
+            if overdue > 0 and not job.problem:
                 job.problem = f"stopped after {job.minutes * NOISE:g} minutes"
+                kill_group(process, signal.SIGINT)
+            elif overdue > GRACE_S:
                 kill_group(process)
             pid, status, usage = os.wait4(process.pid, os.WNOHANG)
             if pid:
@@ -117,8 +127,13 @@ class Scheduler:
                 yield job
 
 
-def kill_group(process):
+def allow_interrupts():
+    """A shell starts background commands with SIGINT ignored, and children inherit that."""
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+
+
+def kill_group(process, number=signal.SIGKILL):
     try:
-        os.killpg(process.pid, signal.SIGKILL)
+        os.killpg(process.pid, number)
     except ProcessLookupError:
         pass

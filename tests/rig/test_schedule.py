@@ -6,11 +6,11 @@ import pathlib
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 import schedule
 import tally
+import wait
 
 GOOD = "echo 2 passed, 0 failed, 0 skipped"
 
@@ -100,12 +100,35 @@ tally.finish()
         self.expect("2 passed, 0 failed, 0 skipped", "a")
         self.assertEqual((self.folder / "runs").read_text().split(), list("abba"))
 
+    def test_resume_survives_a_quick_run_and_repeats_skipped_suites(self):
+        self.add("a", f"echo a >>runs; {GOOD}", "2 2 -", "suites-long")
+        self.add("b", "echo b >>runs; echo 0 passed, 0 failed, 1 skipped", "1 2 -", "suites-long")
+        (self.folder / "suites").write_text(f"a 1 1 - {GOOD}\n")
+        self.expect("4 passed, 0 failed, 1 skipped", "--quick", "--long")
+        self.expect("2 passed, 0 failed, 0 skipped")
+        self.expect("2 passed, 0 failed, 1 skipped", "--long", "--resume")
+        self.assertEqual((self.folder / "runs").read_text().split(), list("abb"))
+
+    def test_a_duplicate_name_is_an_error(self):
+        for table in ("suites-ci", "suites-cluster"):
+            self.add("a", GOOD, table=table)
+        with self.start("--ci", "--cluster") as process:
+            self.assertEqual((process.stdout.read(), process.wait()), ("", 1))
+
+    def test_some_suite_selects_each_cluster_test(self):
+        runner = "tests/cluster/run.py"
+        words = {word for path in schedule.TOP.glob("tests/suites*") for job in schedule.read_table(path)
+                 if runner in job.command for word in job.command[job.command.index(runner) + 1:]}
+        tests = subprocess.check_output([schedule.TOP / runner, "--list"], text=True).split()
+        self.assertEqual([test for test in tests if not any(word in test for word in words)], [])
+        self.assertEqual([word for word in words if not any(word in test for test in tests)], [])
+
     def test_suites_end_with_the_runner(self):
-        self.add("a", "echo $$ >new; mv new pid; exec sleep 60")
+        self.add("a", "trap 'touch clean; exit' INT; echo $$ >new; mv new pid; while :; do sleep 0.1; done")
         with self.start() as process:
-            while process.poll() is None and not (self.folder / "pid").exists():
-                time.sleep(0.05)
+            wait.until("the suite runs", (self.folder / "pid").exists, process=process)
             process.terminate()
+        self.assertTrue((self.folder / "clean").exists())
         self.assertFalse(os.path.exists("/proc/" + (self.folder / "pid").read_text().strip()))
 
     def test_the_projects_tables_name_inputs_that_exist_and_confine_every_suite(self):
