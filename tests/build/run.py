@@ -17,7 +17,6 @@ import subprocess
 import sys
 import tarfile
 import tempfile
-import time
 import unittest
 import unittest.mock
 
@@ -357,8 +356,8 @@ class Agent(Case):
         for _ in range(2):
             with subprocess.Popen([built, "validate", "-"], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
                                   stderr=subprocess.DEVNULL) as program:
-                while open(f"/proc/{program.pid}/stat", encoding="ascii").read().split()[2] != "S":
-                    time.sleep(0.01)  # until it waits for the role
+                wait.until("it waits for the role",
+                           lambda: open(f"/proc/{program.pid}/stat", encoding="ascii").read().split()[2] == "S")
                 with open(f"/proc/{program.pid}/maps", encoding="ascii") as maps:
                     parts = [re.match(r"(\w+)-(\w+) (\S+)", line) for line in maps if line.endswith(built + "\n")]
             first = int(parts[0][1], 16)

@@ -15,7 +15,6 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 from testrig import namespace, x509
@@ -293,9 +292,8 @@ class BootstrapCase(unittest.TestCase):
         try:
             # What runs then must be seen here, or "none is left" below would say nothing. And before the
             # file: a new attempt wipes the data of the last one.
-            while not (running <= set(self.servers()) and node.holds(path, word)):
-                self.assertIsNone(process.poll(), "the agent ended before it could be killed")
-                time.sleep(0.01)
+            until("the moment to kill the agent", lambda: running <= set(self.servers()) and node.holds(path, word), 600,
+                  process=process, pause=0.01)
         finally:
             process.kill()
         status, said = node.finish(process)

@@ -7,7 +7,6 @@ import re
 import shutil
 import subprocess
 import tempfile
-import time
 import types
 import unittest
 
@@ -17,6 +16,7 @@ import reference
 import test_bootstrap
 from test_bootstrap import ADDRESS, AGENT
 from testrig import namespace
+from testrig.wait import until
 from testrig.x509 import openssl
 
 DOCUMENT = """apiVersion: promenade/v1
@@ -87,14 +87,9 @@ class Kubeadm(test_bootstrap.BootstrapCase):
         pod["metadata"]["name"] += "-cp1"
         pod["spec"]["nodeName"] = "cp1"
         (node.folder / "mirror.json").write_text(json.dumps(pod))
-        deadline = time.monotonic() + limit
         # The controller manager makes the service account that every pod has.
-        while True:
-            done = pods.kubectl("create", "-f", node.folder / "mirror.json", check=False)
-            if not done.returncode:
-                return
-            self.assertLess(time.monotonic(), deadline, done.stderr)
-            time.sleep(0.5)
+        until("the mirror pod is created", lambda: not pods.kubectl("create", "-f", node.folder / "mirror.json", check=False).returncode,
+              limit, pause=0.5)
 
     def check_expiration(self, node):
         said = self.kubeadm(node.root, "certs", "check-expiration")
@@ -108,11 +103,8 @@ class Kubeadm(test_bootstrap.BootstrapCase):
     def new_token(self, node, pods, limit=120):
         """A token that the controller manager has signed cluster-info with."""
         token = self.kubeadm(node.root, "token", "create").split()[-1]
-        deadline = time.monotonic() + limit
-        while f"jws-kubeconfig-{token[:6]}" not in pods.get("configmap", "cluster-info", "-n",
-                                                             "kube-public")["data"]:
-            self.assertLess(time.monotonic(), deadline, "cluster-info is not signed")
-            time.sleep(0.2)
+        until("cluster-info is signed",
+              lambda: f"jws-kubeconfig-{token[:6]}" in pods.get("configmap", "cluster-info", "-n", "kube-public")["data"], limit, pause=0.2)
         return token
 
     def join_worker(self, node, pods):

@@ -15,7 +15,7 @@ import time
 import unittest
 
 import lab
-from testrig import TOP, namespace
+from testrig import TOP, namespace, x509
 from testrig.site import Provision
 from testrig.wait import until
 from testrig.x509 import openssl
@@ -125,9 +125,7 @@ class Join(unittest.TestCase):
     def other_pki(self):
         """Another cluster's CA, of the same name."""
         folder = pathlib.Path(tempfile.mkdtemp(dir=self.folder))
-        openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "9", "-keyout", folder / "ca.key",
-                "-out", folder / "ca.crt", "-subj", "/CN=kubernetes", "-addext",
-                "keyUsage=critical,keyCertSign,digitalSignature")
+        x509.create(folder / "ca", subject="/CN=kubernetes")
         return folder
 
     def serve_credential(self, text):
