@@ -65,5 +65,5 @@ uki: ## make one .efi for HTTP Boot, USB and virtual media: SITE=lab, or POLICY=
 	$(Q)$(INITRAMFS_PYTHON) initramfs/uki.py $(or $(call option,--site,SITE),--stock $(BUILD) --out $(BUILD)/promenade.efi) \
 		$(call option,--policy,POLICY) $(call option,--cmdline,CMDLINE) $(call option,--key,KEY) $(call option,--cert,CERT)
 test-initramfs: $(BUILD)/kernel ## test the builder of the netboot image
-	$(INITRAMFS_PYTHON) tests/initramfs/run.py --kernel $(BUILD)/kernel --build $(BUILD)
+	tests/rig/confine.sh env $(INITRAMFS_PYTHON) tests/initramfs/run.py --kernel $(BUILD)/kernel --build $(BUILD)
 .PHONY: image uki initramfs initramfs-report rescue modules-artifact vmlinuz kernel-update test-initramfs

@@ -70,10 +70,11 @@ test-long: test-build ## run the boots and tests that CI leaves out (hours); RES
 	@$(PYTHON) tests/run.py --long $(if $(RESUME),--resume) $(SUITES)
 check: test-programs ## run the unit tests, or the suites that are named: SUITES="unit role"
 	@$(PYTHON) tests/run.py $(or $(SUITES),unit)
+CLUSTER_INPUTS = patch images runtime cloud-root $(if $(filter minor,$(UPGRADE)),previous)
 test-cluster: ## run the tests on real Kubernetes (20 minutes): CLUSTER="part of a name" KUBE=older KUBE_BIN=dir
 	@agent/deps/need.sh build test cluster
 	+@$(JOBS_MAKE) agent host test-programs
-	@$(PYTHON) $(if $(CLUSTER),tests/cluster/run.py $(CLUSTER),tests/run.py --cluster $(SUITES))
+	@$(if $(CLUSTER),$(call confined,$(CLUSTER_INPUTS) keepalived) tests/cluster/run.py $(CLUSTER),$(PYTHON) tests/run.py --cluster $(SUITES))
 # CI builds these too, so that a change of the agent cannot break them unnoticed.
 long-programs: $(FUZZERS)
 need-kube cloud-tree:

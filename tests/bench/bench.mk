@@ -22,7 +22,9 @@ $(BUILD)/bench/broadcom.cpio.zst: always $(AGENT) $(BUILD)/vmlinuz
 	@mkdir -p $(@D)
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --set broadcom --out $@
 
+BENCH_INPUTS = artifacts $(if $(filter image,$(or $(ROWS),image)),image-cloud) \
+	$(if $(filter cluster upgrade,$(or $(ROWS),cluster)),$(CLUSTER_INPUTS))
 bench: need-qemu initramfs guest $(BUILD)/bench/broadcom.cpio.zst $(BENCH_TOOLS) ## compare speed and size with other tools, in build/bench.txt
 	@agent/deps/need.sh build test cluster
-	@PYTHONDONTWRITEBYTECODE=1 $(PYTHON) tests/bench/run.py --build $(BUILD) --runs $(RUNS) --pairs $(PAIRS) $(ROWS)
+	@$(call confined,$(BENCH_INPUTS)) tests/bench/run.py --build $(BUILD) --runs $(RUNS) --pairs $(PAIRS) $(ROWS)
 .PHONY: bench
