@@ -18,8 +18,8 @@ def ending(suffix):
     with open("tests/lint/old-files", encoding="utf-8") as table:
         rows = [line.split() for line in table if not line.startswith("#")]
     old = {f"{folder}/{name}" for folder, *names in rows for name in names}
-    paths = subprocess.run(["git", "ls-files", "--cached", "--others", "--exclude-standard", f"*{suffix}"], check=True,
-                           stdout=subprocess.PIPE, text=True).stdout.splitlines()
+    paths = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", f"*{suffix}"], check=True,
+                           stdout=subprocess.PIPE, text=True).stdout.split("\0")
     return sorted(path for path in paths if path not in old and os.path.exists(path))
 
 

@@ -109,8 +109,7 @@ CHECKS = {
         f for f in run(["git", "ls-files", "*.py"])[1].split() if os.path.exists(f)]]),
     "ruff": lambda: on_new(new_files.ending(".py"), new_files.ruff),
     "mypy": lambda: on_new([f for f in new_files.ending(".py") if not f.startswith("tests/")], new_files.mypy),
-    "clang-tidy": lambda: on_new([f for f in new_files.ending(".c") if f in sources()],
-                                 lambda f: new_files.clang_tidy(f, COMMON)),
+    "clang-tidy": lambda: on_new(new_files.ending(".c"), lambda f: new_files.clang_tidy(f, COMMON)),
 }
 
 
