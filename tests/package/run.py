@@ -81,6 +81,7 @@ class Release(unittest.TestCase):
         tree, versions = WORK / "history", ["0.1.0", "0.1.0+fe7e4aac0360"]
         (tree / "agent/package").mkdir(parents=True)
         script = shutil.copy(TOP / "agent/package/version.sh", tree / "agent/package")
+        shutil.copy(TOP / "agent/package/.gitattributes", tree / "agent/package")
         run("git", "init", tree)
         for release, second in (*[("0.1.0", 0)] * 4, ("0.1.0", 1), ("0.1.0", 86400), ("0.10.0", 86400)):
             (tree / "agent/package/changelog").write_text(f"promenade ({release}) unstable; urgency=medium\n")
@@ -94,6 +95,8 @@ class Release(unittest.TestCase):
         run("git", "branch", "early", "HEAD~1", cwd=tree)
         run("git", "clone", "--depth=1", "--branch=early", f"file://{tree}", WORK / "shallow")
         self.assertEqual(run(WORK / "shallow/agent/package/version.sh").strip(), versions[-2])
+        run("sh", "-ec", "git archive --prefix=archive/ early | tar -x -C ..", cwd=tree)
+        self.assertEqual(run(WORK / "archive/agent/package/version.sh").strip(), versions[-2])
         self.assertEqual(f"promenade {run('dpkg-deb', '--field', RELEASE / DEB, 'Version')}", run(TOP / "build/promenade", "--version"))
 
     def test_make_release_records_the_corpus_only_with_root(self):
