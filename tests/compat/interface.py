@@ -4,8 +4,12 @@ import json
 import re
 
 import answers
-from stage import WORK
+from stage import WORK, promenade
 from testrig import TOP
+
+# Released names that the corpus of fe7e4aa does not list.
+GOALS = ("bench",)
+SUBCOMMANDS = ("etcd status", "etcd backup", "etcd watch", "etcd defragment", "etcd remove cp1", "self-host prepare")
 
 
 def schema_names(schema, path, definitions, seen=()):
@@ -32,7 +36,8 @@ def manual_words(tree, section, pattern, code):
 
 def names(tree):
     code = "".join(path.read_text() for path in tree.glob("agent/**/*.c") if "deps" not in path.parts)
-    makefiles = "".join(path.read_text() for pattern in ("Makefile", "*/*.mk", "agent/*/*.mk") for path in tree.glob(pattern))
+    makefiles = "".join(path.read_text() for pattern in ("Makefile", "*/*.mk", "agent/*/*.mk", "tests/*/*.mk")
+                        for path in tree.glob(pattern))
     found = {"commands": answers.synopsis(),
              "Makefile goals": re.findall(r"^([a-z-]+):.*## ", makefiles.replace("\\\n", ""), re.M),
              "kernel parameters": manual_words(tree, "KERNEL COMMAND LINE", r"promenade\.\w+|[\w.]+(?==)", code),
@@ -52,7 +57,19 @@ def record(tree):
     return found
 
 
+def check_parser(commands):
+    """The help text does not prove that the parser agrees. An unknown option at the end stops it before the command runs."""
+    for line in set(commands) - {"init"}:
+        said = promenade(*line.split(), "--stop", "--stop", status=2)
+        assert "'--stop'" in said, f"'promenade {line}' is not accepted: {said}"
+    for line in SUBCOMMANDS:
+        said, unknown = (promenade(*words, "--root", "missing", status=None) for words in (line.split(), [line.split()[0], "unknown"]))
+        assert "'missing'" in said and "'missing'" not in unknown, f"'promenade {line}' is not accepted: {said}"
+
+
 def check(expected):
     found = names(TOP)
+    check_parser(expected["commands"])
+    answers.require_all("the Makefile goals", GOALS, found["Makefile goals"])
     for kind, words in {**expected, **json.loads((WORK / "keys.json").read_text())}.items():
         answers.require_all(f"the {kind}", words, found[kind])

@@ -2,9 +2,11 @@
 """The site directory of a `promenade serve` that has handed out credentials and received events."""
 import json
 import re
+import shutil
 
 import answers
 import stage
+from page import password
 from stage import LAB, WORK, Machine, Serve, until
 from testrig import os_tree
 
@@ -61,6 +63,17 @@ def record(_tree):
     return found
 
 
+def check_urls(recorded):
+    machine = machines()[0]
+    os_tree.write(LAB, {"artifacts/own": "a file of the operator\n"})
+    for port, path in [*recorded, (8480, "/artifacts/own")]:
+        assert machine.request(path, port=port)[0] == 200, f"{path} is no longer served"
+    for path in ("/rack/", "/rack/rack.json", "/rack/metrics"):
+        assert machine.request(path, headers=password())[0] == 200, f"{path} is no longer served"
+    status, _ = machine.request("/rack/release", b"-", headers={**password(), "X-Promenade-Code": "0000 0000"})
+    assert status == 204, "/rack/release no longer accepts a code"
+
+
 def check(expected):
     first, *workers = machines()
     before = identity()
@@ -81,6 +94,11 @@ def check(expected):
         assert first.secret(".json"), "the stored sealed credential is not served"
         (LAB / "serve/https/sealed/cp.json").unlink()
         until(lambda: first.secret(".json"), "a credential that is sealed to the released key again, without a code")
-        for port, path in expected["urls"]:
-            assert first.request(path, port=port)[0] == 200, f"{path} is no longer served"
+        check_urls(expected["urls"])
+    # nginx also serves what the release left behind, so this build must show that it writes those files itself.
+    for folder in ("www", "https/roles", "page/rack"):
+        shutil.rmtree(LAB / "serve" / folder)
+    with Serve():
+        view()
+        check_urls(expected["urls"])
     assert identity() == before, "the site's CAs have changed"
