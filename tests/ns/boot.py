@@ -55,7 +55,8 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         """A boot; where time can be made to pass faster, speed times."""
         more = {} if LOOP else {"FAULT_DISKS": "/disks", "FAULT_EXE": "/out/agent",
                                 "BOOT_SPEED": speed}
-        return machine.boot(*words, **more)
+        # Real servers answer in real time, so the wait for a role grows with the speed.
+        return machine.boot(*([] if LOOP else [f"promenade.rolewait={2 * speed}"]), *words, **more)
 
     def setUp(self):
         self.servers.role()
@@ -214,8 +215,7 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         self.check_tree()
 
     def refuse(self, wanted):
-        # Where time runs 60 times faster, the usual 3 s end before a busy machine has its answer.
-        boot = self.boot(*([] if LOOP else ["promenade.rolewait=120"]), speed=60)
+        boot = self.boot(speed=60)
         self.assertTrue(boot.await_text("what to do: "), boot.console)
         self.assertRegex(boot.console, wanted)
         return boot
