@@ -297,10 +297,15 @@ static void compare_site(
 
 	for (size_t i = 0; i < document->machine_count; i++, node = node->next) {
 		const struct cluster_machine *machine = &document->machines[i];
+		const struct role_map *args = &machine->own.node.kubelet.extra_args;
 
 		compare_nodes(review, machine->advertise_address, "'advertiseAddress'",
 			machine->name);
 		compare_static(review, node, machine->name);
+		for (size_t k = 0; k < args->count; k++)
+			if (strcmp(args->items[k].key, "node-ip") == 0)
+				compare_nodes(review, args->items[k].value, "'node-ip'",
+					machine->name);
 	}
 	compare_static(review, tree_child(document->tree.root, "defaults"), "'defaults'");
 	compare_nodes(review, document->shared.virtual_address.address,
