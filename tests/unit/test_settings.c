@@ -289,6 +289,54 @@ static void pod_ranges_are_not_allocated(void **state)
 	assert_string_equal(manifest_flag(joiner.pod, "bind-address"), "0.0.0.0");
 }
 
+static void flags_that_only_some_have(void **state)
+{
+	struct joiner joiner CLEANUP(joiner_done) = joiner_of(34, COMPONENT_API_SERVER);
+
+	(void)state;
+	add(&joiner, NULL, "extraArgs: {api-audiences: old, oidc-client-id: a}");
+	assert_false(settings_is_partial(&joiner.settings, "api-audiences"));
+	add(&joiner, &first,
+		POD("command: [x, --v=2, --oidc-client-id=a, --audit-policy-file=/a/b]",
+			""));
+	add(&joiner, &second, POD("command: [x, --oidc-client-id=a]", ""));
+	assert_true(settings_is_partial(&joiner.settings, "api-audiences"));
+	assert_true(settings_is_partial(&joiner.settings, "audit-policy-file"));
+	assert_false(settings_is_partial(&joiner.settings, "oidc-client-id"));
+	assert_false(settings_is_partial(&joiner.settings, "v"));
+}
+
+static void no_anonymous_probes_and_no_devices(void **state)
+{
+	struct joiner joiner CLEANUP(joiner_done) = joiner_of(33, COMPONENT_API_SERVER);
+
+	(void)state;
+	add(&joiner, &first,
+		POD("command: [x, --anonymous-auth=false, --secure-port=8443, --audit-log-path=/dev/stdout]",
+			""));
+	assert_int_equal(apply(&joiner), 0);
+	expect(joiner.pod, "httpGet", false);
+	expect(joiner.pod, "'tcpSocket':{'host':'192.0.2.2','port':8443}", true);
+	expect(joiner.pod, "'mountPath':'/dev", false);
+}
+
+static void file_of_a_variable_is_needed_but_not_the_log(void **state)
+{
+	struct joiner joiner CLEANUP(joiner_done) = joiner_of(34, COMPONENT_API_SERVER);
+
+	(void)state;
+	add(&joiner, &first,
+		POD("command: [x, --audit-log-path=/var/log/kube/audit], env: [{name: SSL_CERT_FILE, value: /ca}], "
+		    "volumeMounts: [{name: ca, mountPath: /ca}, {name: log, mountPath: /var/log/kube/audit}]",
+			"{name: ca, hostPath: {path: /srv/ca}}, {name: log, hostPath: {path: /var/log/kube/audit, type: File}}"));
+	assert_int_equal(apply(&joiner), 0);
+	expect(joiner.paths,
+		"'by':'$SSL_CERT_FILE','from':'pod one','output':false,'path':'/srv/ca'",
+		true);
+	expect(joiner.paths, "'output':true,'path':'/var/log/kube'", true);
+	assert_int_equal(json_array_size(joiner.paths), 2);
+}
+
 /* Whatever the words are, applying the result a second time changes nothing. */
 static void random_words(void **state)
 {
@@ -340,6 +388,9 @@ int main(void)
 		cmocka_unit_test(self_hosted_pod),
 		cmocka_unit_test(running_control_planes_must_agree),
 		cmocka_unit_test(pod_ranges_are_not_allocated),
+		cmocka_unit_test(flags_that_only_some_have),
+		cmocka_unit_test(no_anonymous_probes_and_no_devices),
+		cmocka_unit_test(file_of_a_variable_is_needed_but_not_the_log),
 		cmocka_unit_test(random_words),
 	};
 

@@ -100,6 +100,7 @@ int settings_add_flag(struct settings *settings, const char *name, json_t *value
 {
 	json_t *standard CLEANUP(json_done) = settings_flags_of(settings->standard);
 	json_t *known = json_object_get(settings->flags, name);
+	json_t *count = json_object_get(known, "count");
 	const json_int_t rank = json_integer_value(json_object_get(known, "rank"));
 
 	if (!standard || !values)
@@ -119,10 +120,12 @@ int settings_add_flag(struct settings *settings, const char *name, json_t *value
 		return overrule(settings, name, source->name);
 	if (!known || rank < source->rank)
 		return json_object_set_new(settings->flags, name,
-			       json_pack("{s:O, s:i, s:s}", "values", values, "rank",
-				       (int)source->rank, "from", source->name))
+			       json_pack("{s:O, s:i, s:i, s:s}", "values", values,
+				       "count", 1, "rank", (int)source->rank, "from",
+				       source->name))
 			       ? -ENOMEM
 			       : 0;
+	(void)json_integer_set(count, json_integer_value(count) + 1);
 	if (rank < SETTINGS_STATIC_POD ||
 		json_equal(values, json_object_get(known, "values")))
 		return 0;
@@ -273,6 +276,7 @@ int settings_add_pod(struct settings *settings, const json_t *pod,
 		json_object_get(json_object_get(pod, "spec"), "hostAliases");
 	json_t *flags CLEANUP(json_done) = settings_flags_of(pod);
 
+	settings->sources[source->rank]++;
 	settings->has_running_pod |= source->rank >= SETTINGS_STATIC_POD;
 	/* kubeadm omits this flag where the network plugin assigns the pod ranges. */
 	if (*manifest_flag(settings->standard, ALLOCATE) &&
@@ -310,6 +314,20 @@ static json_int_t rank_of(const json_t *entries, const char *key)
 	const json_t *rank = json_object_get(json_object_get(entries, key), "rank");
 
 	return rank ? json_integer_value(rank) : -1;
+}
+
+bool settings_is_partial(const struct settings *settings, const char *name)
+{
+	const json_t *count =
+		json_object_get(json_object_get(settings->flags, name), "count");
+	const json_int_t rank = rank_of(settings->flags, name);
+
+	if (!settings_is_shared(name))
+		return false;
+	if (rank == SETTINGS_KUBEADM_CONFIG)
+		return settings->has_running_pod || settings->has_flagz;
+	return rank >= SETTINGS_STATIC_POD &&
+	       json_integer_value(count) < settings->sources[rank];
 }
 
 /* Where both have the same rank, the configuration file wins, because a migration leads to it. */

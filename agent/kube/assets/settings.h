@@ -31,7 +31,7 @@ struct settings_source {
 
 struct settings {
 	json_t *standard; /* the default static pod */
-	json_t *flags;    /* name: {values, rank, from, rival} */
+	json_t *flags;    /* name: {values, rank, from, rival, count of sources} */
 	/* name: the source whose value is not adopted, or "", for each flag that a running control
 	 * plane has with the default pod's value. */
 	json_t *overruled;
@@ -39,6 +39,7 @@ struct settings {
 	json_t *env;                     /* name: {item, from} */
 	json_t *hosts;                   /* address: {item, from}, of hostAliases */
 	bool has_running_pod, has_flagz; /* such a source was added */
+	unsigned int sources[SETTINGS_PROCESS + 1]; /* pods and servers of each rank */
 };
 
 /* Caller settings_done()s, also after a failure. Errors: those of manifest_make(). */
@@ -84,6 +85,9 @@ bool settings_is_shared(const char *name) MUST_USE;
  * the default pod's. ret_from may be NULL. Both are borrowed. */
 const char *settings_value(const struct settings *settings, const char *name,
 	const char **ret_from) MUST_USE;
+
+/* True for an added flag on which API servers must agree, if a running one lacks it. */
+bool settings_is_partial(const struct settings *settings, const char *name) MUST_USE;
 
 /* True for the flags that hold the Service range and the pod range. */
 bool settings_is_network(const char *name) MUST_USE;

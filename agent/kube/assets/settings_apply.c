@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Adding the collected settings to a static pod. */
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +12,8 @@
 #include "kube/assets/settings.h"
 
 #define ENCRYPTION_FLAG "encryption-provider-config"
+
+static const char *const probes[] = {"livenessProbe", "readinessProbe", "startupProbe"};
 
 struct edit {
 	json_t *pod, *container;
@@ -123,11 +126,14 @@ static int need_file(
 	const bool output = is_log_flag(name);
 	char by[96], host[HOST_PATH_SIZE];
 
+	if (str_is_beneath(path, "/dev"))
+		return 0;
 	if (!host_path_of(edit->pod, path, host))
 		TRY(mount_file(edit, path, output));
 	if (!host_path_of(edit->pod, path, host) || (output && !fs_go_up(host)))
 		return 0;
-	(void)snprintf(by, sizeof(by), "--%.90s", name);
+	(void)snprintf(by, sizeof(by), "%s%.90s",
+		isupper((unsigned char)*name) ? "$" : "--", name);
 	return need_path(edit, host, by, from, output);
 }
 
@@ -189,8 +195,6 @@ static int set_flag(struct edit *edit, const char *name, const json_t *flag)
 /* The probes, and the annotation by which kubeadm finds the API server, follow --secure-port. */
 static int set_port(struct edit *edit, const char *port)
 {
-	static const char *const probes[] = {
-		"livenessProbe", "readinessProbe", "startupProbe"};
 	static const char key[] =
 		"kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint";
 	json_t *notes =
@@ -212,6 +216,23 @@ static int set_port(struct edit *edit, const char *port)
 			       json_sprintf("%.*s:%s", (int)(colon - endpoint), endpoint,
 				       port))
 		     : 0;
+}
+
+/* kubelet's HTTP probes are anonymous, and would get 401 until it restarts the container. */
+static int use_tcp_probes(struct edit *edit)
+{
+	for (size_t i = 0; i < ARRAY_LEN(probes); i++) {
+		json_t *probe = json_object_get(edit->container, probes[i]);
+		json_t *get = json_object_get(probe, "httpGet");
+
+		if (!get || json_object_get(get, "httpHeaders"))
+			continue;
+		TRY(json_object_set_new(probe, "tcpSocket",
+			json_pack("{s:O*, s:O*}", "host", json_object_get(get, "host"),
+				"port", json_object_get(get, "port"))));
+		TRY(json_object_del(probe, "httpGet"));
+	}
+	return 0;
 }
 
 static int adopt_flags(const struct settings *settings, struct edit *edit)
@@ -249,22 +270,37 @@ static int adopt_flags(const struct settings *settings, struct edit *edit)
 	if (*manifest_flag(edit->pod, "authorization-config"))
 		remove_flag(json_object_get(edit->container, "command"),
 			"authorization-mode");
-	return port ? set_port(edit, port) : 0;
+	if (port)
+		TRY(set_port(edit, port));
+	return strcmp(manifest_flag(edit->pod, "anonymous-auth"), "false") == 0
+		       ? use_tcp_probes(edit)
+		       : 0;
 }
 
 static int adopt(const struct settings *settings, struct edit *edit)
 {
-	const char *key;
+	const char *key, *log = settings_value(settings, "audit-log-path", NULL);
 	json_t *entry;
 
 	json_object_foreach(settings->mounts, key, entry)
 	{
-		TRY(adopt_mount(edit, key, entry));
+		const json_t *host =
+			json_object_get(json_object_get(entry, "volume"), "hostPath");
+
+		/* need_file() mounts the log in such a way that it need not exist. */
+		if (!log || strcmp(key, log) != 0 ||
+			strcmp(json_text_at(host, "type"), "File") != 0)
+			TRY(adopt_mount(edit, key, entry));
 	}
 	json_object_foreach(settings->env, key, entry)
 	{
+		const char *value = json_text_at(json_object_get(entry, "item"), "value");
+		char host[HOST_PATH_SIZE];
+
 		if (settings_find(json_object_get(edit->container, "env"), "name", key))
 			continue;
+		if (str_has_suffix(key, "_FILE") && host_path_of(edit->pod, value, host))
+			TRY(need_file(edit, key, value, json_text_at(entry, "from")));
 		TRY(json_array_append(
 			list_at(edit->container, "env"), json_object_get(entry, "item")));
 		TRY(strlist_printf(edit->adopted, "$%s", key));

@@ -156,6 +156,7 @@ int settings_add_flagz(struct settings *settings, const json_t *flagz,
 	if (!pki)
 		return -ENOMEM;
 	settings->has_flagz = true;
+	settings->sources[source->rank]++;
 	(void)fs_go_up(pki);
 	for (size_t i = 0; i < ARRAY_LEN(known_flags); i++) {
 		const char *printed =

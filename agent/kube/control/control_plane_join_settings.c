@@ -314,6 +314,10 @@ static int check_network(
 	}
 	if (!value || !*value || strcmp(value, network->wanted) == 0)
 		return 0;
+	if (strchr(value, ','))
+		return err_set(err, E_ROLE,
+			"the cluster is dual-stack (%s is '%.100s'), and this agent cannot add a control plane to it: use 'kubeadm join' after the boot",
+			network->kubeadm_key, value);
 	return err_set(err, E_ROLE,
 		"the cluster's %s is '%.100s' (%s%.140s), and the role has cluster.networking.%s: '%.100s': set networking.%s in the cluster file to the cluster's value",
 		network->kubeadm_key, value, map ? "ConfigMap kube-system/" : "", from,
@@ -353,11 +357,18 @@ static int check_role(struct survey *survey, struct err *err)
 	return check_service_address(survey->join, err);
 }
 
-static void warn_of_overruled(const struct settings *settings)
+static void warn_of_differences(const struct settings *settings)
 {
 	const char *name;
-	json_t *from;
+	json_t *from, *flag;
 
+	json_object_foreach(settings->flags, name, flag)
+	{
+		if (settings_is_partial(settings, name))
+			log_event(LOG_LEVEL_WARN, "cluster", "warn",
+				"--%s is adopted from %s, but not every running control plane has it: make the static pods and kubeadm-config agree",
+				name, json_text_at(flag, "from"));
+	}
 	json_object_foreach(settings->overruled, name, from)
 	{
 		if (*json_string_value(from) && !json_object_get(settings->flags, name))
@@ -384,7 +395,7 @@ static int make_pod(struct survey *survey, enum component component,
 	TRY(settings_apply(&survey->of[component], pod, &adopted, join->paths, err));
 	TRY(settings_follow_references(
 		join->node.config->env->target_fd, pod, &adopted, join->paths, err));
-	warn_of_overruled(&survey->of[component]);
+	warn_of_differences(&survey->of[component]);
 	if (adopted.count && buf_add_list(&list, &adopted, " ") == 0)
 		strlist_printf(notes, "%s adopts the cluster's settings: %s",
 			component_name(component), list.bytes);
