@@ -183,6 +183,14 @@ class Sole(Identity):
         cp1.stop()
         issuer = f"    - --service-account-issuer=https://{OLD}:6443\n"
         cp1.edit(pod, "    - --etcd-cafile=", f"    # by hand\n{issuer}    - --etcd-cafile=")
+        cp1.write("var/lib/kubelet/config.yaml", cp1.read("var/lib/kubelet/config.yaml") + f"address: {OLD}\n")
+        with cp1.other_role() as role:
+            del role["node"]["kubelet"]["extraArgs"]["node-ip"]
+            role["cluster"].update(advertiseAddress=NEW, endpoint=f"https://{NEW}:8443")
+            self.refused(cp1, "keep the previous port")
+            role["cluster"]["endpoint"] = f"https://{OLD}:6443"
+            cp1.apply()
+            self.assertIn(f"--node-ip={OLD}", cp1.read(FLAGS))
         cp1.role["cluster"]["advertiseAddress"] = cp1.role["node"]["kubelet"]["extraArgs"]["node-ip"] = NEW
         self.assertIn("set both advertiseAddress and endpoint", cp1.apply())
         self.assertNotIn(NEW, cp1.read(pod))
@@ -193,6 +201,7 @@ class Sole(Identity):
         cp1.boot()
         self.serves(cp1)
         self.assertIn(f"    # by hand\n{issuer}", cp1.read(pod))
+        self.assertIn(f"address: {NEW}\n", cp1.read("var/lib/kubelet/config.yaml"))
         self.moved(cp1, OLD, issuer)
         self.w1.boot()
         self.assertIn(f"https://{NEW}:6443", self.w1.read("etc/kubernetes/kubelet.conf"))

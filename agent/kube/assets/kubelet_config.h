@@ -75,7 +75,8 @@ bool kubelet_config_has_own_resolver(const json_t *config) MUST_USE;
 
 /* 1 when the file at path beneath dirfd names a file of systemd-resolved on a machine without
  * that service, so that kubelet starts no pod: ret, which was empty, is then its text without
- * that key. Otherwise 0, also for a file that cannot be read. Errors: -ENOMEM. */
+ * that key. Likewise, the key is added on a machine that has begun to use systemd-resolved.
+ * Otherwise 0, also for a file that cannot be read. Errors: -ENOMEM. */
 int kubelet_config_repair(int dirfd, const char *path,
 	const struct kubelet_config_local *local, struct buf *ret,
 	struct err *err) MUST_USE;

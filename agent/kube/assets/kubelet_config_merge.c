@@ -201,14 +201,20 @@ int kubelet_config_repair(int dirfd, const char *path,
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	json_t *found CLEANUP(json_done) = NULL, *repaired CLEANUP(json_done) = NULL;
+	const bool has_resolved = local->systemd_resolved;
 
-	if (local->systemd_resolved || local->links_to_resolved ||
+	if (has_resolved != local->links_to_resolved ||
 		fs_read(dirfd, path, FS_TEXT_MAX, &text, NULL) < 0 ||
 		yaml_read(buf_text(&text), text.len, path, &found, NULL) < 0 ||
-		!kubelet_config_needs_resolved(found))
+		!json_is_object(found))
+		return 0;
+	if (has_resolved ? json_object_get(found, "resolvConf") != NULL
+			 : !kubelet_config_needs_resolved(found))
 		return 0;
 	repaired = json_deep_copy(found);
-	if (json_object_del(repaired, "resolvConf") < 0 ||
+	if ((has_resolved ? json_object_set_new(repaired, "resolvConf",
+				    json_string(KUBELET_RESOLVED_CONF))
+			  : json_object_del(repaired, "resolvConf")) < 0 ||
 		write_checked(buf_text(&text), found, repaired, ret) < 0)
 		return err_errno(err, ENOMEM, "repair '%s'", path);
 	return 1;

@@ -16,6 +16,7 @@
 #include "kube/control/join_record.h"
 #include "kube/etcd/aside.h"
 #include "kube/etcd/local_etcd.h"
+#include "kube/node/join.h"
 #include "kube/upgrade/upgrade.h"
 
 #define SCHEME "https://"
@@ -44,6 +45,7 @@ static const char unit_text[] =
  * same address is the operator's to change: tokens and pulled images depend on those names. */
 static const char *const pod_keys[] = {"advertise", "--bind-address", "--listen-",
 	"--initial-cluster=", "--etcd-servers", "host:", "\"host\"", NULL};
+static const char *const kubelet_keys[] = {"address:", "healthzBindAddress:", NULL};
 static const char *const endpoint_keys[] = {"server:", "controlPlaneEndpoint:", NULL};
 
 /* The content of MOVE_PATH. */
@@ -201,6 +203,8 @@ int move_run(const struct control_plane_config *config, const char *from, struct
 	TRY(install_unit(env, err));
 	TRY(move_pods(config, &note, err));
 	TRY(move_kubeconfigs(config, &note, err));
+	TRY(move_file(env, JOIN_KUBELET_CONFIG, &note,
+		(struct host_replacement){kubelet_keys, .to = config->address}, err));
 	TRY(join_record_set(env, "address", config->address, err));
 	note.interrupted = false;
 	return write_note(env, &note, err);

@@ -17,6 +17,7 @@
 #include "kube/node/node_object.h"
 #include "steps/edit/original.h"
 #include "steps/kube/kubelet_parts.h"
+#include "steps/kube/member_address.h"
 #include "steps/network/network_map.h"
 #include "steps/ops.h"
 
@@ -99,7 +100,10 @@ static int repair_config(struct step_context *context, struct edits *edits,
 	rc = kubelet_config_repair(context->env->target_fd, path, &local, &text, err);
 	if (rc > 0 &&
 		edits_add_file(edits, path, &text, 0644,
-			"no resolvConf: this node does not run systemd-resolved") < 0)
+			local.systemd_resolved
+				? "resolvConf: this node runs systemd-resolved"
+				: "no resolvConf: this node does not run systemd-resolved") <
+			0)
 		return err_errno(err, ENOMEM, "write kubelet's configuration");
 	return rc < 0 ? rc : 0;
 }
@@ -173,6 +177,7 @@ static int collect_flags(
 
 	if (rc < 0)
 		return err_errno(err, -rc, "find the node's address");
+	TRY(member_address_for_kubelet(context, node_ip, err));
 	join_labels(&kubelet->labels, &labels);
 	for (size_t i = 0; i < kubelet->taints.count; i++)
 		strlist_add(&all_taints, kubelet->taints.items[i]);

@@ -78,6 +78,20 @@ static bool seems_to_stay(
 		       strcmp(own, address->node) != 0);
 }
 
+/* True when the role's endpoint has a port that is neither the running endpoint's nor the API server's. */
+static bool changes_port(const struct step_context *context)
+{
+	const char *port = strrchr(context->role->cluster.endpoint, ':');
+	struct client admin CLEANUP(client_done) = {.api = NULL};
+	json_t *pod CLEANUP(json_done) = NULL;
+
+	return client_open(context->env, CLIENT_ADMIN, NULL, 0, &admin, NULL) == 0 &&
+	       !str_has_suffix(admin.config.server, port) &&
+	       manifest_read(context->env->target_fd, "", COMPONENT_API_SERVER, &pod,
+		       NULL) == 0 &&
+	       strcmp(manifest_flag(pod, "secure-port"), port + 1) != 0;
+}
+
 /* NULL when the only member may move. A lease alone is no request to move: the machine may have
  * its old address as well, at which load balancers and workers reach it. */
 static const char *find_obstacle(
@@ -94,7 +108,9 @@ static const char *find_obstacle(
 	if (member_check_keys(context->env, NULL) < 0)
 		return "It cannot move until the CA keys are back in '/etc/kubernetes/pki'";
 	if (endpoint_follows(context, address))
-		return NULL;
+		return changes_port(context)
+			       ? "A move does not change the API server's port: keep the previous port in 'endpoint'"
+			       : NULL;
 	if (!cluster->advertise_address)
 		return "To move it, set advertiseAddress to the new address";
 	return seems_to_stay(context, address)
@@ -152,5 +168,20 @@ int member_address_find(
 		ret->moves || !*ret->recorded ? ret->node : ret->recorded);
 	/* An interrupted move that the role no longer asks for is reverted. */
 	ret->moves |= *ret->recorded && move_is_interrupted(context->env);
+	return 0;
+}
+
+int member_address_for_kubelet(
+	const struct step_context *context, char address[64], struct err *err)
+{
+	const char *given = context->role->cluster.advertise_address;
+	struct member_address member;
+
+	if (!given || strcmp(address, given) != 0)
+		return 0;
+	TRY(member_address_find(context, &member, err));
+	if (strcmp(member.advertised, given) != 0 &&
+		address_is_local(member.advertised) && !address_is_local(given))
+		(void)str_copy(address, 64, member.advertised);
 	return 0;
 }

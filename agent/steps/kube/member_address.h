@@ -21,6 +21,11 @@ struct member_address {
 int member_address_find(const struct step_context *context, struct member_address *ret,
 	struct err *err) MUST_USE;
 
+/* Changes kubelet's address back to the recorded one if advertiseAddress names an address that the
+ * machine does not have, and the control plane does not move there. Errors: as above. */
+int member_address_for_kubelet(
+	const struct step_context *context, char address[64], struct err *err) MUST_USE;
+
 /* True when no other etcd member depends on this control plane's address. Reads the target. */
 bool member_address_is_free(const struct env *env, const struct role *role) MUST_USE;
 
