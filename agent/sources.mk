@@ -98,7 +98,7 @@ SRC_steps/network := \
 	network_map network_map_adopt network_map_aside network_map_write network_os_netplan
 SRC_steps/kube := \
 	cluster cluster_control_plane expiry_report kubelet kubelet_unit leave_step member_address \
-	member_guard member_version node_ip settings update_source upgrade_steps virtual_address
+	member_guard member_version node_ip pod_files settings update_source upgrade_steps virtual_address
 SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network \
 	boot_options boot_role

@@ -21,6 +21,7 @@
 #include "steps/containers/engine_parts.h"
 #include "steps/edit/original.h"
 #include "steps/edit/trial.h"
+#include "steps/kube/pod_files.h"
 #include "steps/made.h"
 #include "steps/ops.h"
 
@@ -136,13 +137,15 @@ static int look_at(struct env *env, const struct made *made, const char *path,
 	return artifact_identify(env, ret->path, hex, err);
 }
 
-/* Finds out what becomes of a thing that the role does not ask for, and does it. */
+/* Finds out what becomes of a thing that the role does not ask for, and does it. 1: it stays on
+ * record, because it is in use. */
 static int take_back(struct env *env, const struct made *made,
 	const struct made_thing *thing, struct leftovers *ret, struct err *err)
 {
 	struct original at;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char hex[65];
+	const char *user;
 	bool saved, own;
 	int rc, can_undo = 0;
 
@@ -153,6 +156,13 @@ static int take_back(struct env *env, const struct made *made,
 	rc = look_at(env, made, thing->path, &at, hex, err);
 	if (rc < 0 && rc != -ENOENT)
 		return rc;
+	user = rc == 0 ? pod_files_find_user(env, thing->path) : NULL;
+	if (user) {
+		strlist_printf(&ret->kept,
+			"the role no longer names '%s', which stays: the static pod of %s uses it",
+			thing->path, user);
+		return 1;
+	}
 	saved = fs_stat(env->target_fd, at.saved, false, &(struct stat){0}) == 0;
 	own = made_find(made, thing->path, rc == 0 ? hex : MADE_ABSENT);
 	if (ret->apply && (saved || own) && trial_concerns(thing->path))

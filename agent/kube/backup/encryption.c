@@ -173,7 +173,7 @@ struct encryption encryption_look(
 	const struct needs needs = {&map, &keys};
 	const char *flag;
 
-	if (fs_map(env->target_fd, db, &map, NULL) == 0)
+	if (db && fs_map(env->target_fd, db, &map, NULL) == 0)
 		IGNORE_RESULT(etcd_database_encryption(map.bytes, map.len, &keys));
 	buf_add_list(&names, &keys, ",");
 	(void)str_copy(found.keys, sizeof(found.keys), buf_text(&names));

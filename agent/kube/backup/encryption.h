@@ -31,7 +31,7 @@ struct encryption {
 
 /* Compares the database or snapshot at path db with the API server's static pod. Without the flag,
  * it looks for the file in the role's node.files and artifacts, then beneath /etc/kubernetes. A
- * database that cannot be read counts as not encrypted. Blocks on the disk. */
+ * database that is NULL or cannot be read counts as not encrypted. Blocks on the disk. */
 struct encryption encryption_look(
 	const struct env *env, const struct role *role, const char *db) MUST_USE;
 

@@ -7,6 +7,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "formats/json.h"
+#include "formats/url.h"
 #include "kube/assets/manifests.h"
 #include "kube/backup/leave.h"
 #include "kube/backup/members.h"
@@ -15,7 +16,10 @@
 #include "kube/etcd/aside.h"
 #include "kube/etcd/data_dir.h"
 #include "kube/pki/identity.h"
+#include "kube/pki/kubeconfig.h"
+#include "kube/pki/pki_stored.h"
 #include "steps/kube/cluster_parts.h"
+#include "steps/kube/pod_files.h"
 
 static bool wants_control_plane(const struct role *role)
 {
@@ -81,6 +85,37 @@ static int check_pin(const struct env *env, const struct role *role, struct err 
 		info.spki_pin);
 }
 
+/* If the role already has the Node's name, renaming it after etcd's member would orphan the Node. */
+static int refuse_name(
+	const struct env *env, const char *member, const char *wanted, struct err *err)
+{
+	struct pki_stored kubelet CLEANUP(pki_stored_done) = {.server = ""};
+	const char *node =
+		pki_stored_read(env->target_fd, KUBECONFIG_KUBELET_PEM, &kubelet)
+			? strrchr(kubelet.info.common_name, ':')
+			: NULL;
+
+	if (!node || strcmp(node + 1, wanted) != 0)
+		return claim_refuse_name(member, wanted, err);
+	return err_set(err, E_EXISTS,
+		"cannot take over this control plane, because its etcd member is named '%.63s' and its Node '%.63s'. Put the Node's name into --name and --initial-cluster in '" MANIFEST_DIR
+		"/etcd.yaml'; the member keeps its ID and its data",
+		member, wanted);
+}
+
+static int check_external_etcd(const struct env *env, struct err *err)
+{
+	json_t *api CLEANUP(json_done) = NULL, *etcd CLEANUP(json_done) = NULL;
+
+	if (manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &api, NULL) < 0 ||
+		etcd_pod_read(env, &etcd, &(struct err)ERR_INIT) != 1 ||
+		url_is_loopback(manifest_flag(api, "etcd-servers")))
+		return 0;
+	return err_set(err, E_UNSUPPORTED,
+		"cannot take over this control plane, because its etcd is external (%.150s). Keep managing it with kubeadm, and give it a role without a cluster",
+		manifest_flag(api, "etcd-servers"));
+}
+
 /* For a member without record or marker: kubeadm has created it, or its record is lost. Says why
  * control_plane_is_adoptable() is false. */
 static int check_takeover(const struct env *env, const struct role *role, struct err *err)
@@ -92,7 +127,7 @@ static int check_takeover(const struct env *env, const struct role *role, struct
 	if (manifest_read(env->target_fd, "", COMPONENT_ETCD, &pod, err) < 0)
 		return err_wrap(err, "cannot take over this control plane");
 	if (strcmp(etcd_pod_flag(pod, "name"), role->name) != 0)
-		return claim_refuse_name(etcd_pod_flag(pod, "name"), role->name, err);
+		return refuse_name(env, etcd_pod_flag(pod, "name"), role->name, err);
 	if (control_plane_load_keys(env, &keys, err) < 0 ||
 		authorities_check(&keys, (int64_t)time(NULL), err) < 0)
 		return err_wrap(err,
@@ -115,11 +150,13 @@ int member_guard_role(struct env *env, const struct role *role, struct err *err)
 		return check_demotion(env, role, err);
 	if (join_record_exists(env)) {
 		TRY(leave_check_pin(env, role, err));
+		TRY(pod_files_check_encryption(env, role, err));
 		return claim_check_owner(env, join_record_path(env), &claim, err);
 	}
-	return has_member(env) && !join_record_read_claim(env, &marker)
-		       ? check_takeover(env, role, err)
-		       : 0;
+	if (join_record_read_claim(env, &marker))
+		return 0;
+	return has_member(env) ? check_takeover(env, role, err)
+			       : check_external_etcd(env, err);
 }
 
 /* A disk that another mainboard has installed is used only by the control plane that it holds. */

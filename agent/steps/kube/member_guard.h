@@ -10,8 +10,8 @@
 #include "steps/step.h"
 
 /* The part that depends on role and disk alone: the role must not turn a control plane into a worker,
- * rename it, or name another cluster, and a takeover must be possible. Reads the target. Errors:
- * E_EXISTS with what to do, those of leave_check_pin(). */
+ * rename it, name another cluster or undo a key rotation, and a takeover must be possible. Reads the
+ * target. Errors: E_EXISTS or E_UNSUPPORTED with what to do, those of leave_check_pin(). */
 int member_guard_role(struct env *env, const struct role *role, struct err *err) MUST_USE;
 
 /* The same, and the checks of hardware, address and etcd's data. Reads the target; after a change of
