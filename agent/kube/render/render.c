@@ -95,6 +95,10 @@ static int load_authorities(struct render *render)
 	if (!found && render->cluster_exists)
 		return err_set(render->err, E_TRUST,
 			"the CAs in 'pki' are gone, and their cluster exists: restore that directory from your backup, or from /etc/kubernetes/pki of a control plane");
+	if (!found && render->input->out_fd >= 0 &&
+		fs_exists(render->input->out_fd, "review"))
+		strlist_add(&render->files->remarks,
+			"warning: this directory was rendered before, but 'pki' is missing, as in a new Git clone, so these roles are for a new cluster. To keep an existing cluster, restore its 'pki' and render again before you serve them");
 	if (!found)
 		return create_authorities(render);
 	if (authorities_check(&render->authorities, render->input->now, render->err) < 0)
