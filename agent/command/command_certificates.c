@@ -36,7 +36,7 @@ static int rotate(struct service *service, bool is_forced, struct strlist *chang
 	rc = control_plane_can_renew(&config, err);
 	/* With an external CA there is nothing to say until a certificate is about to expire. */
 	if (rc == -E_TRUST && !is_forced && !expiry_is_urgent(&node->env))
-		return 0;
+		rc = 0;
 	return rc < 0 ? rc : rotation_run(&config, changes, warnings, err);
 }
 

@@ -13,4 +13,9 @@
 bool certificate_is_issued_by(
 	const struct buf *chain, const struct buf *authority) MUST_USE;
 
+/* True when the issuer name of the first certificate of chain is the subject of a CA of authority,
+ * which may have another key. Both are PEM. */
+bool certificate_names_issuer(
+	const struct buf *chain, const struct buf *authority) MUST_USE;
+
 #endif

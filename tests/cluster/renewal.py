@@ -22,6 +22,8 @@ from testrig.x509 import DAY, openssl
 AGENT = TOP / "build/host/promenade-boot"  # its clock can be set: tests/fake/boot_seams.c
 ENDPOINT = "https://192.0.2.11:6443"
 API_POD = "etc/kubernetes/manifests/kube-apiserver.yaml"
+ETCD_POD = "etc/kubernetes/manifests/etcd.yaml"
+KEYS = "/etc/kubernetes/pki/encryption.yaml"
 LOCAL_CONFIGS = ("kubelet.conf", "controller-manager.conf", "scheduler.conf")
 DOCUMENT = """version: "1.34.3"
 endpoint: {endpoint}
@@ -104,7 +106,7 @@ class Disk(unittest.TestCase):
 
     def test_lost_certificate_gets_the_names_of_the_pods(self):
         self.edit(API_POD, "    - --allow-privileged", "    - --external-hostname=api.example.test\n    - --allow-privileged")
-        self.edit("etc/kubernetes/manifests/etcd.yaml", "--advertise-client-urls=", "--advertise-client-urls=https://[fd00::5]:2379,")
+        self.edit(ETCD_POD, "--advertise-client-urls=", "--advertise-client-urls=https://[fd00::5]:2379,")
         for name in ("apiserver", "etcd/server"):
             (self.root / f"etc/kubernetes/pki/{name}.crt").unlink()
         self.boot()
@@ -159,7 +161,7 @@ class Disk(unittest.TestCase):
 
     def test_keeps_names_under_a_new_ca(self):
         self.certificates.sign("pki/etcd/peer", 300 * DAY, ["etcd.example.test"], "/CN=other")
-        x509.create(self.certificates.top / "pki/etcd/ca", subject="/CN=new", valid=(0, 999 * DAY))
+        x509.create(self.certificates.top / "pki/etcd/ca", subject="/CN=etcd-ca", valid=(0, 999 * DAY))
         self.command("certificates", "renew")
         self.assertIn("etcd.example.test", self.certificates.names("pki/etcd/peer"))
         self.assertEqual(self.certificates.subject("pki/etcd/peer"), "/CN=cp1")
@@ -298,6 +300,98 @@ class Disk(unittest.TestCase):
         self.assertIn("nothing was renewed", self.command("certificates", "renew", day=3600))
         self.certificates.sign("admin.conf", DAY)
         self.assertRegex(self.command("status", day=3700), "warn .*the CA 'pki/ca' expired on")
+
+    def test_keeps_a_certificate_of_another_issuer(self):
+        own = x509.create(self.folder / "company").issue(self.certificates.top / "pki/apiserver", valid=(-60, 100 * DAY))
+        before = own.text(), self.certificates.key("pki/apiserver")
+        for said in (self.boot(), self.command("certificates", "renew", day=1)):
+            self.assertRegex(said, "state=warn .*apiserver.crt' is not from the cluster's CA")
+        self.assertEqual((own.text(), self.certificates.key("pki/apiserver")), before)
+        self.assertNotIn("not from the cluster's CA", self.boot(day=101))
+        self.assertEqual(self.certificates.days_left("pki/apiserver"), 101 + 365)
+
+    def test_renews_after_a_ca_rotation(self):
+        ca = x509.create(self.certificates.top / "pki/ca", subject="/CN=kubernetes")
+        self.assertRegex(self.boot(day=200), "state=warn .*cannot renew its certificates.*caCertHashes")
+        self.edit("../out/roles/cp1.yaml", x509.pin(self.out / "pki/ca.crt"), x509.pin(ca.crt))
+        self.boot(day=200)
+        self.assertEqual(self.certificates.days_left("pki/apiserver"), 565)
+        openssl("verify", "-CAfile", ca.crt, self.certificates.top / "pki/apiserver.crt")
+
+    def test_kubeconfig_keeps_added_users(self):
+        added = "users:\n- {name: monitor, user: {token: abc}}\n"
+        self.edit("etc/kubernetes/admin.conf", "users:\n", added)
+        self.boot(day=200)
+        self.assertEqual(self.certificates.days_left("admin.conf"), 565)
+        self.assertIn(added, (self.certificates.top / "admin.conf").read_text())
+
+    def prepare_takeover(self):
+        shutil.rmtree(self.root / "etc/promenade")
+        self.edit("../out/roles/cp1.yaml", "action: bootstrap", "action: join")
+
+    def test_reports_the_certificate_that_the_pod_names(self):
+        self.prepare_takeover()
+        self.certificates.sign("pki/apiserver", 5 * DAY + 60)
+        for suffix in ("crt", "key"):
+            (self.certificates.top / f"pki/apiserver.{suffix}").rename(self.certificates.top / f"pki/own.{suffix}")
+        self.edit(API_POD, "pki/apiserver.", "pki/own.")
+        self.boot()
+        self.assertRegex(self.command("status"), "warn .*'/etc/kubernetes/pki/own.crt' .* in 5 day.*renew it yourself")
+
+    def refused(self, pattern):
+        before = os_tree.snapshot(self.root / "etc")
+        self.assertRegex(self.boot(status=1), pattern)
+        self.assertEqual(os_tree.snapshot(self.root / "etc"), before)
+
+    def test_takeover_names_its_obstacle(self):
+        self.prepare_takeover()
+        self.edit(ETCD_POD, "--name=cp1", "--name=etcd1")
+        self.refused("named 'etcd1' and its Node 'cp1'. Put the Node's name into --name")
+        (self.root / ETCD_POD).unlink()
+        shutil.rmtree(self.root / "var/lib/etcd")
+        self.edit(API_POD, "https://127.0.0.1:2379", "https://192.0.2.5:2379,https://192.0.2.6:2379")
+        self.refused("its etcd is external")
+
+    def test_reports_a_static_pod_that_was_moved_away(self):
+        (self.root / ETCD_POD).rename(self.root / "etcd.yaml")
+        self.assertRegex(self.boot(), f"state=warn .*'/{ETCD_POD}' is missing")
+        (self.root / "var/lib/etcd").rename(self.root / "var/lib/etcd-restored")
+        self.refused("put back etcd's static pod")
+
+    def test_keeps_the_encryption_keys_in_use(self):
+        file, role = self.root / KEYS[1:], self.out / "roles/cp1.yaml"
+        plain = yaml.safe_load(role.read_text())
+        first, second, third = (f"kind: EncryptionConfiguration # {number}\n" for number in range(3))
+
+        def deliver(*texts):
+            role.write_text(json.dumps({**plain, "node": {**plain["node"], "files": [{"path": KEYS, "content": text} for text in texts]}}))
+            return self.boot()
+
+        self.edit(API_POD, "    - --allow-privileged", f"    - --encryption-provider-config={KEYS}\n    - --allow-privileged")
+        deliver(first)
+        file.write_text(second)
+        self.refused("encryption keys in .* were edited")
+        deliver(second)
+        deliver(third)
+        file.write_text("")
+        deliver(third)
+        self.assertRegex(deliver(), "state=warn .*the static pod of kube-apiserver uses it")
+        self.assertEqual(file.read_text(), third)
+
+    def test_render_warns_of_lost_cas(self):
+        words = ("render", "--cluster", self.folder / "lab.yaml", "--out")
+        shutil.rmtree(self.out / "pki")
+        self.assertIn("these roles are for a new cluster", self.agent(*words, self.out))
+        self.assertNotIn("for a new cluster", self.agent(*words, self.folder / "new"))
+
+    def test_resolver_follows_the_os(self):
+        config = self.root / "var/lib/kubelet/config.yaml"
+        self.assertNotIn("resolvConf", config.read_text())
+        os_tree.write(self.root, {"usr/lib/systemd/system/systemd-resolved.service": "[Service]\n", "etc/systemd/system/sysinit.target.wants": None})
+        (self.root / "etc/systemd/system/sysinit.target.wants/systemd-resolved.service").symlink_to("/usr/lib/systemd/system/systemd-resolved.service")
+        (self.root / "etc/resolv.conf").symlink_to("../run/systemd/resolve/stub-resolv.conf")
+        self.boot()
+        self.assertIn("resolvConf: /run/systemd/resolve/resolv.conf", config.read_text())
 
     def test_says_why_it_cannot_renew(self):
         (self.root / "etc/kubernetes/pki/etcd/ca.key").unlink()

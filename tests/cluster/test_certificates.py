@@ -234,6 +234,18 @@ class One(Case):
         until("new leaders", lambda: self.has_other_leaders(first), 30)
         self.assertEqual(self.release(), "")
 
+    def test_2_restarts_after_a_renewal_by_hand(self):
+        """The files are not due, but the components still hold the certificates with which they started."""
+        self.assertNotIn("restarted", hourly(self.cp1))
+        before = dict(self.cp1.processes)
+        time.sleep(4)  # the agent compares whole seconds, with a margin
+        for name in ("scheduler.conf", "pki/apiserver"):
+            Certificates(self.cp1.root).sign(name, 365 * DAY)
+        self.assertIn('msg="restarted kube-scheduler"', hourly(self.cp1))
+        self.assertEqual([name for name in before if self.cp1.processes[name] is not before[name]], ["kube-scheduler"])
+        self.assertNotIn("restarted", hourly(self.cp1))
+        self.assertIn('msg="restarted kube-apiserver', hourly(self.cp1, BOOT_UPTIME=200 * DAY))
+
     def test_2_reports_the_expiry(self):
         Certificates(self.cp1.root).sign("pki/etcd/peer", 200 * DAY)
         for work in (lambda: hourly(self.cp1), self.cp1.apply):

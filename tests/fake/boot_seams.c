@@ -5,6 +5,7 @@
  * can be set without setting the host's.
  *
  *	BOOT_SPEED=N   CLOCK_BOOTTIME, sleeps and polls N times faster (1)
+ *	BOOT_UPTIME=S  CLOCK_BOOTTIME is S seconds ahead (0)
  *	BOOT_CLOCK=S   the time of day is the host's and S seconds, until it is set
  */
 #include <poll.h>
@@ -51,6 +52,7 @@ static int offset(long long **ret)
 int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
 {
 	int rc = __real_clock_gettime(clock, now);
+	const char *uptime = getenv("BOOT_UPTIME");
 	long long ns, *seconds;
 
 	if (rc == 0 && clock == CLOCK_REALTIME && offset(&seconds) == 0)
@@ -59,6 +61,7 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
 		return rc;
 	ns = (now->tv_sec * 1000000000LL + now->tv_nsec) * speed();
 	*now = (struct timespec){.tv_sec = ns / 1000000000, .tv_nsec = ns % 1000000000};
+	now->tv_sec += uptime ? strtol(uptime, NULL, 10) : 0;
 	return rc;
 }
 

@@ -35,8 +35,12 @@ int control_plane_adopt(const struct control_plane_config *config, struct err *e
 	struct buf pem CLEANUP(buf_done) = BUF_INIT;
 	const struct claim claim = control_plane_claim(config);
 
-	TRY(fs_read(config->env->target_fd, API_CERTIFICATE, FS_TEXT_MAX, &pem, err));
-	TRY(certificate_read(pem.bytes, pem.len, API_CERTIFICATE, &info, err));
+	/* The static pod may name another file. */
+	if (fs_exists(config->env->target_fd, API_CERTIFICATE)) {
+		TRY(fs_read(
+			config->env->target_fd, API_CERTIFICATE, FS_TEXT_MAX, &pem, err));
+		TRY(certificate_read(pem.bytes, pem.len, API_CERTIFICATE, &info, err));
+	}
 	for (size_t i = 0; i < info.addresses.count; i++)
 		strlist_add(&info.dns, info.addresses.items[i]);
 	if (info.dns.failed || control_plane_keys_found(&node, claim.pins) != 0)

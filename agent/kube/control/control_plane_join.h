@@ -40,9 +40,11 @@ int control_plane_adopt(
 
 /* For a machine that has joined or bootstrapped: appends a line for each certificate or
  * kubeconfig that is missing, does not fit or expires. None where the target does not
- * have the shared keys. Reads only. Errors: those of control_plane_params(). */
+ * have the shared keys. ret_warnings, which may be NULL, gets one for each certificate from
+ * another issuer. Reads only. Errors: those of control_plane_params(). */
 int control_plane_renew_look(const struct control_plane_config *config,
-	struct strlist *ret_changes, struct err *err) MUST_USE;
+	struct strlist *ret_changes, struct strlist *ret_warnings,
+	struct err *err) MUST_USE;
 
 /* Succeeds when this control plane has what it needs to issue certificates. Reads only. Errors:
  * E_TRUST with the cause. */

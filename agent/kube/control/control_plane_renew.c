@@ -51,12 +51,15 @@ static int load_node(struct control_plane *node, struct err *err)
 	if (!*config->address || (config->env->initramfs && !config->facts->clock_synced))
 		return 1;
 	TRY(read_record(node, &pins, err));
-	TRY(control_plane_keys_found(node, &pins));
+	/* After a CA rotation only the role has the right pin. */
+	if (control_plane_keys_found(node, &pins) != 0)
+		TRY(control_plane_keys_found(
+			node, &config->role->cluster.ca_cert_hashes));
 	return read_params(node, err);
 }
 
 int control_plane_renew_look(const struct control_plane_config *config,
-	struct strlist *ret_changes, struct err *err)
+	struct strlist *ret_changes, struct strlist *ret_warnings, struct err *err)
 {
 	struct control_plane node CLEANUP(control_plane_done) = {.config = config};
 	struct pki_state state;
@@ -69,6 +72,10 @@ int control_plane_renew_look(const struct control_plane_config *config,
 		if (state.reason[i])
 			strlist_printf(ret_changes, "renew '%s': %s", pki_entry_name(i),
 				state.reason[i]);
+		else if (state.is_external[i] && ret_warnings)
+			strlist_printf(ret_warnings,
+				"'/etc/kubernetes/%s.crt' is not from the cluster's CA, so you must renew it yourself. To get one from that CA, move it and its key to a backup directory",
+				pki_entry_name(i));
 	return ret_changes->failed ? err_errno(err, ENOMEM, "check the certificates") : 0;
 }
 
@@ -80,7 +87,7 @@ int control_plane_can_renew(const struct control_plane_config *config, struct er
 	if (rc <= 0)
 		return rc;
 	return err_set(err, E_TRUST,
-		"this machine cannot renew its certificates, because a CA or its key in '/etc/kubernetes/pki' is missing, expired or not the cluster's: check the clock, and copy missing files from another control plane or from 'pki' in the site directory");
+		"this machine cannot renew its certificates, because a CA or its key in '/etc/kubernetes/pki' is missing, expired or not the cluster's: check the clock and caCertHashes, and copy missing files from another control plane or from 'pki' in the site directory");
 }
 
 /* etcd loads its certificates at each handshake (cluster.md#reloading-certificates). */

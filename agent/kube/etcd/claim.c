@@ -8,6 +8,9 @@
 #include <strings.h>
 
 #include "base/fs.h"
+#include "formats/json.h"
+#include "kube/pki/identity.h"
+#include "kube/pki/pki_stored.h"
 
 #define BYTES_MAX 8192U
 
@@ -162,6 +165,15 @@ static bool accepts_pin(const struct claim *claim, const char *pin)
 	return !claim->pins->count;
 }
 
+/* The record has the pin from before a CA rotation. */
+static bool accepts_current_ca(const struct env *env, const struct claim *claim)
+{
+	struct pki_stored ca CLEANUP(pki_stored_done) = {.server = ""};
+
+	return pki_stored_read(env->target_fd, IDENTITY_CA_PATH, &ca) &&
+	       accepts_pin(claim, ca.info.spki_pin);
+}
+
 int claim_check_owner(const struct env *env, const char *path, const struct claim *claim,
 	struct err *err)
 {
@@ -170,7 +182,7 @@ int claim_check_owner(const struct env *env, const char *path, const struct clai
 
 	TRY(claim_read(env, path, claim, &record, err));
 	claim_value(&record, "caCertHash", pin, sizeof(pin));
-	if (!accepts_pin(claim, pin))
+	if (!accepts_pin(claim, pin) && !accepts_current_ca(env, claim))
 		return err_set(err, E_EXISTS,
 			"this machine is a control plane of another cluster, its CA is %s: correct caCertHashes; or, to take it out of that cluster, name that pin in cluster.leave.caCertHash",
 			pin);
@@ -181,6 +193,7 @@ int claim_check_record(const struct env *env, const char *path, const struct cla
 	struct err *err)
 {
 	const struct etcd_paths paths = etcd_paths(env);
+	json_t *pod CLEANUP(json_done) = NULL;
 
 	TRY(claim_check_owner(env, path, claim, err));
 	/* Other files there are no data of etcd, which would begin an empty cluster. */
@@ -189,8 +202,12 @@ int claim_check_record(const struct env *env, const char *path, const struct cla
 		return 0;
 	TRY(etcd_paths_check(env, err));
 	return err_set(err, E_EXISTS,
-		"this machine is a control plane, but etcd's data is not in '%.100s': mount it, or move the directory 'member' back. If the data are lost and the other control planes have a quorum, stop kubelet, move any '%.100s' to a backup directory, remove '%s', and reboot to join again. Otherwise restore a snapshot with cluster.recover",
-		paths.data, paths.member, path);
+		"this machine is a control plane, but etcd's data is not in '%.100s': %s. If the data are lost and the other control planes have a quorum, stop kubelet, move any '%.100s' to a backup directory, remove '%s', and reboot to join again. Otherwise restore a snapshot with cluster.recover",
+		paths.data,
+		etcd_pod_read(env, &pod, &(struct err)ERR_INIT) == 1
+			? "put back etcd's static pod, which is missing and may name another directory"
+			: "mount it, or move the directory 'member' back",
+		paths.member, path);
 }
 
 int claim_data_begin(const struct env *env, const char *marker, const struct claim *claim,

@@ -4,6 +4,7 @@
 #include "kube/pki/kubeconfig.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "crypto/base64.h"
 #include "crypto/secret.h"
@@ -64,4 +65,23 @@ int kubeconfig_write_cluster_info(
 	add_cluster(ret, cluster, "\"\"");
 	return buf_printf(ret, "contexts: null\ncurrent-context: \"\"\n%susers: null\n",
 		kind_lines(cluster));
+}
+
+bool kubeconfig_replace_data(
+	struct buf *text, const struct buf *from, const struct buf *to)
+{
+	struct buf coded CLEANUP(secret_done) = BUF_INIT,
+			 changed CLEANUP(secret_done) = BUF_INIT;
+	const char *at = from->len && base64_add(&coded, from->bytes, from->len) == 0
+				 ? strstr(buf_text(text), coded.bytes)
+				 : NULL;
+
+	if (!at || secret_add(&changed, text->bytes, (size_t)(at - text->bytes)) < 0 ||
+		base64_add(&changed, to->bytes, to->len) < 0 ||
+		secret_add_str(&changed, at + coded.len) < 0)
+		return false;
+	secret_done(text);
+	*text = changed;
+	changed = (struct buf)BUF_INIT;
+	return true;
 }

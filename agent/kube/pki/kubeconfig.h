@@ -42,6 +42,10 @@ int kubeconfig_write_kubelet(
 int kubeconfig_write_cluster_info(
 	const struct kubeconfig_cluster *cluster, struct buf *ret) MUST_USE;
 
+/* Replaces the first base64 form of a PEM text in a kubeconfig. False: text does not have it. */
+bool kubeconfig_replace_data(
+	struct buf *text, const struct buf *from, const struct buf *to) MUST_USE;
+
 /* The cluster and the user of the current context. Texts are "" and buffers empty where
  * the file says nothing. */
 struct kubeconfig {

@@ -4,8 +4,10 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 
+#include "base/fs.h"
 #include "crypto/secret.h"
 #include "kube/pki/kubeconfig.h"
 #include "kube/pki/pki_parts.h"
@@ -97,6 +99,31 @@ static struct kubeconfig_cluster cluster_of(
 		wanted->server, ca->bytes, ca->len, spec->minor};
 }
 
+/* Puts the new pair into a member's kubeconfig, so that added users and contexts stay. False if the
+ * file must be written again, because its server or CA changes too. */
+static bool renew_in_place(const struct pki_spec *spec, const struct pki_row *row,
+	const struct kubeconfig_cluster *cluster, const struct issued_pair *pair,
+	struct buf *ret)
+{
+	struct kubeconfig old CLEANUP(kubeconfig_done) = {.server = NULL};
+	struct kubeconfig new CLEANUP(kubeconfig_done) = {.server = NULL};
+	char path[PKI_PATH_SIZE];
+
+	if (spec->member &&
+		fs_read(spec->member->root_fd, pki_row_path(row, path), FS_TEXT_MAX, ret,
+			NULL) == 0 &&
+		kubeconfig_read(buf_text(ret), ret->len, path, &old, NULL) == 0 &&
+		strcmp(old.server, cluster->server) == 0 &&
+		strcmp(buf_text(&old.ca_pem), cluster->ca_pem) == 0 &&
+		kubeconfig_replace_data(ret, &old.certificate_pem, &pair->certificate) &&
+		kubeconfig_replace_data(ret, &old.key_pem, &pair->key) &&
+		kubeconfig_read(ret->bytes, ret->len, path, &new, NULL) == 0 &&
+		strcmp(buf_text(&new.key_pem), pair->key.bytes) == 0)
+		return true;
+	secret_done(ret);
+	return false;
+}
+
 static int make_kubeconfig(const struct pki_spec *spec, const struct pki_row *row,
 	const struct pki_wanted *wanted, struct pki_files *files, struct err *err)
 {
@@ -105,7 +132,8 @@ static int make_kubeconfig(const struct pki_spec *spec, const struct pki_row *ro
 	struct buf text CLEANUP(secret_done) = BUF_INIT;
 
 	TRY(issue(spec, row, wanted, &pair, err));
-	if (kubeconfig_write_user(&cluster, row->common_name, &pair, &text) < 0)
+	if (!renew_in_place(spec, row, &cluster, &pair, &text) &&
+		kubeconfig_write_user(&cluster, row->common_name, &pair, &text) < 0)
 		return no_memory(err, row);
 	add_file(files, row->name, "", 0600, &text);
 	return 0;

@@ -66,6 +66,7 @@ struct pki_spec {
 /* Why each entry must be made anew; NULL: it is good. Texts are static. */
 struct pki_state {
 	const char *reason[PKI_ENTRIES];
+	bool is_external[PKI_ENTRIES]; /* from another issuer; the operator renews it */
 };
 
 /* Name of an entry for messages, without its suffix: "pki/apiserver", "admin.conf". */

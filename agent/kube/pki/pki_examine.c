@@ -5,10 +5,12 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "crypto/certificate_issuer.h"
 #include "crypto/pem.h"
 #include "crypto/secret.h"
 #include "kube/pki/kubeconfig.h"
 #include "kube/pki/pki_parts.h"
+#include "kube/pki/pki_stored.h"
 
 /* kubelet renews its own certificate. One with less time left is made anew, because
  * kubelet might not be up before it expires. */
@@ -208,6 +210,21 @@ static const examiner examiners[] = {
 	[PKI_KUBELET_CONF] = examine_kubelet_conf,
 };
 
+/* Whoever uses such a certificate may trust only its issuer. One from a CA of the same name is left
+ * over from a CA rotation, and an expired one is of no use to anybody. */
+static bool is_external(
+	const struct pki_spec *spec, const struct pki_row *row, int root_fd)
+{
+	struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
+	char path[PKI_PATH_SIZE];
+
+	return spec->member && row->kind == PKI_LEAF &&
+	       pki_stored_read(root_fd, pki_row_path(row, path), &stored) &&
+	       stored.info.not_after > spec->now &&
+	       !certificate_names_issuer(&stored.certificate,
+		       &spec->authorities->all[row->signer].certificate_pem);
+}
+
 int pki_examine(
 	const struct pki_spec *spec, int root_fd, struct pki_state *ret, struct err *err)
 {
@@ -218,7 +235,10 @@ int pki_examine(
 		struct pki_wanted wanted CLEANUP(pki_wanted_done) = {.server = ""};
 
 		TRY(pki_wanted_of(spec, row, &wanted, err));
-		state.reason[i] = examiners[row->kind](spec, row, &wanted, root_fd);
+		state.is_external[i] = is_external(spec, row, root_fd);
+		state.reason[i] = state.is_external[i] ? NULL
+						       : examiners[row->kind](spec, row,
+								 &wanted, root_fd);
 	}
 	*ret = state;
 	return 0;

@@ -4,6 +4,9 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "formats/json.h"
+#include "kube/assets/host_path.h"
+#include "kube/assets/manifests.h"
 #include "kube/pki/pki_parts.h"
 #include "kube/pki/pki_stored.h"
 
@@ -42,6 +45,8 @@ static const char *find_remedy(const struct expiry *expiry, const char *machine)
 		return "A CA certificate is not renewed automatically: extend it as \"Certificates\" in serve.md describes";
 	if (expiry->is_kubelet)
 		return "kubelet has not rotated it ('journalctl -u kubelet'); once it has expired, a netboot replaces it";
+	if (*expiry->name == '/')
+		return "Promenade does not manage this file: renew it yourself";
 	if (!machine)
 		return "Run 'promenade certificates renew' on this control plane, or netboot it";
 	if (*machine)
@@ -94,6 +99,42 @@ static void insert(struct pki_expiries *list, const struct expiry *expiry)
 	list->items[at] = *expiry;
 }
 
+/* The dates identify a certificate, whatever link or mount leads to it. */
+static bool is_listed(const struct pki_expiries *list, const struct expiry *expiry)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (list->items[i].expires == expiry->expires &&
+			list->items[i].life_s == expiry->life_s)
+			return true;
+	return false;
+}
+
+static void add_pod_files(int root_fd, struct pki_expiries *list)
+{
+	static const struct {
+		enum component component;
+		const char *name;
+	} flags[EXPIRY_POD_FLAGS] = {{COMPONENT_ETCD, "cert-file"},
+		{COMPONENT_ETCD, "peer-cert-file"},
+		{COMPONENT_API_SERVER, "tls-cert-file"},
+		{COMPONENT_API_SERVER, "etcd-certfile"},
+		{COMPONENT_API_SERVER, "kubelet-client-certificate"},
+		{COMPONENT_API_SERVER, "proxy-client-cert-file"}};
+
+	for (size_t i = 0; i < ARRAY_LEN(flags); i++) {
+		json_t *pod CLEANUP(json_done) = NULL;
+		char path[HOST_PATH_SIZE];
+		struct expiry expiry;
+
+		if (manifest_read(root_fd, "", flags[i].component, &pod, NULL) < 0 ||
+			!host_path_of(pod, manifest_flag(pod, flags[i].name), path))
+			continue;
+		expiry = expiry_of_file(root_fd, path, path, false);
+		if (expiry.expires && !is_listed(list, &expiry))
+			insert(list, &expiry);
+	}
+}
+
 void pki_expiries_read(int root_fd, struct pki_expiries *ret)
 {
 	ret->count = 0;
@@ -107,6 +148,7 @@ void pki_expiries_read(int root_fd, struct pki_expiries *ret)
 		if (expiry.expires)
 			insert(ret, &expiry);
 	}
+	add_pod_files(root_fd, ret);
 }
 
 struct expiry pki_expiry_first(int root_fd, int64_t now)

@@ -40,13 +40,16 @@ const char *expiry_describe(const struct expiry *expiry, const char *machine, in
  * json_decref()s. */
 json_t *expiry_json(const struct expiry *expiry) MUST_USE;
 
+#define EXPIRY_POD_FLAGS 6U
+
 /* Sorted by expiry. */
 struct pki_expiries {
-	struct expiry items[PKI_ENTRIES];
+	struct expiry items[PKI_ENTRIES + EXPIRY_POD_FLAGS];
 	size_t count;
 };
 
-/* Lists the node's certificates beneath root_fd that can be read, CAs included. Needs no key. */
+/* Lists the node's certificates beneath root_fd that can be read, CAs included. Needs no key. Other
+ * certificates that the static pods use have their absolute path as their name. */
 void pki_expiries_read(int root_fd, struct pki_expiries *ret);
 
 /* The one of that list to show: an expired CA, because it prevents all renewals; or else the first that

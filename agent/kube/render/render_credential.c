@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "crypto/base64.h"
 #include "crypto/secret.h"
 #include "formats/json.h"
 #include "kube/pki/kubeadm_certs.h"
@@ -129,25 +128,6 @@ static bool is_admin_stale(const struct render *render, const struct kubeconfig 
 	       why_useless(render, &config->certificate_pem, ADMIN_NAME, 0);
 }
 
-/* Replaces the base64 form of a PEM text. False: text does not have it. */
-static bool replace_data(struct buf *text, const struct buf *from, const struct buf *to)
-{
-	struct buf coded CLEANUP(secret_done) = BUF_INIT,
-			 changed CLEANUP(secret_done) = BUF_INIT;
-	const char *at = from->len && base64_add(&coded, from->bytes, from->len) == 0
-				 ? strstr(buf_text(text), coded.bytes)
-				 : NULL;
-
-	if (!at || secret_add(&changed, text->bytes, (size_t)(at - text->bytes)) < 0 ||
-		base64_add(&changed, to->bytes, to->len) < 0 ||
-		secret_add_str(&changed, at + coded.len) < 0)
-		return false;
-	secret_done(text);
-	*text = changed;
-	changed = (struct buf)BUF_INIT;
-	return true;
-}
-
 static int add_admin(struct render *render)
 {
 	const struct render_input *input = render->input;
@@ -173,9 +153,10 @@ static int add_admin(struct render *render)
 	}
 	TRY(issue_client(render, ADMIN_NAME, PKI_ADMIN_GROUP, PKI_VALID_S, &pair));
 	if (keeps_edits &&
-		replace_data(&old, &config.certificate_pem, &pair.certificate) &&
-		replace_data(&old, &config.key_pem, &pair.key) &&
-		replace_data(&old, &config.ca_pem, ca))
+		kubeconfig_replace_data(
+			&old, &config.certificate_pem, &pair.certificate) &&
+		kubeconfig_replace_data(&old, &config.key_pem, &pair.key) &&
+		kubeconfig_replace_data(&old, &config.ca_pem, ca))
 		return render_add(render, EXPIRY_ADMIN, 0600, &old);
 	text.failed = kubeconfig_write_user(&cluster, ADMIN_NAME, &pair, &text) < 0;
 	return render_add(render, EXPIRY_ADMIN, 0600, &text);

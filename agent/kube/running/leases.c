@@ -23,15 +23,14 @@ static bool is_held_here(const json_t *spec)
 }
 
 /* The holder wrote renewTime by this machine's clock. No process can have written it before it
- * started; the three seconds cover the rounding of both times. */
-static bool predates(const struct env *env, const json_t *spec, uint64_t start_ms)
+ * started. */
+static bool predates(const json_t *spec, int64_t age_s)
 {
 	struct tm utc = {0};
 
-	return start_ms &&
+	return age_s >= 0 &&
 	       strptime(json_text_at(spec, "renewTime"), "%Y-%m-%dT%H:%M:%S", &utc) &&
-	       time(NULL) - timegm(&utc) >
-		       (time_t)((env->now_ms() - start_ms) / 1000) + 2;
+	       time(NULL) - timegm(&utc) > age_s + PROCESSES_ROUNDING_S;
 }
 
 /* Uses the component's own kubeconfig, which names this machine's API server. */
@@ -52,7 +51,7 @@ static int release_if_abandoned(struct env *env, enum component component,
 		return rc == -E_NOT_FOUND ? 0 : rc;
 	spec = json_object_get(lease, "spec");
 	TRY(processes_find(env, component, &processes, err));
-	if (!is_held_here(spec) || !predates(env, spec, processes_start_ms(&processes)))
+	if (!is_held_here(spec) || !predates(spec, processes_age_s(env, &processes)))
 		return 0;
 	(void)str_copy(holder, sizeof(holder), json_text_at(spec, "holderIdentity"));
 	(void)json_object_del(spec, "holderIdentity");

@@ -90,7 +90,7 @@ static uint64_t start_ms_of(int process)
 	return at ? strtoull(at, NULL, 10) * 1000 / (uint64_t)sysconf(_SC_CLK_TCK) : 0;
 }
 
-uint64_t processes_start_ms(const struct processes *processes)
+int64_t processes_age_s(const struct env *env, const struct processes *processes)
 {
 	uint64_t first = processes->count ? UINT64_MAX : 0;
 
@@ -99,5 +99,5 @@ uint64_t processes_start_ms(const struct processes *processes)
 
 		first = start < first ? start : first;
 	}
-	return first;
+	return first ? (int64_t)((env->now_ms() - first) / 1000) : -1;
 }

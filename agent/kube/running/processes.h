@@ -29,8 +29,11 @@ int processes_signal(
 /* True while any of them runs. */
 bool processes_run(const struct processes *processes) MUST_USE;
 
-/* When the oldest one started, in milliseconds since the boot; 0 if there is none or it is not
- * known. */
-uint64_t processes_start_ms(const struct processes *processes) MUST_USE;
+/* The margin for comparing an age with a difference of two timestamps in whole seconds. */
+#define PROCESSES_ROUNDING_S 2
+
+/* How long the oldest one has been running; -1 if there is none or its start is not known. */
+int64_t processes_age_s(
+	const struct env *env, const struct processes *processes) MUST_USE;
 
 #endif

@@ -3,6 +3,7 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <time.h>
 
 #include "base/fs.h"
 #include "kube/running/processes.h"
@@ -25,6 +26,41 @@ int restart_request(const struct env *env, enum component component, struct err 
 
 	return fs_replace(env->sys, env->run_fd, note_path(component, path),
 		&(struct fs_content){"", 0, 0644}, err);
+}
+
+int restart_request_stale(const struct env *env, struct err *err)
+{
+	/* The API server reloads its files, so only the certificate that it generates at its start
+	 * can expire. */
+	static const struct {
+		const char *path;
+		int64_t min_age_s;
+	} files[] = {
+		[COMPONENT_API_SERVER] = {"/etc/kubernetes/pki/apiserver.crt",
+			182 * 86400},
+		[COMPONENT_CONTROLLER_MANAGER] =
+			{"/etc/kubernetes/controller-manager.conf", 0},
+		[COMPONENT_SCHEDULER] = {"/etc/kubernetes/scheduler.conf", 0},
+	};
+
+	for (enum component i = COMPONENT_API_SERVER; i < COMPONENT_COUNT; i++) {
+		struct processes processes CLEANUP(processes_done) = {.count = 0};
+		const time_t now = time(NULL);
+		struct stat file;
+		int64_t age_s;
+
+		/* A time in the future would cause a restart every hour. */
+		if (restart_is_pending(env, i) ||
+			fs_stat(env->target_fd, files[i].path, true, &file) < 0 ||
+			file.st_mtime > now)
+			continue;
+		TRY(processes_find(env, i, &processes, err));
+		age_s = processes_age_s(env, &processes);
+		if (age_s >= files[i].min_age_s &&
+			age_s > now - file.st_mtime + PROCESSES_ROUNDING_S)
+			TRY(restart_request(env, i, err));
+	}
+	return 0;
 }
 
 bool restart_is_pending(const struct env *env, enum component component)

@@ -16,6 +16,11 @@
 int restart_request(
 	const struct env *env, enum component component, struct err *err) MUST_USE;
 
+/* Writes that note for each component whose certificate was replaced after it started, for example
+ * by `kubeadm certs renew`. Such a file is not due for renewal, but the certificate in the
+ * component's memory still expires. Errors: errno. */
+int restart_request_stale(const struct env *env, struct err *err) MUST_USE;
+
 /* True while there is such a note. */
 bool restart_is_pending(const struct env *env, enum component component) MUST_USE;
 

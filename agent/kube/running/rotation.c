@@ -123,7 +123,9 @@ int rotation_run(const struct control_plane_config *config, struct strlist *chan
 		return err_errno(err,
 			rotation.directory < 0 ? -rotation.directory : errno,
 			"lock '/etc/kubernetes'");
-	TRY(control_plane_renew_look(config, &due, err));
+	TRY(control_plane_renew_look(
+		config, &due, config->renews_all ? warnings : NULL, err));
+	TRY(restart_request_stale(config->env, err));
 	if (!due.count && !any_restart_is_pending(config->env))
 		return 0;
 	rc = take_lock(&rotation, err);

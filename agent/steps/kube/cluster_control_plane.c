@@ -11,6 +11,7 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "kube/assets/manifests.h"
 #include "kube/backup/members.h"
 #include "kube/backup/move.h"
 #include "kube/backup/reclaim.h"
@@ -124,7 +125,7 @@ static int check_renewals(const struct control_plane_config *config,
 	if (!config->role->node.install_agent)
 		strlist_add(&ret->warnings,
 			"node.installAgent is off, so only a netboot renews this control plane's certificates: netboot it at least every six months, or remove that key");
-	return control_plane_renew_look(config, &ret->changes, err);
+	return control_plane_renew_look(config, &ret->changes, &ret->warnings, err);
 }
 
 /* Without its database the machine cannot ask whether it is still a member. An etcd that has
@@ -145,6 +146,19 @@ static void check_database(const struct env *env, struct strlist *ret_warnings)
 			paths.db, paths.member, paths.data, join_record_path(env));
 }
 
+/* A manual restore begins by moving the static pods away. */
+static void check_pods(const struct env *env, struct strlist *ret_warnings)
+{
+	char path[MANIFEST_PATH_SIZE];
+
+	for (enum component i = COMPONENT_ETCD; i < COMPONENT_COUNT; i++)
+		if (!fs_exists(env->target_fd, manifest_path(i, true, path)) &&
+			!fs_exists(env->target_fd, manifest_path(i, false, path)))
+			strlist_printf(ret_warnings,
+				"the static pod '%s' is missing, so %s will not start: put the file back",
+				path, component_name(i));
+}
+
 /* While the role has selfHosted, kubelet's unit does that. */
 static bool ends_self_hosting(const struct control_plane_config *config)
 {
@@ -158,9 +172,14 @@ static int check_member(const struct control_plane_config *config,
 	struct err why = ERR_INIT;
 
 	check_database(config->env, &ret->warnings);
+	check_pods(config->env, &ret->warnings);
 	if (member_check_keys(config->env, &why) < 0)
 		strlist_printf(
 			&ret->warnings, "certificates cannot be renewed: %s", why.text);
+	else if (*config->address &&
+		 (!config->env->initramfs || config->facts->clock_synced) &&
+		 control_plane_can_renew(config, &why) == -E_TRUST)
+		strlist_add(&ret->warnings, why.text);
 	if (ends_self_hosting(config))
 		strlist_add(&ret->changes, "bring the static pods back for good");
 	if (members_is_stale(config->env))
