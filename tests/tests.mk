@@ -70,7 +70,7 @@ test-long: test-build ## run the boots and tests that CI leaves out (hours); RES
 	@$(PYTHON) tests/run.py --long $(if $(RESUME),--resume) $(SUITES)
 check: test-programs ## run the unit tests, or the suites that are named: SUITES="unit role"
 	@$(PYTHON) tests/run.py $(or $(SUITES),unit)
-CLUSTER_INPUTS = patch images runtime cloud-root $(if $(filter minor,$(UPGRADE)),previous)
+CLUSTER_INPUTS = $(if $(KUBE_BIN)$(filter older,$(KUBE)),,patch) images runtime cloud-root $(if $(filter minor,$(UPGRADE)),previous)
 test-cluster: ## run the tests on real Kubernetes (20 minutes): CLUSTER="part of a name" KUBE=older KUBE_BIN=dir
 	@agent/deps/need.sh build test cluster
 	+@$(JOBS_MAKE) agent host test-programs

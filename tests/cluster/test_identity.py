@@ -10,6 +10,7 @@ import subprocess
 import unittest
 
 from fleet import Fleet, sha256, until
+from testrig import x509
 
 RECORD, MEMBER, MANIFESTS = "etc/promenade/bootstrap", "var/lib/etcd/member", "etc/kubernetes/manifests"
 CA_KEY, FLAGS = "etc/kubernetes/pki/ca.key", "var/lib/kubelet/kubeadm-flags.env"
@@ -85,6 +86,8 @@ class Sole(Identity):
         clone = self.clone(self.cp1)
         clone.role["cluster"].update(advertiseAddress=NEW, endpoint=f"https://{NEW}:6443")
         self.refused(clone, f"etcd still answers at {OLD}")
+        x509.create(clone.folder / "company").issue(clone.root / "etc/kubernetes/pki/apiserver", f"IP:{OLD}")
+        self.refused(clone, "add the new address to your own 'apiserver.crt'")
 
     def test_3_deleted_node(self):
         node = "/api/v1/nodes/cp1"

@@ -335,6 +335,7 @@ static void file_of_a_variable_is_needed_but_not_the_log(void **state)
 		true);
 	expect(joiner.paths, "'output':true,'path':'/var/log/kube'", true);
 	assert_int_equal(json_array_size(joiner.paths), 2);
+	expect(joiner.pod, "'path':'/var/log/kube/audit','type':'FileOrCreate'", true);
 }
 
 /* Whatever the words are, applying the result a second time changes nothing. */

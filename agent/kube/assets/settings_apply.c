@@ -73,11 +73,13 @@ static bool is_volatile(const char *path)
 
 /* kubelet starts no pod whose volume of type File or Directory is missing. A directory beneath /run,
  * such as that of a KMS plugin's socket, exists only after the OS has started. */
-static int adopt_mount(struct edit *edit, const char *at, const json_t *entry)
+static int adopt_mount(
+	struct edit *edit, const char *at, const json_t *entry, bool is_log)
 {
 	const json_t *mount = json_object_get(entry, "mount");
-	const json_t *volume = json_object_get(entry, "volume");
-	const json_t *host = json_object_get(volume, "hostPath");
+	json_t *volume CLEANUP(json_done) =
+		json_deep_copy(json_object_get(entry, "volume"));
+	json_t *host = json_object_get(volume, "hostPath");
 	const char *type = json_text_at(host, "type");
 	const bool is_directory = strcmp(type, "Directory") == 0;
 	char by[96];
@@ -85,6 +87,10 @@ static int adopt_mount(struct edit *edit, const char *at, const json_t *entry)
 	if (settings_find(
 		    json_object_get(edit->container, "volumeMounts"), "mountPath", at))
 		return 0;
+	if (is_log && strcmp(type, "File") == 0) {
+		TRY(json_object_set_new(host, "type", json_string("FileOrCreate")));
+		return add_volume(edit, mount, volume);
+	}
 	TRY(add_volume(edit, mount, volume));
 	if (is_directory ? is_volatile(json_text_at(host, "path"))
 			 : strcmp(type, "File") != 0)
@@ -284,13 +290,7 @@ static int adopt(const struct settings *settings, struct edit *edit)
 
 	json_object_foreach(settings->mounts, key, entry)
 	{
-		const json_t *host =
-			json_object_get(json_object_get(entry, "volume"), "hostPath");
-
-		/* need_file() mounts the log in such a way that it need not exist. */
-		if (!log || strcmp(key, log) != 0 ||
-			strcmp(json_text_at(host, "type"), "File") != 0)
-			TRY(adopt_mount(edit, key, entry));
+		TRY(adopt_mount(edit, key, entry, log && strcmp(key, log) == 0));
 	}
 	json_object_foreach(settings->env, key, entry)
 	{

@@ -230,8 +230,9 @@ static int make_common(const struct server *server, json_t *container)
 
 	(void)json_object_del(container, "ports");
 	for (size_t i = 0; i < ARRAY_LEN(probes); i++) {
-		json_t *get =
-			json_object_get(json_object_get(container, probes[i]), "httpGet");
+		const json_t *check = json_object_get(container, probes[i]);
+		json_t *get = json_object_get(check,
+			json_object_get(check, "httpGet") ? "httpGet" : "tcpSocket");
 
 		if (get)
 			TRY(json_object_set_new(

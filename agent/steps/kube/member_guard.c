@@ -109,6 +109,8 @@ static int check_external_etcd(const struct env *env, struct err *err)
 
 	if (manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &api, NULL) < 0 ||
 		etcd_pod_read(env, &etcd, &(struct err)ERR_INIT) != 1 ||
+		fs_exists(env->target_fd, etcd_paths(env).member) ||
+		!*manifest_flag(api, "etcd-servers") ||
 		url_is_loopback(manifest_flag(api, "etcd-servers")))
 		return 0;
 	return err_set(err, E_UNSUPPORTED,
