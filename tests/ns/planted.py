@@ -83,17 +83,21 @@ class Planted:
             "etc/systemd/system/docker.service.d/proxy.conf":
                 f"[Service]\nEnvironment=HTTPS_PROXY=http://u:{secrets['proxy']}@proxy\n",
             "root/.docker/config.json": f'{{"auths": {{"registry": {{"auth": "{secrets["registry"]}"}}}}}}\n'}
-        self.machine = self.new_machine(extra={
-            **allowed, "var/lib/promenade/journal": "old\n", "etc/promenade/role.yaml": "old\n"})
         base = self.servers.base
         self.servers.role(
             artifacts=f'  - {{url: "{base}/tool?sig={secrets["artifact"]}", path: /opt/tool, '
                       f'sha256: "{self.servers.digest("tool")}"}}\n'
                       f'report: {{url: "{base}/kept-events?token={secrets["report"]}", '
                       f'phoneHome: "{base}/kept-events?token={secrets["phone"]}"}}')
-        boot = self.start_planted(secrets)
-        processes = self.watch(boot)
-        self.check_prepared(boot.finish())
+        # The child that unpacks lives for milliseconds, so the samples of one boot may miss it.
+        for _ in range(6):
+            self.machine = self.new_machine(extra={
+                **allowed, "var/lib/promenade/journal": "old\n", "etc/promenade/role.yaml": "old\n"})
+            boot = self.start_planted(secrets)
+            processes = self.watch(boot)
+            self.check_prepared(boot.finish())
+            if "promenade-unpack" in processes:
+                break
         places = self.places(boot, processes)
         self.assertIn("promenade/state", places["events"])
         self.assertIn("promenade-unpack", places["processes"])
