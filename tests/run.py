@@ -90,10 +90,16 @@ def options_of():
     return parser.parse_intermixed_args()
 
 
+def exit_once(number, _frame):
+    """make and timeout both forward the signal, and the second one must not interrupt the clean-up."""
+    signal.signal(number, signal.SIG_IGN)
+    sys.exit(128 + number)
+
+
 def main():
     options = options_of()
     for number in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda number, _: sys.exit(128 + number))
+        signal.signal(number, exit_once)
     options.logs.mkdir(parents=True, exist_ok=True)
     skips = allowed_skips(options.tables)
     commit = subprocess.run(["git", "-C", schedule.TOP, "describe", "--always", "--dirty", "--exclude=*"],
