@@ -202,11 +202,11 @@ int claim_check_record(const struct env *env, const char *path, const struct cla
 		return 0;
 	TRY(etcd_paths_check(env, err));
 	return err_set(err, E_EXISTS,
-		"this machine is a control plane, but etcd's data is not in '%.100s': %s. If the data are lost and the other control planes have a quorum, stop kubelet, move any '%.100s' to a backup directory, remove '%s', and reboot to join again. Otherwise restore a snapshot with cluster.recover",
+		"this machine is a control plane, but etcd's data is not in '%.100s': mount it, or %s. If the data are lost and the other control planes have a quorum, stop kubelet, move any '%.100s' to a backup directory, remove '%s', and reboot to join again. Otherwise restore a snapshot with cluster.recover",
 		paths.data,
 		etcd_pod_read(env, &pod, &(struct err)ERR_INIT) == 1
 			? "put back etcd's static pod, which is missing and may name another directory"
-			: "mount it, or move the directory 'member' back",
+			: "move the directory 'member' back",
 		paths.member, path);
 }
 
