@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -234,6 +235,19 @@ static int check_lock(
 		is_new ? "" : "rename the file to have it fetched again, or ");
 }
 
+/* This may take hours, so SIGINT and SIGTERM do not wait for the main loop: they kill the process. */
+static int create(const struct artifact *artifact, const char *path, struct err *err)
+{
+	sigset_t none, blocked;
+	int rc;
+
+	(void)sigemptyset(&none);
+	(void)sigprocmask(SIG_SETMASK, &none, &blocked);
+	rc = (artifact->make ? artifact->make : download)(artifact, path, err);
+	(void)sigprocmask(SIG_SETMASK, &blocked, NULL);
+	return rc;
+}
+
 /* The file gets its name when it is whole, and durable. */
 static int bring(struct artifact *artifact, const char *locked, struct err *err)
 {
@@ -253,7 +267,7 @@ static int bring(struct artifact *artifact, const char *locked, struct err *err)
 	screen_say(site->screen, "%s %s",
 		artifact->make == convert_os ? "converting" : "fetching",
 		artifact->source);
-	rc = (artifact->make ? artifact->make : download)(artifact, part, err);
+	rc = create(artifact, part, err);
 	if (rc == 0)
 		rc = hash_file(site, part, artifact->digest, err);
 	if (rc == 0)

@@ -345,25 +345,19 @@ static int take_document(struct watch *watch, struct err *err)
 		       : 0;
 }
 
-/* A failure leaves the machines with what was served before. Signals end a download, and with it the process. */
+/* A failure leaves the machines with what was served before. */
 static int bring_up_to_date(struct watch *watch, struct err *err)
 {
 	struct site *site = watch->site;
-	int rc = 0;
 
 	if (!watch->keeps_folder)
 		return has_new_document(watch) ? take_document(watch, err) : 0;
-	/* A signal waits until the bootstrap role is withdrawn. */
 	if (!site->has_cluster && site->document.version &&
 		(watch->nodes.has_answered || cluster_record_exists(site->fd)))
 		return site_record_cluster(site, err);
-	(void)sigprocmask(SIG_UNBLOCK, &watch->ending, NULL);
 	if (has_new_document(watch))
-		rc = take_document(watch, err);
-	else
-		rc = certificates_renew(&watch->certificates, site, &watch->rack, err);
-	(void)sigprocmask(SIG_BLOCK, &watch->ending, NULL);
-	return rc;
+		return take_document(watch, err);
+	return certificates_renew(&watch->certificates, site, &watch->rack, err);
 }
 
 /* A unit that has only shown the machines serves them when systemd has started it again. */

@@ -164,6 +164,18 @@ def case_killed_in_a_download():
     assert (ARTIFACTS / "kubelet-v1.34.2").stat().st_size == 8 << 20
 
 
+def case_signal_ends_the_download_of_a_reload():
+    upstream()
+    publish("v1.34.2/bin/linux/amd64/kubelet", bytes(8 << 20))
+    write(*pair())
+    serve = Serve("--ca", "ca.crt")
+    serve.says("0 of 2")
+    wants_programs({"kubernetes": "https://127.0.0.1/slow"})
+    serve.says("fetching https://127.0.0.1/slow")
+    serve.process.terminate()
+    serve.ends(-15)
+
+
 def case_folder_on_a_disk():
     """With the document that serve.md has for the host with internet."""
     server = upstream()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """How the command ends, what it leaves, its unit, and a flood."""
 import contextlib
+import fcntl
 import json
 import os
 import pathlib
@@ -29,6 +30,21 @@ def case_signals():
         serve.ends(status)
         assert status or not {"promenade", "serve-keeper", "dnsmasq"} & set(processes().values()), processes()
         nothing_is_left()
+
+
+def case_signal_during_a_reload():
+    """A lease on the cluster file holds the command in its open()."""
+    write(*pair())
+    serve = Serve()
+    serve.says("0 of 2")
+    signal.signal(signal.SIGIO, signal.SIG_IGN)
+    with open(DOCUMENT, "rb") as file:
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        os.utime(DOCUMENT)
+        until(lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK)
+        serve.process.terminate()
+    serve.ends(0)
+    assert "the document has changed" in serve.said(), serve.said()
 
 
 def case_killed_by_name():
