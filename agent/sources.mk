@@ -53,8 +53,8 @@ SRC_kube/assets := \
 SRC_kube/images := \
 	image_archive image_program
 SRC_kube/pki := \
-	authorities identity kubeadm_certs kubeconfig kubeconfig_read pki pki_examine pki_expiry pki_stored \
-	pki_wanted
+	authorities identity kubeadm_certs kubeconfig kubeconfig_read pki pki_examine pki_expiry pki_external \
+	pki_stored pki_wanted
 SRC_kube/etcd := \
 	aside at_rest claim data_dir etcd etcd_files etcd_json etcd_lock etcd_member local_etcd member_pod
 SRC_kube/node := \

@@ -18,4 +18,7 @@ bool certificate_is_issued_by(
 bool certificate_names_issuer(
 	const struct buf *chain, const struct buf *authority) MUST_USE;
 
+/* True when the first certificates of two PEM texts have the same issuer name. */
+bool certificate_shares_issuer(const struct buf *one, const struct buf *other) MUST_USE;
+
 #endif

@@ -25,6 +25,7 @@ API_POD = "etc/kubernetes/manifests/kube-apiserver.yaml"
 ETCD_POD = "etc/kubernetes/manifests/etcd.yaml"
 KEYS = "/etc/kubernetes/pki/encryption.yaml"
 LOCAL_CONFIGS = ("kubelet.conf", "controller-manager.conf", "scheduler.conf")
+ADDED_USER = "users:\n- {name: monitor, user: {token: abc}}\n"
 DOCUMENT = """version: "1.34.3"
 endpoint: {endpoint}
 timeouts: {{api: 2, etcd: 2}}
@@ -161,7 +162,7 @@ class Disk(unittest.TestCase):
 
     def test_keeps_names_under_a_new_ca(self):
         self.certificates.sign("pki/etcd/peer", 300 * DAY, ["etcd.example.test"], "/CN=other")
-        x509.create(self.certificates.top / "pki/etcd/ca", subject="/CN=etcd-ca", valid=(0, 999 * DAY))
+        x509.create(self.certificates.top / "pki/etcd/ca", subject="/CN=new", valid=(0, 999 * DAY))
         self.command("certificates", "renew")
         self.assertIn("etcd.example.test", self.certificates.names("pki/etcd/peer"))
         self.assertEqual(self.certificates.subject("pki/etcd/peer"), "/CN=cp1")
@@ -203,6 +204,12 @@ class Disk(unittest.TestCase):
             self.assertEqual(self.certificates.names("pki/apiserver"), names | {"api.lab.internal"})
             self.assertEqual(re.findall(r"(.*)\t# promenade: a control", (self.root / "etc/hosts").read_text()),
                              ["192.0.2.11\tapi.lab.internal"])
+
+    def test_keeps_the_endpoint_without_admin_conf(self):
+        (self.certificates.top / "admin.conf").unlink()
+        self.render("https://api.lab.internal:6443")
+        self.assert_warns_first(self.boot(), f"the endpoint stays {ENDPOINT}")
+        self.assertEqual(self.certificates.server("admin.conf"), ENDPOINT)
 
     def test_kept_endpoint_keeps_its_virtual_address(self):
         self.edit("etc/kubernetes/admin.conf", "192.0.2.11", "192.0.2.100")
@@ -307,23 +314,52 @@ class Disk(unittest.TestCase):
         for said in (self.boot(), self.command("certificates", "renew", day=1)):
             self.assertRegex(said, "state=warn .*apiserver.crt' is not from the cluster's CA")
         self.assertEqual((own.text(), self.certificates.key("pki/apiserver")), before)
+        self.assertRegex(self.command("status", day=50), "warn .*apiserver.crt.*renew it yourself")
         self.assertNotIn("not from the cluster's CA", self.boot(day=101))
         self.assertEqual(self.certificates.days_left("pki/apiserver"), 101 + 365)
 
-    def test_renews_after_a_ca_rotation(self):
-        ca = x509.create(self.certificates.top / "pki/ca", subject="/CN=kubernetes")
+    def test_kubeconfigs_keep_trusting_the_other_issuer(self):
+        company = x509.create(self.folder / "company")
+        company.issue(self.certificates.top / "pki/apiserver", valid=(-60, 300 * DAY))
+        ours = (self.out / "pki/ca.crt").read_bytes()
+        both = base64.b64encode(ours + company.text().encode()).decode()
+        for name in LOCAL_CONFIGS:
+            self.edit(f"etc/kubernetes/{name}", base64.b64encode(ours).decode(), both)
+        self.boot(day=200)
+        self.assertEqual(self.certificates.days_left("scheduler.conf"), 565)
+        for name in LOCAL_CONFIGS:
+            self.assertIn(both, (self.certificates.top / name).read_text())
+
+    def test_keeps_a_peer_certificate_that_etcd_trusts(self):
+        own = x509.create(self.certificates.top / "pki/etcd/company").issue(self.certificates.top / "pki/etcd/peer", valid=(-60, 100 * DAY))
+        before, flag = own.text(), "--peer-trusted-ca-file=/etc/kubernetes/pki/etcd/"
+        self.edit(ETCD_POD, flag + "ca.crt", flag + "company.crt")
+        self.assertRegex(self.boot(), "state=warn .*peer.crt' is not from the cluster's CA")
+        self.assertEqual(own.text(), before)
+
+    def check_ca_rotation(self, subject):
+        ca = x509.create(self.certificates.top / "pki/ca", subject=subject)
+        self.edit("etc/kubernetes/admin.conf", "users:\n", ADDED_USER)
         self.assertRegex(self.boot(day=200), "state=warn .*cannot renew its certificates.*caCertHashes")
         self.edit("../out/roles/cp1.yaml", x509.pin(self.out / "pki/ca.crt"), x509.pin(ca.crt))
         self.boot(day=200)
         self.assertEqual(self.certificates.days_left("pki/apiserver"), 565)
-        openssl("verify", "-CAfile", ca.crt, self.certificates.top / "pki/apiserver.crt")
+        for name in ("pki/apiserver", "pki/apiserver-kubelet-client", "admin.conf"):
+            openssl("verify", "-CAfile", ca.crt, text=self.certificates.pem(name))
+        for part in (ADDED_USER, base64.b64encode(ca.text().encode()).decode()):
+            self.assertIn(part, (self.certificates.top / "admin.conf").read_text())
+
+    def test_renews_after_a_ca_rotation(self):
+        self.check_ca_rotation("/CN=kubernetes")
+
+    def test_renews_after_a_rotation_to_another_subject(self):
+        self.check_ca_rotation("/CN=new")
 
     def test_kubeconfig_keeps_added_users(self):
-        added = "users:\n- {name: monitor, user: {token: abc}}\n"
-        self.edit("etc/kubernetes/admin.conf", "users:\n", added)
+        self.edit("etc/kubernetes/admin.conf", "users:\n", ADDED_USER)
         self.boot(day=200)
         self.assertEqual(self.certificates.days_left("admin.conf"), 565)
-        self.assertIn(added, (self.certificates.top / "admin.conf").read_text())
+        self.assertIn(ADDED_USER, (self.certificates.top / "admin.conf").read_text())
 
     def prepare_takeover(self):
         shutil.rmtree(self.root / "etc/promenade")

@@ -87,7 +87,7 @@ class Sole(Identity):
         clone.role["cluster"].update(advertiseAddress=NEW, endpoint=f"https://{NEW}:6443")
         self.refused(clone, f"etcd still answers at {OLD}")
         x509.create(clone.folder / "company").issue(clone.root / "etc/kubernetes/pki/apiserver", f"IP:{OLD}")
-        self.refused(clone, "add the new address to your own 'apiserver.crt'")
+        self.refused(clone, "add the new address to the server and peer certificates")
 
     def test_3_deleted_node(self):
         node = "/api/v1/nodes/cp1"

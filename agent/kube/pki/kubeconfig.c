@@ -67,21 +67,37 @@ int kubeconfig_write_cluster_info(
 		kind_lines(cluster));
 }
 
-bool kubeconfig_replace_data(
-	struct buf *text, const struct buf *from, const struct buf *to)
+bool kubeconfig_replace(struct buf *text, const char *from, const char *to)
 {
-	struct buf coded CLEANUP(secret_done) = BUF_INIT,
-			 changed CLEANUP(secret_done) = BUF_INIT;
-	const char *at = from->len && base64_add(&coded, from->bytes, from->len) == 0
-				 ? strstr(buf_text(text), coded.bytes)
-				 : NULL;
+	struct buf changed CLEANUP(secret_done) = BUF_INIT;
+	const char *rest = buf_text(text), *at = *from ? strstr(rest, from) : NULL;
 
-	if (!at || secret_add(&changed, text->bytes, (size_t)(at - text->bytes)) < 0 ||
-		base64_add(&changed, to->bytes, to->len) < 0 ||
-		secret_add_str(&changed, at + coded.len) < 0)
+	if (!at)
+		return false;
+	for (; at; at = strstr(rest, from)) {
+		const char *end = at + strlen(from);
+		const bool is_whole = strchr(" \t\r\n\"',}", *end);
+
+		if (secret_add(&changed, rest, (size_t)(at - rest)) < 0 ||
+			secret_add_str(&changed, is_whole ? to : from) < 0)
+			return false;
+		rest = end;
+	}
+	if (secret_add_str(&changed, rest) < 0)
 		return false;
 	secret_done(text);
 	*text = changed;
 	changed = (struct buf)BUF_INIT;
 	return true;
+}
+
+bool kubeconfig_replace_data(
+	struct buf *text, const struct buf *from, const struct buf *to)
+{
+	struct buf old CLEANUP(secret_done) = BUF_INIT,
+		       new CLEANUP(secret_done) = BUF_INIT;
+
+	return from->len && base64_add(&old, from->bytes, from->len) == 0 &&
+	       base64_add(&new, to->bytes, to->len) == 0 &&
+	       kubeconfig_replace(text, buf_text(&old), buf_text(&new));
 }

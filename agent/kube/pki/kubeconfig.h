@@ -42,7 +42,10 @@ int kubeconfig_write_kubelet(
 int kubeconfig_write_cluster_info(
 	const struct kubeconfig_cluster *cluster, struct buf *ret) MUST_USE;
 
-/* Replaces the first base64 form of a PEM text in a kubeconfig. False: text does not have it. */
+/* Replaces a value wherever it occurs in a kubeconfig. False: text does not have it. */
+bool kubeconfig_replace(struct buf *text, const char *from, const char *to) MUST_USE;
+
+/* Does the same with the base64 forms of two PEM texts. */
 bool kubeconfig_replace_data(
 	struct buf *text, const struct buf *from, const struct buf *to) MUST_USE;
 

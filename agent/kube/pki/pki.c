@@ -93,17 +93,16 @@ static int make_leaf(const struct pki_spec *spec, const struct pki_row *row,
 static struct kubeconfig_cluster cluster_of(
 	const struct pki_spec *spec, const struct pki_wanted *wanted)
 {
-	const struct buf *ca = &spec->authorities->ca.certificate_pem;
+	const struct buf *ca = &wanted->trusted;
 
 	return (struct kubeconfig_cluster){
 		wanted->server, ca->bytes, ca->len, spec->minor};
 }
 
-/* Puts the new pair into a member's kubeconfig, so that added users and contexts stay. False if the
- * file must be written again, because its server or CA changes too. */
+/* Edits a member's kubeconfig, so that added users and contexts stay. False if the file must be written
+ * again, because it is damaged or does not embed its certificates. */
 static bool renew_in_place(const struct pki_spec *spec, const struct pki_row *row,
-	const struct kubeconfig_cluster *cluster, const struct issued_pair *pair,
-	struct buf *ret)
+	const struct pki_wanted *wanted, const struct issued_pair *pair, struct buf *ret)
 {
 	struct kubeconfig old CLEANUP(kubeconfig_done) = {.server = NULL};
 	struct kubeconfig new CLEANUP(kubeconfig_done) = {.server = NULL};
@@ -113,11 +112,12 @@ static bool renew_in_place(const struct pki_spec *spec, const struct pki_row *ro
 		fs_read(spec->member->root_fd, pki_row_path(row, path), FS_TEXT_MAX, ret,
 			NULL) == 0 &&
 		kubeconfig_read(buf_text(ret), ret->len, path, &old, NULL) == 0 &&
-		strcmp(old.server, cluster->server) == 0 &&
-		strcmp(buf_text(&old.ca_pem), cluster->ca_pem) == 0 &&
+		kubeconfig_replace(ret, old.server, wanted->server) &&
+		kubeconfig_replace_data(ret, &old.ca_pem, &wanted->trusted) &&
 		kubeconfig_replace_data(ret, &old.certificate_pem, &pair->certificate) &&
 		kubeconfig_replace_data(ret, &old.key_pem, &pair->key) &&
 		kubeconfig_read(ret->bytes, ret->len, path, &new, NULL) == 0 &&
+		strcmp(new.server, wanted->server) == 0 &&
 		strcmp(buf_text(&new.key_pem), pair->key.bytes) == 0)
 		return true;
 	secret_done(ret);
@@ -132,7 +132,7 @@ static int make_kubeconfig(const struct pki_spec *spec, const struct pki_row *ro
 	struct buf text CLEANUP(secret_done) = BUF_INIT;
 
 	TRY(issue(spec, row, wanted, &pair, err));
-	if (!renew_in_place(spec, row, &cluster, &pair, &text) &&
+	if (!renew_in_place(spec, row, wanted, &pair, &text) &&
 		kubeconfig_write_user(&cluster, row->common_name, &pair, &text) < 0)
 		return no_memory(err, row);
 	add_file(files, row->name, "", 0600, &text);

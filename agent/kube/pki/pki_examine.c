@@ -5,12 +5,10 @@
 #include <string.h>
 
 #include "base/fs.h"
-#include "crypto/certificate_issuer.h"
 #include "crypto/pem.h"
 #include "crypto/secret.h"
 #include "kube/pki/kubeconfig.h"
 #include "kube/pki/pki_parts.h"
-#include "kube/pki/pki_stored.h"
 
 /* kubelet renews its own certificate. One with less time left is made anew, because
  * kubelet might not be up before it expires. */
@@ -144,7 +142,7 @@ static const char *examine_shared(const struct pki_spec *spec, const struct pki_
 }
 
 /* Reads a kubeconfig of this cluster into config; else says what is wrong with it. */
-static const char *read_kubeconfig(const struct pki_spec *spec, const struct pki_row *row,
+static const char *read_kubeconfig(const struct pki_row *row,
 	const struct pki_wanted *wanted, int root_fd, struct kubeconfig *config)
 {
 	struct buf text CLEANUP(secret_done) = BUF_INIT;
@@ -155,16 +153,14 @@ static const char *read_kubeconfig(const struct pki_spec *spec, const struct pki
 		return DAMAGED;
 	if (strcmp(config->server, wanted->server) != 0)
 		return OTHER_SERVER;
-	return same_text(&config->ca_pem, &spec->authorities->ca.certificate_pem)
-		       ? NULL
-		       : OTHER_CA;
+	return same_text(&config->ca_pem, &wanted->trusted) ? NULL : OTHER_CA;
 }
 
 static const char *examine_kubeconfig(const struct pki_spec *spec,
 	const struct pki_row *row, const struct pki_wanted *wanted, int root_fd)
 {
 	struct kubeconfig config CLEANUP(kubeconfig_done) = {.server = NULL};
-	const char *reason = read_kubeconfig(spec, row, wanted, root_fd, &config);
+	const char *reason = read_kubeconfig(row, wanted, root_fd, &config);
 
 	if (row->optional && (!spec->member || !config.certificate_pem.len))
 		return NULL;
@@ -173,11 +169,11 @@ static const char *examine_kubeconfig(const struct pki_spec *spec,
 				&config.key_pem);
 }
 
-static const char *examine_kubelet_conf(const struct pki_spec *spec,
+static const char *examine_kubelet_conf(const struct pki_spec *spec UNUSED,
 	const struct pki_row *row, const struct pki_wanted *wanted, int root_fd)
 {
 	struct kubeconfig config CLEANUP(kubeconfig_done) = {.server = NULL};
-	const char *reason = read_kubeconfig(spec, row, wanted, root_fd, &config);
+	const char *reason = read_kubeconfig(row, wanted, root_fd, &config);
 
 	if (!reason && (strcmp(config.certificate_path, KUBECONFIG_KUBELET_PEM) != 0 ||
 			       strcmp(config.key_path, KUBECONFIG_KUBELET_PEM) != 0))
@@ -210,21 +206,6 @@ static const examiner examiners[] = {
 	[PKI_KUBELET_CONF] = examine_kubelet_conf,
 };
 
-/* Whoever uses such a certificate may trust only its issuer. One from a CA of the same name is left
- * over from a CA rotation, and an expired one is of no use to anybody. */
-static bool is_external(
-	const struct pki_spec *spec, const struct pki_row *row, int root_fd)
-{
-	struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
-	char path[PKI_PATH_SIZE];
-
-	return spec->member && row->kind == PKI_LEAF &&
-	       pki_stored_read(root_fd, pki_row_path(row, path), &stored) &&
-	       stored.info.not_after > spec->now &&
-	       !certificate_names_issuer(&stored.certificate,
-		       &spec->authorities->all[row->signer].certificate_pem);
-}
-
 int pki_examine(
 	const struct pki_spec *spec, int root_fd, struct pki_state *ret, struct err *err)
 {
@@ -235,7 +216,7 @@ int pki_examine(
 		struct pki_wanted wanted CLEANUP(pki_wanted_done) = {.server = ""};
 
 		TRY(pki_wanted_of(spec, row, &wanted, err));
-		state.is_external[i] = is_external(spec, row, root_fd);
+		state.is_external[i] = wanted.is_external;
 		state.reason[i] = state.is_external[i] ? NULL
 						       : examiners[row->kind](spec, row,
 								 &wanted, root_fd);

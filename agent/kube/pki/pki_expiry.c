@@ -7,6 +7,7 @@
 #include "formats/json.h"
 #include "kube/assets/host_path.h"
 #include "kube/assets/manifests.h"
+#include "kube/pki/pki_external.h"
 #include "kube/pki/pki_parts.h"
 #include "kube/pki/pki_stored.h"
 
@@ -140,10 +141,13 @@ void pki_expiries_read(int root_fd, struct pki_expiries *ret)
 	ret->count = 0;
 	for (size_t i = 0; i < PKI_ENTRIES; i++) {
 		const struct pki_row *row = &pki_rows[i];
+		struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
 		char path[PKI_PATH_SIZE];
 		struct expiry expiry = expiry_of_file(root_fd, pki_row_path(row, path),
 			row->name, row->kind == PKI_AUTHORITY);
 
+		if (pki_external_read(root_fd, row, &stored))
+			(void)str_copy(expiry.name, sizeof(expiry.name), path);
 		expiry.is_kubelet = row->kind == PKI_KUBELET_PEM;
 		if (expiry.expires)
 			insert(ret, &expiry);

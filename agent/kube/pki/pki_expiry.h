@@ -48,8 +48,8 @@ struct pki_expiries {
 	size_t count;
 };
 
-/* Lists the node's certificates beneath root_fd that can be read, CAs included. Needs no key. Other
- * certificates that the static pods use have their absolute path as their name. */
+/* Lists the node's certificates beneath root_fd that can be read, CAs included. Needs no key. External
+ * certificates, and others that the static pods use, have their absolute path as their name. */
 void pki_expiries_read(int root_fd, struct pki_expiries *ret);
 
 /* The one of that list to show: an expired CA, because it prevents all renewals; or else the first that

@@ -44,8 +44,10 @@ struct pki_wanted {
 	char common_name[CERTIFICATE_NAME_MAX + 1];
 	struct strlist organizations, dns, addresses;
 	bool as_server, as_client;
-	struct key *key;  /* that the certificate keeps; NULL: it gets a new one */
-	char server[320]; /* of a kubeconfig */
+	struct key *key;    /* that the certificate keeps; NULL: it gets a new one */
+	char server[320];   /* of a kubeconfig */
+	struct buf trusted; /* the CA certificates of a kubeconfig */
+	bool is_external;   /* the file stays as it is: kube/pki/pki_external.h */
 };
 
 /* Fills ret for a row; caller pki_wanted_done()s. Errors: E_FORMAT (an address or

@@ -17,6 +17,8 @@ bool pki_stored_read(int dir_fd, const char *path, struct pki_stored *ret)
 		if (kubeconfig_read(buf_text(&text), text.len, path, &config, NULL) < 0)
 			return false;
 		(void)str_copy(ret->server, sizeof(ret->server), config.server);
+		ret->trusted = config.ca_pem;
+		config.ca_pem = (struct buf)BUF_INIT;
 		pem = &config.certificate_pem;
 	}
 	ret->certificate = *pem;
@@ -28,5 +30,6 @@ bool pki_stored_read(int dir_fd, const char *path, struct pki_stored *ret)
 void pki_stored_done(struct pki_stored *stored)
 {
 	secret_done(&stored->certificate);
+	buf_done(&stored->trusted);
 	certificate_info_done(&stored->info);
 }

@@ -9,7 +9,8 @@
 struct pki_stored {
 	struct buf certificate; /* PEM; the file may have a key too */
 	struct certificate_info info;
-	char server[320]; /* of a kubeconfig, even if it has no certificate */
+	char server[320];   /* of a kubeconfig, even if it has no certificate */
+	struct buf trusted; /* the CA certificates of such a kubeconfig */
 };
 
 /* Reads a file beneath dir_fd, as a kubeconfig if its name ends with ".conf". Returns false if the

@@ -11,6 +11,7 @@
 #include "crypto/secret.h"
 #include "formats/url.h"
 #include "kube/pki/kubeconfig.h"
+#include "kube/pki/pki_external.h"
 #include "kube/pki/pki_parts.h"
 #include "kube/pki/pki_stored.h"
 
@@ -280,6 +281,34 @@ static void keep_current(
 		keep_key(spec->member, row, wanted);
 }
 
+/* An expired certificate is of no use to anybody, so it is replaced. */
+static bool keeps_external(const struct pki_spec *spec, const struct pki_row *row)
+{
+	struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
+
+	return spec->member && pki_external_read(spec->member->root_fd, row, &stored) &&
+	       stored.info.not_after > spec->now;
+}
+
+/* While the API server has an external certificate, a kubeconfig keeps the CAs that it trusts. */
+static void add_trusted(
+	const struct pki_spec *spec, const struct pki_row *row, struct buf *ret)
+{
+	struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
+	const struct buf *pem = &spec->authorities->ca.certificate_pem;
+	char path[PKI_PATH_SIZE];
+
+	for (size_t i = 0; i < PKI_ENTRIES; i++)
+		if (pki_rows[i].names == PKI_NAMES_API &&
+			keeps_external(spec, &pki_rows[i]))
+			IGNORE_RESULT(pki_stored_read(spec->member->root_fd,
+				pki_row_path(row, path),
+				&stored)); /* only the CAs count */
+	if (stored.trusted.len)
+		pem = &stored.trusted;
+	buf_add(ret, pem->bytes, pem->len);
+}
+
 int pki_wanted_of(const struct pki_spec *spec, const struct pki_row *row,
 	struct pki_wanted *ret, struct err *err)
 {
@@ -302,7 +331,11 @@ int pki_wanted_of(const struct pki_spec *spec, const struct pki_row *row,
 		TRY(add_etcd_names(spec, &wanted, err));
 	if (spec->member)
 		keep_current(spec, row, &wanted);
-	if (wanted.dns.failed || wanted.addresses.failed || wanted.organizations.failed)
+	if (row->kind == PKI_KUBECONFIG || row->kind == PKI_KUBELET_CONF)
+		add_trusted(spec, row, &wanted.trusted);
+	wanted.is_external = keeps_external(spec, row);
+	if (wanted.trusted.failed || wanted.dns.failed || wanted.addresses.failed ||
+		wanted.organizations.failed)
 		return err_errno(err, ENOMEM, "make the node's certificates");
 	/* kubeadm sorts names, but not addresses (RemoveDuplicateAltNames). */
 	strlist_sort(&wanted.dns);
@@ -314,6 +347,7 @@ int pki_wanted_of(const struct pki_spec *spec, const struct pki_row *row,
 void pki_wanted_done(struct pki_wanted *wanted)
 {
 	key_free(&wanted->key);
+	buf_done(&wanted->trusted);
 	strlist_done(&wanted->organizations);
 	strlist_done(&wanted->dns);
 	strlist_done(&wanted->addresses);

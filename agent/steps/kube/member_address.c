@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/fs.h"
-#include "crypto/certificate_issuer.h"
 #include "formats/json.h"
 #include "kube/api/client.h"
 #include "kube/assets/manifests.h"
@@ -14,8 +13,7 @@
 #include "kube/control/join_record.h"
 #include "kube/etcd/data_dir.h"
 #include "kube/etcd/local_etcd.h"
-#include "kube/pki/identity.h"
-#include "kube/pki/pki_stored.h"
+#include "kube/pki/pki_external.h"
 #include "net/address_owner.h"
 #include "steps/kube/kubelet_parts.h"
 #include "steps/kube/member_guard.h"
@@ -95,19 +93,6 @@ static bool changes_port(const struct step_context *context)
 	       strcmp(manifest_flag(pod, "secure-port"), port + 1) != 0;
 }
 
-/* The agent cannot add the address to a certificate from another issuer. */
-static bool external_certificate_lacks(const struct env *env, const char *address)
-{
-	struct pki_stored own CLEANUP(pki_stored_done) = {.server = ""};
-	struct pki_stored ca CLEANUP(pki_stored_done) = {.server = ""};
-
-	return pki_stored_read(
-		       env->target_fd, "/etc/kubernetes/pki/apiserver.crt", &own) &&
-	       pki_stored_read(env->target_fd, IDENTITY_CA_PATH, &ca) &&
-	       !certificate_names_issuer(&own.certificate, &ca.certificate) &&
-	       !strlist_has(&own.info.addresses, address);
-}
-
 /* NULL when the only member may move. A lease alone is no request to move: the machine may have
  * its old address as well, at which load balancers and workers reach it. */
 static const char *find_obstacle(
@@ -123,8 +108,8 @@ static const char *find_obstacle(
 		return "To move it, set both advertiseAddress and endpoint to the new address";
 	if (member_check_keys(context->env, NULL) < 0)
 		return "It cannot move until the CA keys are back in '/etc/kubernetes/pki'";
-	if (external_certificate_lacks(context->env, address->node))
-		return "It cannot move until you add the new address to your own 'apiserver.crt'";
+	if (pki_external_lacks(context->env->target_fd, address->node))
+		return "It cannot move until you add the new address to the server and peer certificates that you have issued yourself";
 	if (endpoint_follows(context, address))
 		return changes_port(context)
 			       ? "A move does not change the API server's port: keep the previous port in 'endpoint'"

@@ -116,7 +116,8 @@ static bool ask_endpoint(struct env *env, const struct kubeconfig *config,
 	       rc == -E_UNAUTHORIZED;
 }
 
-static bool was_accepted(const struct env *env, const char *endpoint)
+/* Copies the endpoint of the last role that was applied. */
+static bool read_accepted(const struct env *env, char ret[URL_SERVER_SIZE])
 {
 	struct role accepted CLEANUP(role_done) = {.name = NULL};
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
@@ -126,7 +127,7 @@ static bool was_accepted(const struct env *env, const char *endpoint)
 		       0 &&
 	       role_parse(buf_text(&text), text.len, &accepted, &mistakes, NULL) == 0 &&
 	       accepted.cluster.endpoint &&
-	       strcmp(accepted.cluster.endpoint, endpoint) == 0;
+	       str_copy(ret, URL_SERVER_SIZE, accepted.cluster.endpoint);
 }
 
 /* The way to the API that the machine has now: the endpoint, and its lines in /etc/hosts. */
@@ -186,7 +187,7 @@ static int keep_endpoint(struct env *env, const struct kubeconfig *config,
 {
 	struct role_cluster running CLEANUP(route_done) = {
 		.endpoint = strdup(config->server)};
-	char advertised[URL_SERVER_SIZE];
+	char advertised[URL_SERVER_SIZE], accepted[URL_SERVER_SIZE];
 	const bool new_answers = ask_endpoint(env, config, cluster, advertised);
 
 	if (strcmp(advertised, cluster->endpoint) == 0)
@@ -203,7 +204,7 @@ static int keep_endpoint(struct env *env, const struct kubeconfig *config,
 			cluster->endpoint, running.endpoint);
 		return 0;
 	}
-	if (was_accepted(env, cluster->endpoint))
+	if (read_accepted(env, accepted) && strcmp(accepted, cluster->endpoint) == 0)
 		return keep_route(cluster, &running);
 	return err_set(err, E_NOT_YET,
 		"the endpoint changes from %.150s to %.150s, and the cluster answers at neither: start the control planes, or correct 'endpoint' in the cluster file",
@@ -233,6 +234,7 @@ int settings_keep(struct env *env, struct role *role, struct err *err)
 	struct role_cluster *cluster = &role->cluster;
 	const bool is_control_plane = cluster_is_control_plane(cluster);
 	json_t *api_server CLEANUP(json_done) = NULL;
+	char accepted[URL_SERVER_SIZE];
 	bool has_config;
 	int rc = 0;
 
@@ -246,6 +248,11 @@ int settings_keep(struct env *env, struct role *role, struct err *err)
 		return 0;
 	has_config = read_kubeconfig(
 		env, is_control_plane ? CLIENT_ADMIN : CLIENT_NODE, cluster, &config);
+	/* admin.conf may have been deleted, and kubelet.conf names the local API server. */
+	if (is_control_plane && !config.server && read_accepted(env, accepted)) {
+		has_config = read_kubeconfig(env, CLIENT_NODE, cluster, &config);
+		config.server = accepted;
+	}
 	if (is_control_plane && (has_config || join_record_exists(env)))
 		rc = keep_networks(env, api_server, cluster);
 	/* An operator may have pointed admin.conf at this machine's own server. */
