@@ -100,6 +100,11 @@ class Settings(unittest.TestCase):
                 role["cluster"]["networking"] = {key: value}
                 self.refused(f"is '{runs}'.*networking.{key}: '{value}'")
 
+    def test_1_dual_stack(self):
+        self.addCleanup(self.run_cp1_with)
+        self.run_cp1_with("--service-cluster-ip-range=10.96.0.0/12,fd00:96::/108")
+        self.refused("the cluster is dual-stack")
+
     def test_1_etcd_settings(self):
         """The data disk has outlived the OS, and the operator follows the advice."""
         cp2, path = self.cp2, f"{SYSTEM}/configmaps/kubeadm-config"

@@ -4,9 +4,9 @@
 
     deletions.py
 
-Finds the strings in the agent's C sources that tell the reader to delete, empty or overwrite something. Each must first
-advise a backup, or be listed here: in FOLLOWED with a test that shows that nothing is lost, or in HARMLESS with
-the reason. An entry that matches no string fails too. The last line counts the strings."""
+Finds the strings in the agent's C sources that tell the reader to delete, empty or overwrite something. Each must be
+listed here: in FOLLOWED with a test that follows the advice, or in HARMLESS with the reason.
+An entry that matches no string fails too. The last line counts the strings."""
 import ast
 import pathlib
 import re
@@ -25,10 +25,9 @@ DELETES = re.compile(
     r"|\b(?:rm -|wipefs|mkfs|lvremove|vgremove|blkdiscard|shred |kubeadm reset"
     r"|kubectl delete|etcd remove |member remove)"
     r"|set os\.install\.destroy|raise os\.install\.generation|with 'leave|force: true", re.IGNORECASE)
-BACKS_UP = re.compile(r"\bback (?:\w+ )?up\b|run 'promenade etcd backup'", re.IGNORECASE)
 
-# A part of the message: the test in tests/cluster that provokes it, follows it, and reads back what was written before.
-# The test must quote that part.
+# A part of the message: the test that provokes it, follows it, and checks what is left. The test must quote that part.
+# A module is in tests/cluster; a path in tests stands for a whole suite.
 FOLLOWED = {
     "and reboot to join again": "test_identity.test_3_lost_data",
     "To remove the control plane, boot it once with 'leave": "test_identity.test_4_becomes_a_worker_by_leaving",
@@ -40,6 +39,18 @@ FOLLOWED = {
     "To rename one of several control planes": "test_advice.test_3_new_name",
     "first start or remove those that are down": "test_advice.test_4_one_is_down",
     "etcd needs this member's vote; while the machine runs": "test_advice.test_5_leave_needs_the_vote",
+    "if that machine is gone, back up its Node and run": "test_advice.test_0_node_of_a_worker",
+    "its Node stays, so back it up": "test_advice.test_0_node_of_a_worker",
+    "then back up and delete its Node": "test_advice.test_4_one_is_down",
+    "delete Kubernetes objects that you no longer need": "test_advice.test_6_full_database",
+    "to destroy all that is on it": "install/run.py",
+    "are not blank, nor is any other": "install/run.py",
+    "has shared storage on": "install/run.py",
+    "was made from the same image": "install/run.py",
+    "does not hold control plane": "install/run.py",
+    "raise os.install.generation": "qemu/install_disks.py",
+    "it has a snapshot, which would be lost": "qemu/storage.py",
+    "may each have been written without the other": "qemu/storage.py",
 }
 # The reason: parts of messages.
 HARMLESS = {
@@ -65,8 +76,8 @@ HARMLESS = {
 }
 # What the search itself must find, and must let pass.
 UNSAFE = ("etcd cannot start: empty /var/lib/etcd", "Delete '%s' and reboot", "run `rm -r %s`",
-          "remove it, or back it up")
-SAFE = ("the list is empty", "back up what you need, then run `wipefs -a`", "move '%s' to a backup directory")
+          "back up what you need, then run `wipefs -a`")
+SAFE = ("the list is empty", "move '%s' to a backup directory")
 
 
 def strings():
@@ -78,12 +89,9 @@ def strings():
                 yield f"{path.relative_to(TOP)}:{source.count(chr(10), 0, match.start()) + 1}", text
 
 
-def is_unsafe(text):
-    deletion = DELETES.search(text)
-    return bool(deletion) and not BACKS_UP.search(text[:deletion.end()])
-
-
 def source_of(test):
+    if "/" in test:
+        return (TOP / "tests" / test).read_text()
     module, name = test.split(".")
     text = (TOP / f"tests/cluster/{module}.py").read_text()
     return "".join(ast.get_source_segment(text, node) for node in ast.walk(ast.parse(text))
@@ -92,12 +100,12 @@ def source_of(test):
 
 def main():
     known = {*FOLLOWED, *(part for parts in HARMLESS.values() for part in parts)}
-    problems = [f"the search misjudges '{text}'" for text in UNSAFE + SAFE if is_unsafe(text) != (text in UNSAFE)]
+    problems = [f"the search misjudges '{text}'" for text in UNSAFE + SAFE if bool(DELETES.search(text)) != (text in UNSAFE)]
     used, passed = set(), 0
     for place, text in strings():
         parts = {part for part in known if part in "^" + text}
-        if is_unsafe(text) and not parts:
-            problems.append(f"{place}: advise a backup or a move first, or list the message in {sys.argv[0]}: {text}")
+        if DELETES.search(text) and not parts:
+            problems.append(f"{place}: advise a move instead, or list the message in {sys.argv[0]}: {text}")
         elif DELETES.search(text):
             passed += 1
             used |= parts

@@ -536,9 +536,39 @@ class Step(Site):
         other.fill(self.image)
         self.use(self.disk, other)
         self.check_refused("/dev/vdb .* was made from the same image")
-        run("wipefs", "-a", other.loop + "p1", other.loop)
+        self.install_after_wipefs(other, other.loop + "p1", other.loop)
+
+    def install_after_wipefs(self, disk, *devices):
+        """Follows the advice, and shows that the files of `wipefs --backup` undo it."""
+        before = sha(disk.path.read_bytes())
+        run("env", f"HOME={WORK}", "wipefs", "-a", "--backup", *devices)
+        data = bytearray(disk.path.read_bytes())
         self.install()
         self.check_whole()
+        for saved in WORK.glob("wipefs-*.bak"):
+            _, device, offset = saved.stem.split("-")
+            at = int(offset, 16) + (0 if disk.loop.endswith(device) else 2 * MIB)
+            data[at:at + saved.stat().st_size] = saved.read_bytes()
+            saved.unlink()
+        self.assertEqual(sha(data), before)
+
+    def test_shared_storage_is_wiped_by_hand(self):
+        self.disk.fill(bytes(MIB) + b"\x0d\xd0\x01\xc0")  # the signature of VMFS
+        self.check_refused("has shared storage on")
+        self.install_after_wipefs(self.disk, self.disk.loop)
+
+    def test_only_the_disk_that_was_backed_up_is_destroyed(self):
+        other = self.new_disk(24, name="vdb")
+        for disk in (self.disk, other):
+            run("mkfs.ext4", "-q", disk.loop)
+        destroy = self.advice(self.check_refused("to destroy all that is on it"))
+        self.use(self.disk, other)
+        self.check_refused("are not blank, nor is any other")
+        before = sha(other.path.read_bytes())
+        self.role(self.image, destroy)
+        self.install()
+        self.check_whole()
+        self.assertEqual(sha(other.path.read_bytes()), before)
 
     def test_a_rule_knows_its_disk_without_the_first_mib(self):
         """People zero it so that the machine boots from the network."""

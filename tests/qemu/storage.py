@@ -164,7 +164,9 @@ for disk in a b c; do dd if=/dev/zero of=/dev/vd$disk bs=1M count=2 2>/dev/null;
          "lvm lvextend -qq -L 32M vg0/root /dev/vdb; fs vg0/root; dd if=/old of=/dev/vdb bs=1M conv=notrunc",
          "vg0/root: the disks disagree about it"),
     Case("snapshot", "vg vg0 /dev/vda; lv root -L 24M vg0; lvm lvcreate -qq -y -n snap -s -L 8M vg0/root; fs vg0/root",
-         "vg0/root: it has a snapshot"),
+         "vg0/root: it has a snapshot, which would be lost",
+         "lvm vgchange -qq -ay vg0 && md5sum /dev/vg0/root >/sum && lvm lvremove -qq -y vg0/snap && md5sum -c /sum && "
+         "lvm vgchange -qq -an vg0 && volumes find root"),
     Case("raid1", "vg vg0 /dev/vda /dev/vdb; lv root --type raid1 -m1 --nosync -L 24M vg0; fs vg0/root",
          "vg0/root: type 'raid1' is not mapped here"),
     Case("thin", "vg vg0 /dev/vda; lv root -T -L 24M -V 20M vg0/pool; fs vg0/root", "vg0/root: type 'thin' is not"),
@@ -366,7 +368,7 @@ KINDS["btrfs"] = Kind("btrfs", "btrfs device scan -u", [
          echo 1000000 | tee /sys/fs/btrfs/*/devinfo/*/scrub_speed_max; btrfs replace start -Kf 2 /dev/vdc /mnt; sleep 2
          mount -o remount,ro /mnt; sleep 1'""",
          "found /dev/vda", "btrfs inspect-internal dump-super /dev/vdc | grep 'devid.*0$' && mounts && wipefs -qa /dev/vdc"),
-    Case("btrfs_apart_in_step", "mirror; alone /dev/vda 1; alone /dev/vdb 1", APART, "unchanged && replace && mounts"),
+    Case("btrfs_apart_in_step", "mirror; alone /dev/vda 1; alone /dev/vdb 1", APART, "unchanged && replace && both 'cp /mnt/both /mnt/file /run' && rm /run/both /run/file && mounts"),
     Case("btrfs_apart_by_one", "mirror; alone /dev/vda 1; alone /dev/vdb 2", APART, "! mounts && unchanged"),
     Case("btrfs_apart_in_leaf", "mirror 'for n in $(seq 30); do btrfs -q subvolume create /mnt/$n; done'; alone /dev/vda 1 9/file; "
          "alone /dev/vdb 1 9/file", APART, "unchanged"),

@@ -91,7 +91,7 @@ static int check_etcd(const json_t *config, struct err *err)
 {
 	if (json_object_get(json_object_get(config, "etcd"), "external"))
 		return err_set(err, E_UNSUPPORTED,
-			"the cluster's etcd is external (ConfigMap kube-system/kubeadm-config), and this agent can only join an etcd that runs on the control planes: use 'kubeadm join' after the boot");
+			"the cluster's etcd is external (ConfigMap kube-system/kubeadm-config), and this agent can only join an etcd that runs on the control planes: boot it with a role that has no 'cluster', then run 'kubeadm join'");
 	return 0;
 }
 

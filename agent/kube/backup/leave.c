@@ -351,7 +351,7 @@ static int empty_folder(const struct env *env, const char *folder,
 		else if ((rc == -ENAMETOOLONG || rc == -EPERM) &&
 			 strcmp(path, PODS_DIR) == 0)
 			strlist_printf(warnings,
-				"what a pod has made too deep or immutable stays, so back up what you need and remove it by hand: %s",
+				"what a pod has made too deep or immutable stays on the disk: %s",
 				err->text);
 		else if (rc < 0)
 			return rc;

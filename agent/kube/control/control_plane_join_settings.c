@@ -316,7 +316,7 @@ static int check_network(
 		return 0;
 	if (strchr(value, ','))
 		return err_set(err, E_ROLE,
-			"the cluster is dual-stack (%s is '%.100s'), and this agent cannot add a control plane to it: use 'kubeadm join' after the boot",
+			"the cluster is dual-stack (%s is '%.100s'), and this agent cannot add a control plane to it: boot it with a role that has no 'cluster', then run 'kubeadm join'",
 			network->kubeadm_key, value);
 	return err_set(err, E_ROLE,
 		"the cluster's %s is '%.100s' (%s%.140s), and the role has cluster.networking.%s: '%.100s': set networking.%s in the cluster file to the cluster's value",

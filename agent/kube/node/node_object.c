@@ -275,8 +275,8 @@ static int mark_once(
 	rc = api_patch(api, API_PATCH_MERGE, path, patch, NULL, err);
 	if (rc == -E_FORBIDDEN && json_object_get(patch, "spec"))
 		return err_set(err, E_FORBIDDEN,
-			"node '%s' is there without the role's taints, and a node may not taint itself: run 'kubectl taint nodes %s' with them, or back up the Node and run 'kubectl delete node %s', so that it is created again",
-			name, name, name);
+			"node '%s' is there without the role's taints, and a node may not taint itself: run 'kubectl taint nodes %s' with them",
+			name, name);
 	return rc;
 }
 

@@ -240,7 +240,8 @@ static int refuse_trial(void *version, const json_t *node, struct err *err)
 		    version) != 0)
 		return 0;
 	return err_set(err, E_NOT_YET,
-		"'%.63s' has not proved itself yet; if it is gone, back up its Node and run 'kubectl delete node %.63s'",
+		"'%.63s' has not proved itself yet; if it is gone, run 'kubectl annotate node %.63s " ON_TRIAL
+		"-'",
 		name, name);
 }
 

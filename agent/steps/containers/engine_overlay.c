@@ -68,7 +68,7 @@ int engine_check_dtype(struct env *env, const char *data_root, struct err *err)
 		return err_errno(err, -rc, "look at '%s'", data_root);
 	if (dtype == 0)
 		return err_set(err, E_CHECK,
-			"the file system of '%s' reports no d_type, overlay loses files there: XFS must be made with ftype=1, ext4 with filetype; put the data root elsewhere, or back up what you need, recreate the file system and reinstall",
+			"the file system of '%s' reports no d_type, overlay loses files there: XFS must be made with ftype=1, ext4 with filetype; put the data root on such a file system",
 			data_root);
 	return 0;
 }
