@@ -153,7 +153,8 @@ static void put_word(struct shown *to, const char *text, const char *end, bool i
 	size_t user = user_len(text, end);
 
 	/* "user:password@host" is a URL too, but not the image "pause:3.9@sha256:...". */
-	if (has_password(text, user) && !is_digest(text + user)) {
+	if (has_password(text, user) &&
+		(!is_digest(text + user) || user_len(text, text + user))) {
 		text = put_secret(to, text, user);
 		signs = "?#;";
 	}

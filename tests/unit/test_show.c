@@ -65,6 +65,7 @@ static void test_no_secret_of_a_url(void **state UNUSED)
 		{"https://host:8443/path: is it there? #1 of 2; no?", NULL},
 		{"etcd-1=https://10.0.0.1:2380,etcd-2=https://[fd00::2]:2380", NULL},
 		{"pause:3.9@sha256:12 https://host/a@b node.md#watchdog a?b C:\\x", NULL},
+		{"me:secret@host;pause@sha256:12", "...@sha256:12"},
 		{"root@host:/x /srv/Gr??e/x 52:54:00:01:02:03 /srv/#recycle/x;y unix:///run/x",
 			NULL},
 		{"'https://host/p?token=KEY&mac=52:54': HTTP status 404",
