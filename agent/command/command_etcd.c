@@ -250,7 +250,9 @@ static int run_defragment(
 	if (!urls.count)
 		return err_wrap(err, "no member with a quorum answers");
 	TRY(local_etcd_connect(env, &local, &limits, err));
-	TRY(space_reclaim(local.client, &urls, err));
+	TRY(etcd_status(local.client, urls.items[urls.count - 1], &status, err));
+	TRY(space_reclaim(local.client, &urls,
+		percent(&local, &status) >= SPACE_WARN_PERCENT, err));
 	TRY(etcd_status(local.client, urls.items[urls.count - 1], &status, err));
 	if (percent(&local, &status) >= SPACE_WARN_PERCENT)
 		service_tell(service, REPORT_WARN,

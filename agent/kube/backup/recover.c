@@ -117,7 +117,7 @@ static int mark_data(struct scratch *scratch, struct err *err)
 	rc = etcd_put(scratch->local.client, ASIDE_RECOVERED_KEY, id, err);
 	if (rc != -E_TOO_BIG)
 		return rc;
-	TRY(space_reclaim(scratch->local.client, &scratch->local.urls, err));
+	TRY(space_reclaim(scratch->local.client, &scratch->local.urls, true, err));
 	return etcd_put(scratch->local.client, ASIDE_RECOVERED_KEY, id, err);
 }
 

@@ -83,11 +83,11 @@ static int compact(struct etcd *etcd, struct err *err)
 	return rc == -E_INVALID ? 0 : rc; /* that revision is compacted already */
 }
 
-int space_reclaim(struct etcd *etcd, const struct strlist *urls, struct err *err)
+int space_reclaim(
+	struct etcd *etcd, const struct strlist *urls, bool full, struct err *err)
 {
 	json_t *answer CLEANUP(json_done) = NULL;
 	const json_t *alarms;
-	bool full = false;
 
 	TRY(etcd_post(etcd, NULL, "/v3/maintenance/alarm",
 		json_pack("{s:s}", "action", "GET"), &answer, err));

@@ -25,10 +25,10 @@ bool space_is_wasted(struct env *env) MUST_USE;
 int space_defragment_idle(
 	const struct control_plane_config *config, struct err *err) MUST_USE;
 
-/* Defragments the running members one by one; each answers nobody meanwhile. Where there is the
- * alarm NOSPACE, it first drops all earlier revisions, and at the end takes the alarm back. Blocks
+/* Defragments the running members one by one; each answers nobody meanwhile. If full is set or there is
+ * the alarm NOSPACE, it first drops all earlier revisions. At the end it clears that alarm. Blocks
  * as long as the limits of the client allow. Errors: the common ones of kube/etcd/etcd.h. */
-int space_reclaim(
-	struct etcd *etcd, const struct strlist *urls, struct err *err) MUST_USE;
+int space_reclaim(struct etcd *etcd, const struct strlist *urls, bool full,
+	struct err *err) MUST_USE;
 
 #endif
