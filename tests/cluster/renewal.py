@@ -317,6 +317,7 @@ class Disk(unittest.TestCase):
         self.assertRegex(self.command("status", day=50), "warn .*apiserver.crt.*renew it yourself")
         self.assertNotIn("not from the cluster's CA", self.boot(day=101))
         self.assertEqual(self.certificates.days_left("pki/apiserver"), 101 + 365)
+        self.assertEqual((self.certificates.top / "pki/apiserver.replaced.pem").read_text(), f"{before[1]}\n{before[0]}")
 
     def test_kubeconfigs_keep_trusting_the_other_issuer(self):
         company = x509.create(self.folder / "company")
@@ -325,9 +326,12 @@ class Disk(unittest.TestCase):
         both = base64.b64encode(ours + company.text().encode()).decode()
         for name in LOCAL_CONFIGS:
             self.edit(f"etc/kubernetes/{name}", base64.b64encode(ours).decode(), both)
+        (self.root / "etc/both.pem").write_bytes(base64.b64decode(both))
+        self.edit("etc/kubernetes/kubelet.conf", f"-data: {both}", ": /etc/both.pem")
+        (self.certificates.top / "admin.conf").unlink()
         self.boot(day=200)
         self.assertEqual(self.certificates.days_left("scheduler.conf"), 565)
-        for name in LOCAL_CONFIGS:
+        for name in (*LOCAL_CONFIGS, "admin.conf"):
             self.assertIn(both, (self.certificates.top / name).read_text())
 
     def test_keeps_a_peer_certificate_that_etcd_trusts(self):
@@ -353,6 +357,7 @@ class Disk(unittest.TestCase):
         self.check_ca_rotation("/CN=kubernetes")
 
     def test_renews_after_a_rotation_to_another_subject(self):
+        (self.certificates.top / "scheduler.conf").unlink()
         self.check_ca_rotation("/CN=new")
 
     def test_kubeconfig_keeps_added_users(self):

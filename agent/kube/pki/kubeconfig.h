@@ -54,7 +54,7 @@ bool kubeconfig_replace_data(
 struct kubeconfig {
 	json_t *document; /* owns the texts */
 	const char *server;
-	const char *certificate_path, *key_path;
+	const char *ca_path, *certificate_path, *key_path;
 	struct buf ca_pem, certificate_pem, key_pem;
 };
 

@@ -62,6 +62,7 @@ static int read_document(struct kubeconfig *config, const char *name, struct err
 	user = find_entry(
 		json_object_get(root, "users"), json_text_at(context, "user"), "user");
 	config->certificate_path = json_text_at(user, "client-certificate");
+	config->ca_path = json_text_at(cluster, "certificate-authority");
 	config->key_path = json_text_at(user, "client-key");
 	TRY(read_data(cluster, "certificate-authority-data", name, &config->ca_pem, err));
 	TRY(read_data(

@@ -8,9 +8,11 @@
 #include <time.h>
 
 #include "base/fs.h"
+#include "crypto/certificate_issuer.h"
 #include "crypto/secret.h"
 #include "kube/pki/kubeconfig.h"
 #include "kube/pki/pki_parts.h"
+#include "kube/pki/pki_stored.h"
 
 enum key_kind pki_key_kind(enum role_keys keys)
 {
@@ -78,12 +80,43 @@ static int make_shared(const struct pki_spec *spec, const struct pki_row *row,
 	return 0;
 }
 
+/* The agent cannot issue a certificate of another issuer again, so it keeps a copy with the key. After an
+ * interrupted renewal the two no longer match, and the copy exists already. */
+static int save_replaced(
+	const struct pki_spec *spec, const struct pki_row *row, struct pki_files *files)
+{
+	struct pki_stored old CLEANUP(pki_stored_done) = {.server = ""};
+	struct buf pem CLEANUP(secret_done) = BUF_INIT;
+	struct key *key CLEANUP(key_free) = NULL;
+	const struct buf *certificate = &old.certificate;
+	char path[PKI_PATH_SIZE];
+
+	if (!spec->member ||
+		!pki_stored_read(spec->member->root_fd, pki_row_path(row, path), &old) ||
+		certificate_is_issued_by(certificate,
+			&spec->authorities->all[row->signer].certificate_pem))
+		return 0;
+	(void)snprintf(path, sizeof(path), PKI_FOLDER "%s.key", row->name);
+	if (fs_read(spec->member->root_fd, path, FS_TEXT_MAX, &pem, NULL) < 0 ||
+		key_parse(pem.bytes, pem.len, path, &key, NULL) < 0 ||
+		certificate_key_check(&(struct certificate_text){certificate->bytes,
+					      certificate->len, path},
+			key, NULL) < 0)
+		return 0;
+	TRY(secret_add_str(&pem, "\n"));
+	TRY(secret_add(&pem, certificate->bytes, certificate->len));
+	add_file(files, row->name, ".replaced.pem", 0600, &pem);
+	return 0;
+}
+
 static int make_leaf(const struct pki_spec *spec, const struct pki_row *row,
 	const struct pki_wanted *wanted, struct pki_files *files, struct err *err)
 {
 	struct issued_pair pair CLEANUP(issued_pair_done) = {0};
 
 	TRY(issue(spec, row, wanted, &pair, err));
+	if (save_replaced(spec, row, files) < 0)
+		return no_memory(err, row);
 	if (pair.key.len)
 		add_file(files, row->name, ".key", 0600, &pair.key);
 	add_file(files, row->name, ".crt", 0644, &pair.certificate);

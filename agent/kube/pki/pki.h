@@ -91,7 +91,7 @@ struct pki_file {
 
 /* In the order of writing: a key comes before its certificate, a file before its link. */
 struct pki_files {
-	struct pki_file items[2 * PKI_ENTRIES];
+	struct pki_file items[3 * PKI_ENTRIES];
 	size_t count;
 };
 

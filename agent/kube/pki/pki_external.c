@@ -9,12 +9,14 @@
 #include "kube/assets/manifests.h"
 #include "kube/pki/pki_parts.h"
 
-/* The flag that names the CA file against which a component verifies a certificate. */
+/* The flag that names the CA file against which a component verifies a certificate. Kubelets verify the
+ * first one, and trust the same CAs as the API server does for its clients. */
 static const struct verifier {
 	const char *name;
 	enum component component;
 	const char *flag;
 } verifiers[] = {
+	{"pki/apiserver-kubelet-client", COMPONENT_API_SERVER, "client-ca-file"},
 	{"pki/front-proxy-client", COMPONENT_API_SERVER, "requestheader-client-ca-file"},
 	{"pki/etcd/server", COMPONENT_API_SERVER, "etcd-cafile"},
 	{"pki/etcd/peer", COMPONENT_ETCD, "peer-trusted-ca-file"},
@@ -51,17 +53,26 @@ static bool is_rejected(
 	       !certificate_is_issued_by(certificate, &trusted.certificate);
 }
 
-/* The API server's own certificates are verified on other machines. For them, the issuer of the
- * scheduler's certificate tells the previous CA: a renewal replaces that kubeconfig after them. */
+/* The API server's own certificate is verified on other machines. It is from the previous CA if its issuer
+ * has also signed a client certificate that is now rejected. A renewal replaces those after it. */
 static bool is_left_over(int root_fd, const char *name, const struct buf *certificate)
 {
-	struct pki_stored scheduler CLEANUP(pki_stored_done) = {.server = ""};
+	static const char *const clients[] = {PKI_FOLDER
+		"pki/apiserver-kubelet-client.crt",
+		PKI_FOLDER "scheduler.conf"};
 
 	for (size_t i = 0; i < ARRAY_LEN(verifiers); i++)
 		if (strcmp(verifiers[i].name, name) == 0)
 			return is_rejected(root_fd, &verifiers[i], certificate);
-	return pki_stored_read(root_fd, PKI_FOLDER "scheduler.conf", &scheduler) &&
-	       certificate_shares_issuer(certificate, &scheduler.certificate);
+	for (size_t i = 0; i < ARRAY_LEN(clients); i++) {
+		struct pki_stored client CLEANUP(pki_stored_done) = {.server = ""};
+
+		if (pki_stored_read(root_fd, clients[i], &client) &&
+			certificate_shares_issuer(certificate, &client.certificate) &&
+			is_rejected(root_fd, &verifiers[0], &client.certificate))
+			return true;
+	}
+	return false;
 }
 
 bool pki_external_read(int root_fd, const struct pki_row *row, struct pki_stored *ret)
@@ -74,13 +85,14 @@ bool pki_external_read(int root_fd, const struct pki_row *row, struct pki_stored
 	       !is_left_over(root_fd, row->name, &ret->certificate);
 }
 
-bool pki_external_lacks(int root_fd, const char *address)
+bool pki_external_lacks(int root_fd, const char *address, int64_t now)
 {
 	for (size_t i = 0; i < PKI_ENTRIES; i++) {
 		struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
 
 		if (pki_rows[i].server &&
 			pki_external_read(root_fd, &pki_rows[i], &stored) &&
+			stored.info.not_after > now &&
 			!strlist_has(&stored.info.addresses, address))
 			return true;
 	}

@@ -13,7 +13,7 @@ struct pki_row;
 bool pki_external_read(
 	int root_fd, const struct pki_row *row, struct pki_stored *ret) MUST_USE;
 
-/* True if an external server or peer certificate is not valid for the address. */
-bool pki_external_lacks(int root_fd, const char *address) MUST_USE;
+/* True if an unexpired external server or peer certificate lacks the address. */
+bool pki_external_lacks(int root_fd, const char *address, int64_t now) MUST_USE;
 
 #endif

@@ -17,6 +17,9 @@ bool pki_stored_read(int dir_fd, const char *path, struct pki_stored *ret)
 		if (kubeconfig_read(buf_text(&text), text.len, path, &config, NULL) < 0)
 			return false;
 		(void)str_copy(ret->server, sizeof(ret->server), config.server);
+		if (!config.ca_pem.len && *config.ca_path == '/')
+			IGNORE_RESULT(fs_read(dir_fd, config.ca_path, FS_TEXT_MAX,
+				&config.ca_pem, NULL)); /* then it trusts none */
 		ret->trusted = config.ca_pem;
 		config.ca_pem = (struct buf)BUF_INIT;
 		pem = &config.certificate_pem;

@@ -290,23 +290,29 @@ static bool keeps_external(const struct pki_spec *spec, const struct pki_row *ro
 	       stored.info.not_after > spec->now;
 }
 
-/* While the API server has an external certificate, a kubeconfig keeps the CAs that it trusts. */
+/* While the API server has an external certificate, a kubeconfig keeps the CAs that it trusts. A lost one
+ * takes those of the next kubeconfig. */
 static void add_trusted(
 	const struct pki_spec *spec, const struct pki_row *row, struct buf *ret)
 {
-	struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
-	const struct buf *pem = &spec->authorities->ca.certificate_pem;
-	char path[PKI_PATH_SIZE];
+	const struct buf *ca = &spec->authorities->ca.certificate_pem;
+	bool is_external = false;
 
 	for (size_t i = 0; i < PKI_ENTRIES; i++)
-		if (pki_rows[i].names == PKI_NAMES_API &&
-			keeps_external(spec, &pki_rows[i]))
-			IGNORE_RESULT(pki_stored_read(spec->member->root_fd,
-				pki_row_path(row, path),
-				&stored)); /* only the CAs count */
-	if (stored.trusted.len)
-		pem = &stored.trusted;
-	buf_add(ret, pem->bytes, pem->len);
+		is_external |= pki_rows[i].names == PKI_NAMES_API &&
+			       keeps_external(spec, &pki_rows[i]);
+	for (size_t i = 0; is_external && !ret->len && i < PKI_ENTRIES; i++) {
+		const struct pki_row *from =
+			&pki_rows[((size_t)(row - pki_rows) + i) % PKI_ENTRIES];
+		struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
+		char path[PKI_PATH_SIZE];
+
+		IGNORE_RESULT(pki_stored_read(spec->member->root_fd,
+			pki_row_path(from, path), &stored)); /* only the CAs count */
+		buf_add_str(ret, buf_text(&stored.trusted));
+	}
+	if (!ret->len)
+		buf_add(ret, ca->bytes, ca->len);
 }
 
 int pki_wanted_of(const struct pki_spec *spec, const struct pki_row *row,

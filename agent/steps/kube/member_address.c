@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/fs.h"
 #include "formats/json.h"
@@ -108,7 +109,8 @@ static const char *find_obstacle(
 		return "To move it, set both advertiseAddress and endpoint to the new address";
 	if (member_check_keys(context->env, NULL) < 0)
 		return "It cannot move until the CA keys are back in '/etc/kubernetes/pki'";
-	if (pki_external_lacks(context->env->target_fd, address->node))
+	if (pki_external_lacks(
+		    context->env->target_fd, address->node, (int64_t)time(NULL)))
 		return "It cannot move until you add the new address to the server and peer certificates that you have issued yourself";
 	if (endpoint_follows(context, address))
 		return changes_port(context)
