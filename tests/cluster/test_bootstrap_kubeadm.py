@@ -150,8 +150,9 @@ class Kubeadm(test_bootstrap.BootstrapCase):
             role = role.replace(old, new)
         (node.folder / "role.yaml").write_text(role)
         node.good()
-        self.assertIn(f"--initial-cluster=cp1=https://{ADDRESS}:2380,cp2=https://192.0.2.11:2380",
-                      node.read("etc/kubernetes/manifests/etcd.yaml"))
+        # etcd lists its members by ID, and the ID of a new member depends on the time.
+        members = re.search("--initial-cluster=(.*)", node.read("etc/kubernetes/manifests/etcd.yaml")).group(1)
+        self.assertCountEqual(members.split(","), [f"cp1=https://{ADDRESS}:2380", "cp2=https://192.0.2.11:2380"])
         self.assertIn("node-role.kubernetes.io/control-plane", pods.get("node", "cp2")["metadata"]["labels"])
 
     def renew(self, node):
