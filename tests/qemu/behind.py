@@ -22,7 +22,7 @@ import machine  # noqa: E402
 import rig  # noqa: E402
 import tpm  # noqa: E402
 
-CACHE = os.path.expanduser("~/.cache/promenade/guest")
+CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "promenade/guest")
 LIMIT = 600  # seconds that a machine may take
 LUKS = "0d9f0a44-0000-4000-8000-00000000015c"
 QUIET = "quiet no_timer_check mitigations=off norandmaps panic=-1 systemd.default_device_timeout_sec=600"
