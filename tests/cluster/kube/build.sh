@@ -166,6 +166,8 @@ publish() {
 
 mkdir -p "$top"
 export CGO_ENABLED=0 GOFLAGS=-modcacherw GOWORK=off
+# The compiler spends less time collecting garbage, within a soft memory limit for each process.
+export GOGC="${GOGC:-800}" GOMEMLIMIT="${GOMEMLIMIT:-2GiB}"
 export GOMODCACHE="$cache/go/mod" GOCACHE="$cache/go/build"
 exec 8>"$top/lock.go" 9>"$top/lock"
 flock 8
