@@ -54,10 +54,10 @@ include agent/sources.mk
 SOURCES := $(foreach folder,$(FOLDERS),$(SRC_$(folder):%=$(folder)/%.c))
 
 # 5 Objects: build/musl and build/host, the same rules.
+GENERATED := $(addprefix $(BUILD)/generated/,build_info.h help.h blueprints.h templates.h records.h)
 define variant
 OBJECTS_$(1) := $$(SOURCES:%.c=$(BUILD)/$(1)/%.o)
-$$(OBJECTS_$(1)): $(BUILD)/$(1)/%.o: agent/%.c $$(DEPS_STAMP_$(1)) $(BUILD)/$(1)/flags | \
-		$(addprefix $(BUILD)/generated/,build_info.h help.h blueprints.h templates.h)
+$$(OBJECTS_$(1)): $(BUILD)/$(1)/%.o: agent/%.c $$(DEPS_STAMP_$(1)) $(BUILD)/$(1)/flags | $(GENERATED)
 	@mkdir -p $$(@D)
 	$$(Q)$$(CCACHE_$(1)) $$(DEPS_CC_$(1)) $$(CPPFLAGS_all) $$(DEPS_CPPFLAGS_$(1)) $$(CFLAGS_all) $$(CFLAGS_$(1)) \
 		-MMD -MP -c -o $$@ $$<
@@ -78,6 +78,9 @@ $(BUILD)/generated/build_info.h: always
 $(BUILD)/generated/help.h: agent/man/help.py agent/man/promenade.8 agent/man/promenade-role.5
 	@mkdir -p $(@D)
 	$(Q)$(PYTHON) $^ >$@.tmp && mv $@.tmp $@
+$(BUILD)/generated/records.h: agent/record/generate.py agent/record/table.py
+	@mkdir -p $(@D)
+	$(Q)$(PYTHON) $< --header >$@.tmp && mv $@.tmp $@
 # What kube/assets/blueprint.c expands, as arrays.
 $(BUILD)/generated/blueprints.h: agent/kube/assets/blueprints/embed.py $(wildcard agent/kube/assets/blueprints/*.yaml)
 	$(Q)$(PYTHON) $^ >$@.tmp && mv $@.tmp $@

@@ -81,12 +81,14 @@ need-kube cloud-tree:
 	@agent/deps/need.sh build test cluster
 	@$(PYTHON) tests/rig/fetch.py $(if $(filter need-kube,$@),kube,cloud_root)
 .PHONY: test-programs test-build test test-ci test-long long-programs check test-cluster need-kube cloud-tree
-lint: $(BUILD)/generated/build_info.h $(BUILD)/generated/help.h $(BUILD)/generated/blueprints.h \
-		$(BUILD)/generated/templates.h $(DEPS_STAMP_host) ## check format, warnings, layers, sizes and texts, and lint new files
+lint: $(GENERATED) $(DEPS_STAMP_host) ## check format, warnings, layers, sizes and texts, and lint new files
 	@agent/deps/need.sh lint
 	@$(PYTHON) tests/lint/run.py
 format: ## format all C with clang-format
 	clang-format -i $$(git ls-files 'agent/*.[ch]' 'tests/*.[ch]' | grep -v ^agent/deps/)
+records: ## write the list of stored files in the manual from agent/record/table.py
+	@$(PYTHON) agent/record/generate.py --manual
+.PHONY: records
 role-keys: ## write C tables, schemas and lists of keys in the manuals from agent/role/keys.py
 	@$(PYTHON) agent/role/generate.py
 readme: role-keys ## the earlier name of role-keys

@@ -9,42 +9,47 @@
 
 #include "base/compiler.h"
 
-enum err_code {
-	E_FIRST = 1000,
-	E_USAGE = E_FIRST, /* the command line is wrong */
-	E_ROLE,            /* the role document does not parse or is refused */
-	E_ROLE_MATCH,      /* the role is for another machine */
-	E_ROLE_SERIAL,     /* the role is older than one accepted before */
-	E_ROLE_EXPIRED,    /* the role's notAfter has passed */
-	E_TRUST,           /* signature or authentication policy refuses */
-	E_NOT_YET, /* the server answers "not yet": 404, 408, 412, 425, 429, 5xx */
-	E_HTTP,    /* the server refuses: 401, 403, other 4xx */
-	E_NET,     /* no route, no answer, name not found, connection cut */
-	E_TLS,     /* certificate or handshake */
-	E_TOO_BIG, /* a limit of size, depth or count is exceeded */
-	E_TIMEOUT, /* a deadline has passed */
-	E_DIGEST,  /* SHA-256 differs from the role's */
-	E_ARCHIVE, /* an archive entry or format is refused */
-	E_FORMAT,  /* a file of the installed OS is not what it must be */
-	E_KERNEL,  /* the kernel is refused by a check */
-	E_NIC,     /* a NIC is refused by a check */
-	E_CHECK,   /* another machine check refuses */
-	E_ROOT,    /* the installed OS cannot be found or mounted */
-	E_INSTALL, /* a person must decide about a disk, or the image does not fit it */
-	E_UNSUPPORTED,  /* asked for what this agent does not do */
-	E_VERIFY,       /* a step was applied and its check still says no */
-	E_CHILD,        /* a child process failed or was killed */
-	E_UNAUTHORIZED, /* the cluster does not accept the credential: HTTP 401 */
-	E_FORBIDDEN,    /* the cluster's RBAC or admission refuses: HTTP 403 */
-	E_NOT_FOUND,    /* the cluster has no such object or member: HTTP 404 */
-	E_EXISTS,       /* the cluster has the object already: HTTP 409 AlreadyExists */
-	E_CONFLICT, /* the object was changed meanwhile, or contradicts another: HTTP 409 */
-	E_INVALID, /* the cluster refuses the object as it is: HTTP 400, 422 */
-	E_SEALED,  /* a secret is not sealed, or not to this machine */
-	E_REFUSED, /* an effect was attempted where none is allowed (plan) */
-	E_BUG,     /* cannot happen */
-	E_LAST
-};
+/* Each code with its class. promenade(8) has the remedies, in the same order. */
+/* clang-format off */
+#define ERR_CODES(ROW) \
+	ROW(E_USAGE, USAGE) /* the command line is wrong */ \
+	ROW(E_ROLE, USAGE) /* the role document does not parse or is refused */ \
+	ROW(E_ROLE_MATCH, USAGE) /* the role is for another machine */ \
+	ROW(E_ROLE_SERIAL, USAGE) /* the role is older than one accepted before */ \
+	ROW(E_ROLE_EXPIRED, USAGE) /* the role's notAfter has passed */ \
+	ROW(E_TRUST, OPERATOR) /* signature or authentication policy refuses */ \
+	ROW(E_NOT_YET, RETRY) /* the server answers "not yet": 404, 408, 412, 425, 429, 5xx */ \
+	ROW(E_HTTP, OPERATOR) /* the server refuses: 401, 403, other 4xx */ \
+	ROW(E_NET, RETRY) /* no route, no answer, name not found, connection cut */ \
+	ROW(E_TLS, OPERATOR) /* certificate or handshake */ \
+	ROW(E_TOO_BIG, OPERATOR) /* a limit of size, depth or count is exceeded */ \
+	ROW(E_TIMEOUT, RETRY) /* a deadline has passed */ \
+	ROW(E_DIGEST, OPERATOR) /* SHA-256 differs from the role's */ \
+	ROW(E_ARCHIVE, OPERATOR) /* an archive entry or format is refused */ \
+	ROW(E_FORMAT, OPERATOR) /* a file of the installed OS is not what it must be */ \
+	ROW(E_KERNEL, CHECK) /* the kernel is refused by a check */ \
+	ROW(E_NIC, CHECK) /* a NIC is refused by a check */ \
+	ROW(E_CHECK, CHECK) /* another machine check refuses */ \
+	ROW(E_ROOT, OPERATOR) /* the installed OS cannot be found or mounted */ \
+	ROW(E_INSTALL, OPERATOR) /* a person must decide about a disk, or the image does not fit it */ \
+	ROW(E_UNSUPPORTED, OPERATOR) /* asked for what this agent does not do */ \
+	ROW(E_VERIFY, BUG) /* a step was applied and its check still says no */ \
+	ROW(E_CHILD, OPERATOR) /* a child process failed or was killed */ \
+	ROW(E_UNAUTHORIZED, OPERATOR) /* the cluster does not accept the credential: HTTP 401 */ \
+	ROW(E_FORBIDDEN, OPERATOR) /* the cluster's RBAC or admission refuses: HTTP 403 */ \
+	ROW(E_NOT_FOUND, OPERATOR) /* the cluster has no such object or member: HTTP 404 */ \
+	ROW(E_EXISTS, OPERATOR) /* the cluster has the object already: HTTP 409 AlreadyExists */ \
+	ROW(E_CONFLICT, RETRY) /* the object was changed meanwhile, or contradicts another: HTTP 409 */ \
+	ROW(E_INVALID, OPERATOR) /* the cluster refuses the object as it is: HTTP 400, 422 */ \
+	ROW(E_SEALED, OPERATOR) /* a secret is not sealed, or not to this machine */ \
+	ROW(E_NEWER, OPERATOR) /* a newer release wrote the record, role or capture */ \
+	ROW(E_REFUSED, BUG) /* an effect was attempted where none is allowed (plan) */ \
+	ROW(E_BUG, BUG) /* cannot happen */
+/* clang-format on */
+
+#define ERR_ENUMERATOR(code, class) code,
+enum err_code { E_BEFORE_FIRST = 999, ERR_CODES(ERR_ENUMERATOR) E_LAST };
+#define E_FIRST (E_BEFORE_FIRST + 1)
 
 enum err_class {
 	ERR_CLASS_RETRY,    /* may pass by itself: try again after a pause */

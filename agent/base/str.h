@@ -26,6 +26,10 @@ struct buf {
 		NULL, 0, 0, false                                                        \
 	}
 
+/* A read-only buffer that borrows these bytes, or this string. */
+#define BUF_VIEW(at, size) (&(const struct buf){(char *)(uintptr_t)(at), size, 0, false})
+#define BUF_OF(text) BUF_VIEW(text, strlen(text))
+
 /* Appends len bytes; the buffer stays NUL-terminated and is unchanged on failure.
  * Errors: -ENOMEM. */
 int buf_add(struct buf *buf, const void *bytes, size_t len);

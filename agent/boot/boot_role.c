@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "boot/boot_hold.h"
 #include "model/plan.h"
+#include "record/record.h"
 
 /* "Not yet" for longer than this is a matter for a person too: a server that is down, or
  * a machine that nobody has made a role for. */
@@ -221,8 +222,7 @@ int boot_take_kept_role(struct boot_role *asked, struct err *err)
 	if (prepared->is_behind)
 		return err_set(err, E_ROOT,
 			"the last role is on a root that only the OS's own initramfs can open");
-	(void)str_copy(
-		text.from, sizeof(text.from), "/etc/promenade/role.yaml of the root");
+	(void)str_copy(text.from, sizeof(text.from), RECORD_ROLE " of the root");
 	rc = asked->policy->require_signature && !prepared->is_signed
 		     ? err_set(err, E_TRUST,
 			       "it is not signed by a key of the image's policy, which asks for that (require-signature)")

@@ -12,6 +12,7 @@
 #include "kube/running/rotation.h"
 #include "kube/etcd/claim.h"
 #include "kube/pki/pki_expiry.h"
+#include "record/record.h"
 #include "steps/kube/expiry_report.h"
 
 static int rotate(struct service *service, bool is_forced, struct strlist *changes,
@@ -32,7 +33,7 @@ static int rotate(struct service *service, bool is_forced, struct strlist *chang
 		return err_set(err, E_USAGE,
 			"this machine is not a control plane; kubelet renews its own certificate");
 	TRY(rc);
-	claim_value(&record, "address", address, sizeof(address));
+	record_value(&record, "address", address, sizeof(address));
 	rc = control_plane_can_renew(&config, err);
 	/* With an external CA there is nothing to say until a certificate is about to expire. */
 	if (rc == -E_TRUST && !is_forced && !expiry_is_urgent(&node->env))

@@ -15,19 +15,17 @@
 #include "command/command.h"
 #include "command/command_parts.h"
 #include "command/first_boot_notice.h"
+#include "record/format.h"
 #include "report/journal.h"
 #include "report/wait_news.h"
 #include "host/probe/probe.h"
 #include "host/systemd.h"
-#include "kube/control/join_record.h"
 #include "kube/upgrade/turn.h"
 #include "model/template.h"
 #include "command/node.h"
 #include "steps/kube/member_version.h"
 
 #define FOLDER "/var/lib/cloud/instance/promenade"
-#define RECORD_PATH "/etc/promenade/instance"
-#define LEFT_PATH "/etc/promenade/left-kernel"
 #define URL_MAX 4096U
 
 /* How long what may heal by itself is tried again before the boot goes on without;
@@ -49,10 +47,9 @@ static int write_line(
 	const struct env *env, const char *path, const char *line, struct err *err)
 {
 	char text[300];
-	struct fs_content content = {.bytes = text, .mode = 0644};
 
-	content.len = (size_t)snprintf(text, sizeof(text), "%s\n", line);
-	return fs_replace(env->sys, env->target_fd, path, &content, err);
+	(void)snprintf(text, sizeof(text), "%s\n", line);
+	return record_write(env->sys, env->target_fd, path, BUF_OF(text), err);
 }
 
 static bool line_is(const struct env *env, const char *path, const char *line)
@@ -67,23 +64,17 @@ static bool line_is(const struct env *env, const char *path, const char *line)
  * Certificates of another name are the cluster step's to find. */
 static int forget_other(const struct env *env, struct err *err)
 {
-	static const char *const paths[] = {"/etc/promenade/serial", STATE_ROLE_PATH,
-		UPGRADE_ROLE_PATH, UPGRADE_RECORD_PATH, TURN_NOTE_PATH};
-	/* A control plane either carries on as the same member or is refused. Both need its last
-	 * good role, and the state of its upgrade. */
-	const size_t count = join_record_exists(env) ? 1 : ARRAY_LEN(paths);
 	char other[200];
-	int rc = 0;
 
-	if (fs_read_line(env->target_fd, RECORD_PATH, other, sizeof(other)) < 0)
+	if (fs_read_line(env->target_fd, RECORD_INSTANCE, other, sizeof(other)) < 0)
 		return 0;
 	str_make_printable(other);
 	log_event(LOG_LEVEL_NOTICE, "instance", "other",
 		"this disk was prepared as instance '%s' and is another one's now",
 		other);
-	for (size_t i = 0; i < count && rc == 0; i++)
-		rc = fs_remove(env->sys, env->target_fd, paths[i], err);
-	return rc == 0 ? fs_remove(env->sys, env->target_fd, RECORD_PATH, err) : rc;
+	TRY(record_forget(
+		env->sys, env->target_fd, record_scopes_of_clone(env->target_fd), err));
+	return fs_remove(env->sys, env->target_fd, RECORD_INSTANCE, err);
 }
 
 /* ROLE for the node: the file, or the URL with its variables filled in. */
@@ -133,11 +124,11 @@ static int leave_kernel(struct node *node, struct err *err)
 		return err->code;
 	(void)snprintf(
 		mark, sizeof(mark), "%s %s", node->facts.kernel, id_of(&node->facts));
-	if (line_is(env, LEFT_PATH, mark))
+	if (line_is(env, RECORD_LEFT_KERNEL, mark))
 		return err_set(err, E_KERNEL,
 			"kernel %s is too old; the machine was rebooted for %s and came back with the same one: make %s the boot loader's default",
 			node->facts.kernel, newest, newest);
-	TRY(write_line(env, LEFT_PATH, mark, err));
+	TRY(write_line(env, RECORD_LEFT_KERNEL, mark, err));
 	TRY(systemd_call(env, reboot, err));
 	return err_set(err, E_KERNEL, "kernel %s is too old: rebooting, once, into %s",
 		node->facts.kernel, newest);
@@ -228,16 +219,18 @@ static int run(struct env *env, struct facts *facts, struct err *err)
 	if (!id_of(facts)[0])
 		return err_set(err, E_UNSUPPORTED,
 			"this instance has no name: cloud-init has no instance-id (see 'cloud-init status --long'), and the firmware no UUID");
-	if (line_is(env, RECORD_PATH, id_of(facts)))
+	if (line_is(env, RECORD_INSTANCE, id_of(facts)))
 		return go_on(env, facts, err);
 	first_boot_notice(env, "it has not finished; see 'journalctl -u promenade'");
 	journal_init(&journal, env);
 	wait_news_connect(&env->waits, &news);
-	rc = forget_other(env, err);
+	rc = record_check_format(env->target_fd, RECORD_FORMAT, err);
+	if (rc == 0)
+		rc = forget_other(env, err);
 	if (rc == 0)
 		rc = apply(env, facts, PATIENCE_MS, err);
 	if (rc == 0)
-		rc = write_line(env, RECORD_PATH, id_of(facts), err);
+		rc = write_line(env, RECORD_INSTANCE, id_of(facts), err);
 	first_boot_notice(env, rc < 0 ? err->text : NULL);
 	/* What failed before the first step is in no journal yet. */
 	journal_add(&journal, "instance", rc < 0 ? "failed" : "done",

@@ -21,6 +21,7 @@
 #include "host/probe/probe.h"
 #include "command/uplink.h"
 #include "kube/node/join.h"
+#include "record/format.h"
 #include "report/events.h"
 #include "report/journal.h"
 #include "report/wait_news.h"
@@ -282,14 +283,15 @@ static int watch_network(
 	struct watch *watch, const struct options *given, struct err *err)
 {
 	struct options options = {
-		.role = STATE_ROLE_PATH, .ca = TRIAL_CA, .system_cas = true};
+		.role = RECORD_ROLE, .ca = RECORD_EVENTS_CA, .system_cas = true};
 	struct node *node = watch->node;
 	const struct role_cluster *cluster = &node->role.cluster;
 	int refused;
 
 	TRY(env_init(&node->env, err));
 	TRY(env_set_target(&node->env, "/", err));
-	if (!fs_exists(node->env.target_fd, TRIAL_CA))
+	TRY(record_check_format(node->env.target_fd, RECORD_FORMAT, err));
+	if (!fs_exists(node->env.target_fd, RECORD_EVENTS_CA))
 		options.ca = NULL;
 	/* Without a role that can be read the gateway has to do. */
 	IGNORE_RESULT(node_read_role(node, &options, err));

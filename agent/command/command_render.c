@@ -14,6 +14,7 @@
 #include "crypto/secret.h"
 #include "command/command.h"
 #include "command/command_parts.h"
+#include "record/format.h"
 #include "role/cluster_review.h"
 
 #define KEY_BYTES_MAX (64U * 1024U)
@@ -61,7 +62,9 @@ static int open_out(struct work *work, const char *path, struct err *err)
 	work->out_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (work->out_fd < 0 && errno != ENOENT)
 		return err_errno(err, errno, "open directory '%s'", path);
-	return 0;
+	return work->out_fd < 0
+		       ? 0
+		       : record_check_format(work->out_fd, RECORD_SITE_FORMAT, err);
 }
 
 /* Makes the directory when it is missing; nobody else may read it. Called only when all
@@ -82,7 +85,7 @@ static int review(const struct work *work, const char *path, struct err *err)
 	struct strlist warnings CLEANUP(strlist_done) = STRLIST_INIT;
 	struct role_mistakes mistakes = {.count = 0};
 
-	if ((work->out_fd < 0 || !fs_exists(work->out_fd, "pki")) &&
+	if ((work->out_fd < 0 || !fs_exists(work->out_fd, RECORD_SITE_PKI)) &&
 		review_cluster_ranges(&work->document, &mistakes, err) < 0) {
 		command_print_mistakes(path, &mistakes, err);
 		return err->code;

@@ -13,6 +13,7 @@
 #include "command/command.h"
 #include "command/command_parts.h"
 #include "host/machine_key.h"
+#include "record/format.h"
 #include "serve/seal_follow.h"
 
 static void folders_done(struct seal_folders *folders)
@@ -33,13 +34,14 @@ static int open_folders(
 	const struct options *options, struct seal_folders *ret, struct err *err)
 {
 	const char *from = options->from ? options->from : ".";
-	const char *out = options->out ? options->out : "sealed";
+	const char *out = options->out ? options->out : RECORD_SITE_SEAL_OUT;
 	int beneath, fd CLEANUP(fd_close) = -1;
 
 	ret->from_fd = open(from, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (ret->from_fd < 0)
 		return err_errno(err, errno, "open directory '%s'", from);
-	fd = fs_open(ret->from_fd, "credentials", O_DIRECTORY);
+	TRY(record_check_format(ret->from_fd, RECORD_SITE_FORMAT, err));
+	fd = fs_open(ret->from_fd, RECORD_SITE_CREDENTIALS, O_DIRECTORY);
 	if (fd < 0)
 		return err_errno(err, -fd,
 			"open '%s/credentials', which 'promenade render' makes (--from names its folder)",

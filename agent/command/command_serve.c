@@ -13,6 +13,7 @@
 #include "command/command_parts.h"
 #include "command/command_role.h"
 #include "crypto/secret.h"
+#include "record/record.h"
 #include "role/cluster_review.h"
 #include "serve/page.h"
 #include "serve/watch.h"
@@ -74,7 +75,7 @@ static int read_document_as(
 	TRY(command_read_path(name, ROLE_BYTES_MAX, &text, err));
 	rc = cluster_document_parse(buf_text(&text), text.len, &document, &mistakes, err);
 	/* Where there are CAs there may be a cluster, which must still be served. */
-	if (rc == 0 && (is_dry || site->fd < 0 || !fs_exists(site->fd, "pki")))
+	if (rc == 0 && (is_dry || site->fd < 0 || !fs_exists(site->fd, RECORD_SITE_PKI)))
 		rc = review_cluster_ranges(&document, &mistakes, err);
 	if (rc < 0) {
 		if (name != site->path)
@@ -161,14 +162,16 @@ static void introduce(const struct site *site)
 static int lock_folder(struct work *work, struct err *err)
 {
 	TRY(site_make_folder(&work->site, err));
-	work->lock = fs_open_append(work->env.sys, work->site.fd, SITE_LOCK, 0600, err);
+	work->lock =
+		fs_open_append(work->env.sys, work->site.fd, RECORD_SITE_LOCK, 0600, err);
 	if (work->lock < 0)
 		return work->lock;
 	if (fcntl(work->lock, F_SETLK, &(struct flock){.l_type = F_WRLCK}) == 0)
 		return 0;
-	return errno == EWOULDBLOCK ? 1
-				    : err_errno(err, errno, "lock '%s/" SITE_LOCK "'",
-					      work->site.folder);
+	return errno == EWOULDBLOCK
+		       ? 1
+		       : err_errno(err, errno, "lock '%s/" RECORD_SITE_LOCK "'",
+				 work->site.folder);
 }
 
 static int write_folder(struct work *work, const struct options *options, struct err *err)
@@ -208,7 +211,7 @@ static void name_page(const struct site *site)
 {
 	screen_say(site->screen,
 		"the page is %s/rack/, for the user '" PAGE_USER
-		"' with the password in '%s/" PAGE_PASSWORD "'",
+		"' with the password in '%s/" RECORD_SITE_PASSWORD "'",
 		site->https, site->folder);
 }
 

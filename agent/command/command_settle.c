@@ -6,6 +6,7 @@
 #include "command/command_update.h"
 #include "command/service.h"
 #include "kube/upgrade/settle.h"
+#include "record/record.h"
 #include "steps/kube/member_version.h"
 
 /* The files are put back here, because the next boot may not be a netboot. Where /usr is
@@ -53,11 +54,11 @@ static int finish(struct service *service, struct upgrade_record *record, struct
 	const struct env *env = &node->env;
 	int rc = 1;
 
-	TRY(fs_remove_tree(env->sys, env->target_fd, UPGRADE_DIR, err));
+	TRY(fs_remove_tree(env->sys, env->target_fd, RECORD_UPGRADE_COPY, err));
 	/* A later boot may have brought a role that the machine does not have yet. */
 	if (node->role.cluster.version &&
 		strcmp(node->role.cluster.version, record->to.kubernetes) == 0)
-		TRY(fs_remove(env->sys, env->target_fd, UPGRADE_ROLE_PATH, err));
+		TRY(fs_remove(env->sys, env->target_fd, RECORD_ROLE_OF_VERSION, err));
 	if (node->role.cluster.role != ROLE_NODE_WORKER)
 		rc = settle_cluster(&node->env, &node->role, record, &kept, err);
 	if (rc < 0)

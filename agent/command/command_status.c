@@ -13,6 +13,7 @@
 #include "command/command_parts.h"
 #include "host/env.h"
 #include "kube/pki/pki_expiry.h"
+#include "record/record.h"
 #include "report/journal.h"
 #include "formats/json.h"
 #include "formats/json_text.h"
@@ -73,13 +74,13 @@ static int read_journal(
 		       : fs_read(env->run_fd, JOURNAL_RUN_PATH, FS_TEXT_MAX, ret, err);
 
 	if (rc == -ENOENT)
-		rc = fs_read(env->target_fd, JOURNAL_TARGET_PATH, FS_TEXT_MAX, ret, err);
+		rc = record_read(env->target_fd, RECORD_JOURNAL, ret, err);
 	if (rc == -EACCES)
 		return err_set(err, EACCES, "only root can read the journal; use sudo");
 	if (rc != -ENOENT)
 		return rc;
 	return err_set(err, ENOENT,
-		"no journal in '%s" JOURNAL_TARGET_PATH
+		"no journal in '%s" RECORD_JOURNAL
 		"'%s: this machine was not booted by promenade%s",
 		named ? root : "", named ? "" : " nor in /" JOURNAL_RUN_PATH,
 		named ? ", or its /var is not mounted there" : "");

@@ -21,6 +21,7 @@
 #include "kube/upgrade/drain.h"
 #include "kube/upgrade/settle.h"
 #include "kube/upgrade/turn.h"
+#include "record/record.h"
 #include "steps/kube/member_version.h"
 #include "steps/kube/update_source.h"
 
@@ -92,7 +93,7 @@ static int open_turn(struct node *node, struct turn *turn, int *lock, struct err
 		.what = "another 'promenade update'", .since_ms = node->env.now_ms()};
 
 	*turn = (struct turn){&node->env, &node->role, .http = &node->http.config};
-	*lock = fs_open_file(node->env.target_fd, STATE_ROLE_PATH, 0, err);
+	*lock = fs_open_file(node->env.target_fd, RECORD_ROLE, 0, err);
 	if (*lock < 0)
 		return *lock;
 	while (flock(*lock, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK)

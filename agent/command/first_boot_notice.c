@@ -8,11 +8,11 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "record/record.h"
 
 /* cloud-init, doc/rtd/reference/modules: scripts_per_boot */
 #define FOLDER "/var/lib/cloud/scripts/per-boot"
 #define PREFIX "promenade: "
-#define REASON_PATH "/var/lib/promenade/reason"
 
 /* U+2215, which looks like a slash and may be in a file's name. */
 #define SLASH "\xe2\x88\x95"
@@ -78,7 +78,7 @@ static int write_script(
 	char path[sizeof(FOLDER) + NAME_MAX + 2], text[ERR_TEXT_MAX + 16];
 
 	(void)snprintf(text, sizeof(text), PREFIX "%s\n", reason);
-	TRY(write_file(env, REASON_PATH, text, 0600, err));
+	TRY(record_write(env->sys, env->target_fd, RECORD_REASON, BUF_OF(text), err));
 	(void)snprintf(path, sizeof(path), FOLDER "/%s", name);
 	return write_file(env, path, script, 0755, err);
 }
@@ -94,7 +94,7 @@ void first_boot_notice(const struct env *env, const char *reason)
 	if (reason)
 		file_name(reason, name);
 	rc = reason ? write_script(env, name, reason, &err)
-		    : fs_remove(env->sys, env->target_fd, REASON_PATH, &err);
+		    : fs_remove(env->sys, env->target_fd, RECORD_REASON, &err);
 	if (rc == 0)
 		rc = remove_others(env, name, &err);
 	if (rc < 0)

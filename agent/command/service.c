@@ -9,6 +9,7 @@
 #include "command/command_parts.h"
 #include "host/probe/probe.h"
 #include "host/systemd.h"
+#include "record/format.h"
 #include "steps/edit/trial.h"
 #include "steps/kube/member_version.h"
 #include "steps/kube/settings.h"
@@ -22,10 +23,10 @@ static int read_role(struct node *node, const struct options *given, struct err 
 	struct role_mistakes mistakes = {.count = 0};
 	const int fd = node->env.target_fd;
 
-	if (!given->ca && fs_exists(fd, TRIAL_CA))
-		TRY(fs_read(fd, TRIAL_CA, FS_TEXT_MAX, &node->http.ca, err));
+	if (!given->ca && fs_exists(fd, RECORD_EVENTS_CA))
+		TRY(record_read(fd, RECORD_EVENTS_CA, &node->http.ca, err));
 	TRY(command_http_open(&node->env, &options, &node->http, err));
-	if (fs_read(fd, STATE_ROLE_PATH, ROLE_BYTES_MAX, &node->role_text, err) < 0 ||
+	if (record_read(fd, RECORD_ROLE, &node->role_text, err) < 0 ||
 		role_parse(buf_text(&node->role_text), node->role_text.len, &node->role,
 			&mistakes, err) < 0)
 		return err_wrap(
@@ -40,6 +41,7 @@ static int open_service(
 
 	TRY(env_init(&node->env, err));
 	TRY(env_set_target(&node->env, options->root, err));
+	TRY(record_check_format(node->env.target_fd, RECORD_FORMAT, err));
 	TRY(read_role(node, options, err));
 	TRY(settings_keep(&node->env, &node->role, err));
 	TRY(probe_machine(&node->env, &node->facts, err));

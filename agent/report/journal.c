@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "record/record.h"
 
 #define RUN_FOLDER "run/promenade"
 
@@ -29,16 +30,15 @@ static int rotate(struct env *env, struct err *err)
 	struct stat st;
 	const char *name;
 
-	if (fs_stat(env->target_fd, JOURNAL_TARGET_PATH, false, &st) < 0 ||
+	if (fs_stat(env->target_fd, RECORD_JOURNAL, false, &st) < 0 ||
 		st.st_size <= (off_t)JOURNAL_TARGET_MAX)
 		return 0;
-	int fd CLEANUP(fd_close) =
-		fs_open_parent(env->target_fd, JOURNAL_TARGET_PATH, &name);
+	int fd CLEANUP(fd_close) = fs_open_parent(env->target_fd, RECORD_JOURNAL, &name);
 
 	if (fd < 0)
-		return err_errno(err, -fd, "open '%s'", JOURNAL_TARGET_PATH);
+		return err_errno(err, -fd, "open '%s'", RECORD_JOURNAL);
 	if (env->sys->renameat2(fd, name, fd, "journal.1", 0) < 0)
-		return err_errno(err, errno, "rename '%s'", JOURNAL_TARGET_PATH);
+		return err_errno(err, errno, "rename '%s'", RECORD_JOURNAL);
 	return 0;
 }
 
@@ -58,7 +58,7 @@ static void hide(struct env *env, const char *path, mode_t most)
 static int end_torn_line(struct env *env, int fd)
 {
 	int reader CLEANUP(fd_close) =
-		fs_open_file(env->target_fd, JOURNAL_TARGET_PATH, 0, NULL);
+		fs_open_file(env->target_fd, RECORD_JOURNAL, 0, NULL);
 	struct stat st;
 	char last = '\n';
 
@@ -75,25 +75,25 @@ int journal_open_target(struct journal *journal, struct err *err)
 	int fd CLEANUP(fd_close) = -1;
 	int rc;
 
-	TRY(fs_make_dirs(env->sys, env->target_fd, "/var/lib/promenade", err));
+	TRY(fs_make_dirs(env->sys, env->target_fd, RECORD_LIB_DIR, err));
 	TRY(rotate(env, err));
-	hide(env, "/var/lib/promenade", 0755);
-	hide(env, JOURNAL_TARGET_PATH, 0600);
-	hide(env, JOURNAL_TARGET_PATH ".1", 0600);
-	fd = fs_open_append(env->sys, env->target_fd, JOURNAL_TARGET_PATH, 0600, err);
+	hide(env, RECORD_LIB_DIR, 0755);
+	hide(env, RECORD_JOURNAL, 0600);
+	hide(env, RECORD_JOURNAL ".1", 0600);
+	fd = fs_open_append(env->sys, env->target_fd, RECORD_JOURNAL, 0600, err);
 	if (fd < 0)
 		return fd;
 	rc = end_torn_line(env, fd);
 	if (rc < 0)
-		return err_errno(err, -rc, "write '%s'", JOURNAL_TARGET_PATH);
+		return err_errno(err, -rc, "write '%s'", RECORD_JOURNAL);
 	if (fs_read(env->run_fd, JOURNAL_RUN_PATH, JOURNAL_TARGET_MAX, &lines, NULL) ==
 		0) {
 		rc = fs_write_all(env->sys, fd, lines.bytes, lines.len);
 		if (rc < 0)
-			return err_errno(err, -rc, "write '%s'", JOURNAL_TARGET_PATH);
+			return err_errno(err, -rc, "write '%s'", RECORD_JOURNAL);
 	}
 	if (env->sys->fsync(fd) < 0)
-		return err_errno(err, errno, "write '%s'", JOURNAL_TARGET_PATH);
+		return err_errno(err, errno, "write '%s'", RECORD_JOURNAL);
 	fd_close(&journal->target_fd);
 	journal->target_fd = fd;
 	fd = -1;

@@ -19,7 +19,6 @@
 #include "host/env.h"
 
 #define JOURNAL_RUN_PATH "run/promenade/journal"
-#define JOURNAL_TARGET_PATH "/var/lib/promenade/journal"
 
 /* Largest journal kept on the target; it is started anew (the old one renamed .1) past
  * it. */

@@ -18,6 +18,7 @@
 #include "kube/api/api.h"
 #include "kube/pki/kubeconfig.h"
 #include "kube/render/cluster_record.h"
+#include "record/record.h"
 
 /* Between two questions: so long, and longer for each machine, whose Node is some 10 KB. */
 #define PAUSE_MS 5000U
@@ -84,9 +85,9 @@ static int list_nodes(struct question *question)
 	struct err err = ERR_INIT;
 	char url[URL_SERVER_SIZE];
 
-	if (fs_read(site->fd, "admin.conf", FS_TEXT_MAX, &text, &err) < 0 ||
-		kubeconfig_read(buf_text(&text), text.len, "admin.conf", &admin, &err) <
-			0)
+	if (record_read(site->fd, RECORD_SITE_ADMIN, &text, &err) < 0 ||
+		kubeconfig_read(
+			buf_text(&text), text.len, RECORD_SITE_ADMIN, &admin, &err) < 0)
 		return 1;
 	/* This host need not know the endpoint's name. */
 	for (size_t i = 0;
@@ -171,7 +172,7 @@ void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack)
 				 PAUSE_EACH_MS * rack->named_count;
 	}
 	if (site->env->now_ms() < nodes->next_ms || !*site->first.name ||
-		!fs_exists(site->fd, "admin.conf"))
+		!fs_exists(site->fd, RECORD_SITE_ADMIN))
 		return;
 	question.answer = nodes->answer = memfd_create("nodes", MFD_CLOEXEC);
 	nodes->child = nodes->answer < 0 ? 0 : proc_fork(site->env->sys, ask, &question);

@@ -10,6 +10,7 @@
 #include "crypto/password.h"
 #include "crypto/secret.h"
 #include "formats/json_text.h"
+#include "record/record.h"
 #include "serve/rack_view.h"
 #include "serve/site_parts.h"
 #include "templates.h"
@@ -24,17 +25,17 @@ static int write_password(const struct site *site, struct err *err)
 			line CLEANUP(buf_done) = BUF_INIT;
 	const char *password;
 
-	if (fs_exists(site->fd, PAGE_PASSWORD)) {
-		TRY(fs_read(site->fd, PAGE_PASSWORD, FS_TEXT_MAX, &text, err));
+	if (fs_exists(site->fd, RECORD_SITE_PASSWORD)) {
+		TRY(record_read(site->fd, RECORD_SITE_PASSWORD, &text, err));
 	} else {
 		TRY(password_make(&text, err));
 		secret_add_str(&text, "\n");
-		TRY(site_put(site, PAGE_PASSWORD, &text, 0600, err));
+		TRY(site_put(site, RECORD_SITE_PASSWORD, &text, err));
 	}
 	password = text.len ? str_trim(text.bytes) : "";
 	if (strlen(password) < PASSWORD_LEN_MIN) {
 		screen_say_once(site->screen,
-			"warning: the page lets nobody in, because '%s/" PAGE_PASSWORD
+			"warning: the page lets nobody in, because '%s/" RECORD_SITE_PASSWORD
 			"' has fewer than %u characters: rename it, and save the document",
 			site->folder, PASSWORD_LEN_MIN);
 	} else {
@@ -42,7 +43,7 @@ static int write_password(const struct site *site, struct err *err)
 		TRY(password_add_hash(password, &line, err));
 		buf_add_str(&line, "\n");
 	}
-	return site_put(site, "serve/page/users", &line, 0644, err);
+	return site_put(site, "serve/page/users", &line, err);
 }
 
 int page_write(const struct site *site, struct err *err)
@@ -58,7 +59,7 @@ int page_write(const struct site *site, struct err *err)
 		struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 		buf_add_str(&text, files[i].text);
-		TRY(site_put(site, files[i].path, &text, 0644, err));
+		TRY(site_put(site, files[i].path, &text, err));
 	}
 	return 0;
 }
@@ -85,6 +86,6 @@ int page_write_view(const struct site *site, const json_t *view, struct err *err
 	if (!view || json_add_line(&data, view) < 0 ||
 		rack_add_metrics(view, &metrics) < 0)
 		return err_errno(err, ENOMEM, "make the page's data");
-	TRY(replace(site, PAGE_DATA, &data, err));
+	TRY(replace(site, RECORD_SITE_VIEW, &data, err));
 	return replace(site, FOLDER "metrics", &metrics, err);
 }

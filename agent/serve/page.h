@@ -8,8 +8,6 @@
 #include <jansson.h>
 
 #define PAGE_USER "operator"
-#define PAGE_PASSWORD "page-password"
-#define PAGE_DATA "serve/page/rack/rack.json"
 
 /* Writes the page, and its password where that is missing. One that is too short closes the page, which is said.
  * Errors: errno. */

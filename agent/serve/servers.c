@@ -19,6 +19,7 @@
 
 #include "base/fs.h"
 #include "base/proc.h"
+#include "record/record.h"
 #include "serve/site_parts.h"
 #include "templates.h"
 
@@ -307,8 +308,8 @@ static void copy_dhcp_requests(struct servers *servers, const struct site *site)
 	}
 	servers->dnsmasq_read += line - chunk;
 	if (lines.len && !lines.failed &&
-		(to = fs_open_append(site->env->sys, site->fd, SITE_LOG, 0600, NULL)) >=
-			0)
+		(to = fs_open_append(
+			 site->env->sys, site->fd, RECORD_SITE_LOG, 0600, NULL)) >= 0)
 		IGNORE_RESULT(fs_write_all(site->env->sys, to, lines.bytes, lines.len));
 }
 
@@ -343,9 +344,10 @@ int servers_tend(struct servers *servers, const struct site *site, struct err *e
 			IGNORE_RESULT(ftruncate(fd, 0));
 		fd_close(&fd);
 	}
-	if (is_large(site, SITE_LOG) &&
-		renameat(site->fd, SITE_LOG, site->fd, SITE_LOG ".1") == 0) {
-		fd = fs_open_append(site->env->sys, site->fd, SITE_LOG, 0600, err);
+	if (is_large(site, RECORD_SITE_LOG) &&
+		renameat(site->fd, RECORD_SITE_LOG, site->fd, RECORD_SITE_LOG ".1") ==
+			0) {
+		fd = fs_open_append(site->env->sys, site->fd, RECORD_SITE_LOG, 0600, err);
 		if (fd < 0)
 			return fd;
 		(void)kill(servers->keepers[NGINX], SIGUSR1);

@@ -14,6 +14,7 @@
 #include "kube/render/cluster_record.h"
 #include "kube/render/render.h"
 #include "kube/render/seal.h"
+#include "record/format.h"
 #include "serve/certificates.h"
 #include "serve/page.h"
 #include "serve/site_parts.h"
@@ -49,15 +50,11 @@ void site_expand(const char *template, const struct hole *holes, struct buf *ret
 }
 
 int site_put(const struct site *site, const char *path, const struct buf *bytes,
-	mode_t mode, struct err *err)
+	struct err *err)
 {
-	const struct fs_content content = {buf_text(bytes), bytes->len, mode};
-
-	if (bytes->failed)
-		return err_errno(err, ENOMEM, "make '%s/%s'", site->folder, path);
-	if (render_is_written(site->fd, path, &content))
+	if (!bytes->failed && render_is_written(site->fd, path, bytes))
 		return 0;
-	return fs_replace(site->env->sys, site->fd, path, &content, err) < 0
+	return record_write(site->env->sys, site->fd, path, bytes, err) < 0
 		       ? err_wrap(err, "in '%s'", site->folder)
 		       : 0;
 }
@@ -190,12 +187,14 @@ int site_make_folder(struct site *site, struct err *err)
 	site->fd = open(site->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (site->fd < 0)
 		return err_errno(err, errno, "open directory '%s'", site->folder);
+	if (record_check_format(site->fd, RECORD_SITE_FORMAT, err) < 0)
+		return err_wrap(err, "in '%s'", site->folder);
 	TRY(set_mode(site, err));
 	check_served(site);
 	if (render_ignore(site->env->sys, site->fd, "*\n", err) < 0)
 		return err_wrap(err, "in '%s'", site->folder);
 	TRY(fs_make_dirs(site->env->sys, site->fd, "serve/tmp", err));
-	return fs_make_dirs(site->env->sys, site->fd, SITE_SEALED, err);
+	return fs_make_dirs(site->env->sys, site->fd, RECORD_SITE_SEALED, err);
 }
 
 int site_set_document(struct site *site, struct cluster_document *document, bool is_dry,
@@ -224,25 +223,14 @@ int site_set_document(struct site *site, struct cluster_document *document, bool
 	return 0;
 }
 
-/* Releases that kept no record left what they knew in the page's data, where only the API server can make a machine
- * of a cluster "ready". */
-static bool was_ready_before(const struct site *site)
-{
-	int fd CLEANUP(fd_close) = fs_open_file(site->fd, PAGE_DATA, 0, NULL);
-	json_t *view CLEANUP(json_done) = fd < 0 ? NULL : json_loadfd(fd, 0, NULL);
-
-	return site_is_released(site, site->first.name) &&
-	       *json_text_at(view, "version") &&
-	       json_integer_value(
-		       json_object_get(json_object_get(view, "counts"), "ready")) > 0;
-}
-
 /* Once, before this process writes its first roles; from then on nodes.c looks, without blocking. */
 static int find_cluster(struct site *site, struct err *err)
 {
 	site->has_probed = true;
 	if (site->document.version &&
-		(cluster_record_exists(site->fd) || was_ready_before(site) ||
+		(cluster_record_exists(site->fd) ||
+			(site_is_released(site, site->first.name) &&
+				record_site_was_ready(site->fd)) ||
 			cluster_record_probe(site->env, &site->document, site->fd)))
 		return site_put_cluster_record(site, err);
 	return 0;
@@ -255,10 +243,11 @@ int site_write(struct site *site, struct err *err)
 	const bool is_start = !site->has_probed;
 	/* The log has the machines' keys, from which their codes follow. */
 	int log CLEANUP(fd_close) =
-		fs_open_append(site->env->sys, site->fd, SITE_LOG, 0600, err);
+		fs_open_append(site->env->sys, site->fd, RECORD_SITE_LOG, 0600, err);
 
 	if (log < 0)
 		return log;
+	TRY(record_stamp(site->env->sys, site->fd, RECORD_SITE_FORMAT, err));
 	if (is_start)
 		TRY(find_cluster(site, err));
 	/* A mistake of the document shows in its roles, before anything is served anew. */

@@ -18,10 +18,6 @@
 #include "role/cluster_document.h"
 #include "serve/screen.h"
 
-#define SITE_LOCK "serve/lock" /* who serves the folder holds it, by F_SETLK */
-#define SITE_LOG "serve/machines.jsonl"
-#define SITE_SEALED "serve/https/sealed"
-
 /* A link of this host, with an IPv4 address and its prefix length. */
 struct site_link {
 	char name[16];

@@ -81,8 +81,8 @@ static int write_image(struct site *site, struct err *err)
 	TRY(read_stock(site, "initramfs.cpio.zst", site->document.serve.initramfs,
 		&initramfs, err));
 	TRY(site_write_trust(site, &initramfs, err));
-	TRY(site_put(site, "serve/www/vmlinuz", &kernel, 0644, err));
-	return site_put(site, "serve/www/initramfs.cpio.zst", &initramfs, 0644, err);
+	TRY(site_put(site, "serve/www/vmlinuz", &kernel, err));
+	return site_put(site, "serve/www/initramfs.cpio.zst", &initramfs, err);
 }
 
 /* UEFI fetches a boot loader by TFTP or by HTTP, and the loader what lies beside it. */
@@ -92,9 +92,9 @@ static int put_twice(const struct site *site, const char *name, const struct buf
 	char path[64];
 
 	(void)snprintf(path, sizeof(path), "serve/tftp/%s", name);
-	TRY(site_put(site, path, bytes, 0644, err));
+	TRY(site_put(site, path, bytes, err));
 	(void)snprintf(path, sizeof(path), "serve/www/%s", name);
-	return site_put(site, path, bytes, 0644, err);
+	return site_put(site, path, bytes, err);
 }
 
 /* By its line in the section .sbat, which each signed GRUB has (packages.md#secure-boot). */
@@ -267,9 +267,8 @@ static int write_configuration(struct site *site, const char *path, const char *
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	site_expand(template, holes, &text);
-	site->must_restart |= !render_is_written(
-		site->fd, path, &(struct fs_content){text.bytes, text.len, 0644});
-	return site_put(site, path, &text, 0644, err);
+	site->must_restart |= !render_is_written(site->fd, path, &text);
+	return site_put(site, path, &text, err);
 }
 
 /* The scripts of ipxe/ behind the site's settings. Beside a site's DHCP server ${next-server} is that server. */
@@ -321,7 +320,7 @@ static int write_cmdline(
 	site_expand(
 		"panic=30 promenade.role=@roles@ promenade.report=@https@/events @cmdline@",
 		holes, &text);
-	TRY(site_put(site, "serve/www/cmdline", &text, 0644, err));
+	TRY(site_put(site, "serve/www/cmdline", &text, err));
 	if (fs_read(site->fd, "serve/www/promenade.efi", FILE_BYTES_MAX, &image, NULL) ==
 			0 &&
 		!(is_in_image(site, &image, ".cmdline", "serve/www/cmdline") &&

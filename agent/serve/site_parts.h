@@ -19,7 +19,7 @@ void site_expand(const char *template, const struct hole *holes, struct buf *ret
 /* Writes a file beneath the folder, unless it is so already. Errors: errno, also for
  * bytes->failed. */
 int site_put(const struct site *site, const char *path, const struct buf *bytes,
-	mode_t mode, struct err *err) MUST_USE;
+	struct err *err) MUST_USE;
 
 /* A file that the document names: relative to the document, unless it is absolute. */
 void site_path_beside(const struct site *site, const char *name, char ret[PATH_MAX]);

@@ -13,10 +13,10 @@
 #include "formats/url.h"
 #include "kube/render/cluster_record.h"
 #include "kube/render/render.h"
+#include "record/record.h"
 #include "serve/rack.h"
 #include "serve/site_parts.h"
 
-#define RECORD "bootstrap"
 #define SERVED "serve/https/"
 #define KUBELET "/usr/local/bin/kubelet"
 #define PATH_SIZE 400
@@ -52,7 +52,8 @@ static void read_record(const struct site *site, struct site_first *ret)
 	char line[160] = "";
 
 	*ret = (struct site_first){.name = ""};
-	if (site->fd >= 0 && fs_read_line(site->fd, RECORD, line, sizeof(line)) == 0)
+	if (site->fd >= 0 &&
+		fs_read_line(site->fd, RECORD_SITE_FIRST, line, sizeof(line)) == 0)
 		(void)sscanf(line, "%63s %15[0-9.]", ret->name, ret->address);
 	ret->is_final = strstr(line, " final") != NULL;
 	ret->joins = strstr(line, " joins") != NULL;
@@ -307,7 +308,7 @@ static void warn_of_move(const struct site *site, const char *endpoint)
 
 	if (!site->first.is_learned &&
 		(site->first.joins || site_is_released(site, site->first.name)) &&
-		fs_read(site->fd, "admin.conf", FS_TEXT_MAX, &text, NULL) == 0 &&
+		record_read(site->fd, RECORD_SITE_ADMIN, &text, NULL) == 0 &&
 		!strstr(buf_text(&text), endpoint))
 		screen_say(site->screen,
 			"warning: the cluster is made, and its API was not at %s so far. Unless that address leads to the cluster too, or you are moving its only control plane there, put 'endpoint' and 'advertiseAddress' back",
@@ -332,7 +333,8 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 
 	if (!document.machine_count)
 		return 0;
-	if (site_is_released(site, site->first.name) && !fs_exists(site->fd, "pki"))
+	if (site_is_released(site, site->first.name) &&
+		!fs_exists(site->fd, RECORD_SITE_PKI))
 		return err_set(err, E_TRUST,
 			"'%s/pki' is gone, and its cluster is there: restore that directory from your backup, or from /etc/kubernetes/pki of a control plane",
 			site->folder);
@@ -432,8 +434,7 @@ static int publish(const struct site *site, const struct render_files *files, bo
 			if (strlist_add(kept, served) < 0)
 				return err_errno(err, ENOMEM, "serve the roles");
 			if (!is_dry)
-				TRY(site_put(
-					site, served, &files->items[i].bytes, 0644, err));
+				TRY(site_put(site, served, &files->items[i].bytes, err));
 		}
 	}
 	return 0;
@@ -444,9 +445,10 @@ static int drop_credential(
 {
 	char path[PATH_SIZE];
 
-	(void)snprintf(path, sizeof(path), SITE_SEALED "/%s.%s", name, suffix);
+	(void)snprintf(path, sizeof(path), RECORD_SITE_SEALED "/%s.%s", name, suffix);
 	TRY(fs_remove(site->env->sys, site->fd, path, err));
-	(void)snprintf(path, sizeof(path), "credentials/%s.%s", name, suffix);
+	(void)snprintf(
+		path, sizeof(path), RECORD_SITE_CREDENTIALS "/%s.%s", name, suffix);
 	return fs_remove(site->env->sys, site->fd, path, err);
 }
 
@@ -486,10 +488,11 @@ static int drop_outdated_seals(
 		const char *name = files->items[i].path;
 		char path[PATH_SIZE];
 
-		if (!str_has_prefix(name, "credentials/") ||
+		if (!str_has_prefix(name, RECORD_SITE_CREDENTIALS "/") ||
 			!str_has_suffix(name, ".pem"))
 			continue;
-		(void)snprintf(path, sizeof(path), SITE_SEALED "%s", strchr(name, '/'));
+		(void)snprintf(
+			path, sizeof(path), RECORD_SITE_SEALED "%s", strchr(name, '/'));
 		TRY(fs_remove(site->env->sys, site->fd, path, err));
 	}
 	return 0;
@@ -501,7 +504,7 @@ static int write_record(const struct site *site, struct err *err)
 
 	buf_printf(&line, "%s %s%s%s\n", site->first.name, site->first.address,
 		site->first.is_final ? " final" : "", site->first.joins ? " joins" : "");
-	return *site->first.name ? site_put(site, RECORD, &line, 0644, err) : 0;
+	return *site->first.name ? site_put(site, RECORD_SITE_FIRST, &line, err) : 0;
 }
 
 int site_make_roles(struct site *site, struct render_files *ret, struct err *err)
@@ -523,7 +526,7 @@ int site_put_roles(struct site *site, const struct render_files *files, struct e
 {
 	struct strlist done CLEANUP(strlist_done) = STRLIST_INIT,
 			    kept CLEANUP(strlist_done) = STRLIST_INIT;
-	const bool had_authorities = fs_exists(site->fd, "pki");
+	const bool had_authorities = fs_exists(site->fd, RECORD_SITE_PKI);
 
 	if (site->has_cluster)
 		TRY(site_put_cluster_record(site, err));
@@ -535,7 +538,7 @@ int site_put_roles(struct site *site, const struct render_files *files, struct e
 		TRY(render_write(site->env->sys, site->fd, files, &done, err));
 		TRY(publish(site, files, false, &kept, err));
 	}
-	if (!had_authorities && fs_exists(site->fd, "pki"))
+	if (!had_authorities && fs_exists(site->fd, RECORD_SITE_PKI))
 		screen_say(site->screen,
 			"made the cluster's CAs in '%s/pki': keep that folder safe and backed up. For kubectl: --kubeconfig %s/admin.conf",
 			site->folder, site->folder);
@@ -560,7 +563,7 @@ int site_put_cluster_record(struct site *site, struct err *err)
 	if (cluster_record_exists(site->fd))
 		return 0;
 	buf_add_str(&text, CLUSTER_RECORD_TEXT);
-	TRY(site_put(site, CLUSTER_RECORD_PATH, &text, 0644, err));
+	TRY(site_put(site, RECORD_SITE_CLUSTER, &text, err));
 	screen_say(site->screen,
 		"the cluster's API server has answered: from now on every role joins that cluster, and none bootstraps it");
 	return 0;

@@ -13,6 +13,7 @@
 #include "host/policy.h"
 #include "kube/pki/authorities.h"
 #include "kube/render/expiry.h"
+#include "record/record.h"
 #include "serve/site_parts.h"
 
 /* Each has a certificate and its key, so that a kill cannot leave one without the other. */
@@ -37,7 +38,7 @@ static int put_pair(struct site *site, const char *path, const struct issued_pai
 	secret_add(&both, pair->certificate.bytes, pair->certificate.len);
 	secret_add(&both, pair->key.bytes, pair->key.len);
 	site->must_restart = true;
-	return site_put(site, path, &both, 0600, err);
+	return site_put(site, path, &both, err);
 }
 
 static int make_authority(struct site *site, int64_t now, struct err *err)
@@ -150,7 +151,7 @@ static void add_file(struct buf *ret, const char *name, const char *text)
 
 static int pack_policy(const struct site *site, struct buf *ret, struct err *err)
 {
-	int fd CLEANUP(fd_close) = fs_open(site->fd, "policy", O_DIRECTORY);
+	int fd CLEANUP(fd_close) = fs_open(site->fd, RECORD_SITE_POLICY, O_DIRECTORY);
 	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
 	struct buf conf CLEANUP(buf_done) = BUF_INIT;
 	char name[48];
@@ -183,10 +184,10 @@ int site_write_trust(struct site *site, struct buf *initramfs, struct err *err)
 	const int64_t now = (int64_t)time(NULL);
 
 	TRY(load_authority(site, now, &ca, err));
-	TRY(site_put(site, "policy/ca/serve.pem", &ca.certificate_pem, 0644, err));
+	TRY(site_put(site, RECORD_SITE_POLICY "/ca/serve.pem", &ca.certificate_pem, err));
 	if (site->signing_key) {
 		TRY(key_public_pem(site->signing_key, &public, err));
-		TRY(site_put(site, "policy/keys/serve.pem", &public, 0644, err));
+		TRY(site_put(site, RECORD_SITE_POLICY "/keys/serve.pem", &public, err));
 	}
 	TRY(pack_policy(site, initramfs, err));
 	/* Last, because after a failure nginx goes on at the address that it had. */

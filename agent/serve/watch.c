@@ -14,6 +14,7 @@
 #include "formats/json.h"
 #include "formats/json_text.h"
 #include "kube/render/cluster_record.h"
+#include "record/record.h"
 #include "serve/certificates.h"
 #include "serve/nodes.h"
 #include "serve/page.h"
@@ -363,7 +364,7 @@ static int bring_up_to_date(struct watch *watch, struct err *err)
 /* A unit that has only shown the machines serves them when systemd has started it again. */
 static int check_served(const struct site *site, struct err *err)
 {
-	int fd CLEANUP(fd_close) = fs_open_file(site->fd, SITE_LOCK, 0, NULL);
+	int fd CLEANUP(fd_close) = fs_open_file(site->fd, RECORD_SITE_LOCK, 0, NULL);
 	struct flock lock = {.l_type = F_WRLCK};
 
 	if (fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK)
@@ -420,7 +421,7 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 		.keeps_folder = keeps_folder,
 		.read_document = read_document,
 		.folders = {site->env->sys, site->fd,
-			fs_open(site->fd, SITE_SEALED, O_DIRECTORY)},
+			fs_open(site->fd, RECORD_SITE_SEALED, O_DIRECTORY)},
 		.changed = site->changed,
 		.certificates.is_passive = !keeps_folder,
 		.err = err};
@@ -429,8 +430,8 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 	char log[PATH_MAX + 32];
 
 	if (watch.folders.out_fd < 0)
-		return err_errno(err, -watch.folders.out_fd, "open '%s/" SITE_SEALED "'",
-			site->folder);
+		return err_errno(err, -watch.folders.out_fd,
+			"open '%s/" RECORD_SITE_SEALED "'", site->folder);
 	if (rack_set_document(&watch.rack, &site->document) < 0)
 		return err_errno(err, ENOMEM, "list the machines");
 	(void)sigemptyset(&watch.ending);
@@ -438,7 +439,7 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 	(void)sigaddset(&watch.ending, SIGTERM);
 	(void)sigprocmask(SIG_BLOCK, &watch.ending, NULL);
 	(void)signal(SIGTTIN, SIG_IGN); /* in the background nobody types */
-	(void)snprintf(log, sizeof(log), "%s/" SITE_LOG, site->folder);
+	(void)snprintf(log, sizeof(log), "%s/" RECORD_SITE_LOG, site->folder);
 	TRY(seal_follow(&watch.folders, log, &watcher, err));
 	return watch.rc;
 }

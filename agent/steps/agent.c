@@ -13,6 +13,7 @@
 #include "kube/backup/backup.h"
 #include "kube/running/leases.h"
 #include "kube/control/self_host.h"
+#include "record/record.h"
 #include "steps/edit/trial.h"
 #include "steps/edit/unit_file.h"
 #include "steps/kube/cluster_parts.h"
@@ -144,8 +145,8 @@ static void add_unit(const struct step_context *context, struct edits *ret)
 	if (!config || config->trust != FETCH_TRUST_POLICY || !config->ca_pem)
 		return;
 	buf_add(&ca, config->ca_pem, config->ca_len);
-	edits_add_file(
-		ret, TRIAL_CA, &ca, 0644, "who vouches for the receiver of its events");
+	edits_add_record(
+		ret, RECORD_EVENTS_CA, &ca, "who vouches for the receiver of its events");
 }
 
 /* A file of a unit, or with "../" a link to one. */

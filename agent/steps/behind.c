@@ -12,6 +12,7 @@
 #include "formats/cpio.h"
 #include "host/mount.h"
 #include "model/storage.h"
+#include "record/record.h"
 #include "steps/root/kexec.h"
 #include "steps/root/root.h"
 #include "steps/root/root_parts.h"
@@ -62,14 +63,14 @@
 /* That OS may have the file system of its boot loader elsewhere, not mount it at all, or mount it
  * read-only: then no other mount of it can be made for writing. */
 #define OWN_BOOT KEXEC_BEHIND_DIR "/boot"
-#define OWN_EDIT KEXEC_NOTE_EDIT KEXEC_BEHIND_DIR KEXEC_NOTE
+#define OWN_EDIT KEXEC_NOTE_EDIT KEXEC_BEHIND_DIR RECORD_KEXEC
 #define UNIT_OF_NOTE                                                                     \
 	"ExecStartPre=-/bin/sh -c 'mkdir -p " OWN_BOOT "; if mount -w UUID=%s " OWN_BOOT \
 	"; then " OWN_EDIT "; elif mount -r UUID=%s " OWN_BOOT                           \
 	" && mount -o remount,rw " OWN_BOOT "; then " OWN_EDIT                           \
 	"; mount -o remount,ro " OWN_BOOT "; fi; umount " OWN_BOOT "'\n"
 /* Only the OS can write to a firmware's mirror that this machine has started it. */
-#define UNIT_OF_HALF "ExecStartPre=-/bin/sh -c 'echo for %s >" KEXEC_NOTE "'\n"
+#define UNIT_OF_HALF "ExecStartPre=-/bin/sh -c 'echo for %s >" RECORD_KEXEC "'\n"
 #define UNIT_OF_ROLE                                                                     \
 	"ExecStartPre=-/sbin/modprobe -a dmi-sysfs qemu_fw_cfg\n"                        \
 	"ExecStartPre=/bin/chmod 0700 " KEXEC_BEHIND_DIR "/promenade\n"                  \

@@ -17,6 +17,7 @@
 #include "crypto/verify.h"
 #include "fetch/artifact/artifact.h"
 #include "kube/node/join.h"
+#include "record/record.h"
 #include "steps/artifact_step.h"
 #include "steps/containers/engine_parts.h"
 #include "steps/edit/original.h"
@@ -274,7 +275,7 @@ static int leftovers_check(struct step_context *context, const struct step *step
 			found.back.items[i]);
 	for (size_t i = 0; i < found.kept.count; i++)
 		strlist_add(&ret->changes, found.kept.items[i]);
-	strlist_add(&ret->changes, "write '" MADE_PATH "': what this role has made");
+	strlist_add(&ret->changes, "write '" RECORD_MADE "': what this role has made");
 	return 0;
 }
 

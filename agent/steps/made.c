@@ -8,12 +8,10 @@
 #include <sys/stat.h>
 
 #include "base/fs.h"
+#include "record/record.h"
 #include "steps/edit/original.h"
 
 #define V2_PREFIX "v2 "
-/* An older agent drops the lines with that prefix when it rewrites the record. This copy of the last
- * settled record still has them. */
-#define COPY_PATH MADE_PATH ".v2"
 
 int made_add(struct made *made, const struct made_thing *thing)
 {
@@ -80,7 +78,7 @@ static int read_file(
 	const struct env *env, const char *path, struct made *made, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = fs_read(env->target_fd, path, FS_TEXT_MAX, &text, err);
+	int rc = record_read(env->target_fd, path, &text, err);
 
 	if (rc < 0 && rc != -ENOENT)
 		return rc;
@@ -97,7 +95,7 @@ static int recover(const struct env *env, struct made *made, struct err *err)
 	struct made all CLEANUP(made_done) = {NULL, 0, ""};
 	int rc = 0;
 
-	TRY(read_file(env, COPY_PATH, &copy, err));
+	TRY(read_file(env, RECORD_MADE_COPY, &copy, err));
 	for (size_t i = 0; i < copy.count && rc == 0; i++)
 		if (is_recoverable(env, &copy.things[i]))
 			rc = made_add(&all, &copy.things[i]);
@@ -106,7 +104,7 @@ static int recover(const struct env *env, struct made *made, struct err *err)
 	for (size_t i = 0; i < made->count && rc == 0; i++)
 		rc = made_add(&all, &made->things[i]);
 	if (rc < 0)
-		return err_errno(err, ENOMEM, "read '" COPY_PATH "'");
+		return err_errno(err, ENOMEM, "read '" RECORD_MADE_COPY "'");
 	made_done(made);
 	*made = all;
 	all = (struct made){NULL, 0, ""};
@@ -118,7 +116,7 @@ int made_read(const struct env *env, struct made *ret, struct err *err)
 	struct made made CLEANUP(made_done) = {NULL, 0, ""};
 	bool has_v2 = false;
 
-	TRY(read_file(env, MADE_PATH, &made, err));
+	TRY(read_file(env, RECORD_MADE, &made, err));
 	for (size_t i = 0; i < made.count; i++)
 		has_v2 |= made.things[i].is_v2;
 	if (!has_v2)
@@ -200,7 +198,6 @@ bool made_needs_migration(const struct env *env, const struct made *made)
 int made_write(const struct env *env, const struct made *made, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct fs_content content = {.mode = 0600};
 	bool has_v2 = false;
 
 	for (size_t i = 0; i < made->count; i++) {
@@ -214,16 +211,14 @@ int made_write(const struct env *env, const struct made *made, struct err *err)
 	if (made->settled[0])
 		buf_printf(&text, "settled %s\n", made->settled);
 	if (text.failed)
-		return err_errno(err, ENOMEM, "write '" MADE_PATH "'");
-	content.bytes = text.bytes;
-	content.len = text.len;
-	if (!has_v2 && fs_exists(env->target_fd, COPY_PATH))
-		TRY(fs_remove(env->sys, env->target_fd, COPY_PATH, err));
+		return err_errno(err, ENOMEM, "write '" RECORD_MADE "'");
+	if (!has_v2 && fs_exists(env->target_fd, RECORD_MADE_COPY))
+		TRY(fs_remove(env->sys, env->target_fd, RECORD_MADE_COPY, err));
 	if (has_v2 && made->settled[0])
-		TRY(fs_replace(env->sys, env->target_fd, COPY_PATH, &content, err));
+		TRY(record_write(env->sys, env->target_fd, RECORD_MADE_COPY, &text, err));
 	return made->count
-		       ? fs_replace(env->sys, env->target_fd, MADE_PATH, &content, err)
-		       : fs_remove(env->sys, env->target_fd, MADE_PATH, err);
+		       ? record_write(env->sys, env->target_fd, RECORD_MADE, &text, err)
+		       : fs_remove(env->sys, env->target_fd, RECORD_MADE, err);
 }
 
 void made_done(struct made *made)

@@ -26,8 +26,6 @@
 #include "base/str.h"
 #include "host/env.h"
 
-#define MADE_PATH "/etc/promenade/made"
-
 struct made_thing {
 	char step[16];
 	bool shared; /* no step lists it at every boot */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "record/format.h"
 #include "steps/edit/trial.h"
 #include "steps/kube/member_guard.h"
 #include "steps/root/root.h"
@@ -55,7 +56,7 @@ static int make_writable(struct run *run, const struct step_ops *ops, struct err
 	if (rc < 0)
 		return rc;
 	/* The journal explains what was done and decides nothing. */
-	strlist_add(&journal, JOURNAL_TARGET_PATH);
+	strlist_add(&journal, RECORD_JOURNAL);
 	if (root_check_visible(env, run->context->facts, &journal, &minor) < 0)
 		log_event(LOG_LEVEL_INFO, "journal", "left-out", "%s", minor.text);
 	else if (journal_open_target(run->journal, &minor) < 0)
@@ -78,6 +79,33 @@ static void finish_step(struct run *run, const char *name,
 		report_finish(run->report, name, REPORT_SUCCESS, text);
 }
 
+/* The index of the first step that may write, in a plan that applies a role to the installed OS.
+ * Any other plan has none, so that a refused machine can still enter its OS. */
+static size_t first_writer(const struct plan *plan)
+{
+	size_t first = plan->count;
+
+	for (size_t i = 0; i < plan->count; i++) {
+		if (first == plan->count &&
+			step_ops_of(plan->steps[i].kind)->writes_target)
+			first = i;
+		if (plan->steps[i].kind == STEP_KIND_STATE)
+			return first;
+	}
+	return plan->count;
+}
+
+/* The file system may be full until step grow has run, so the next step tries again. */
+static void stamp_disk(const struct step_context *context)
+{
+	const struct env *env = context->env;
+	struct err why = ERR_INIT;
+
+	if (first_writer(context->plan) < context->plan->count &&
+		record_stamp(env->sys, env->target_fd, RECORD_FORMAT, &why) < 0)
+		log_event(LOG_LEVEL_WARN, "state", "warn", "%s, ignoring", why.text);
+}
+
 static int do_step(struct run *run, const struct step *step, struct step_report *report,
 	struct err *err)
 {
@@ -90,6 +118,8 @@ static int do_step(struct run *run, const struct step *step, struct step_report 
 		rc = trial_settle(run->context->env, err);
 	if (rc < 0)
 		return rc;
+	if (ops->writes_target)
+		stamp_disk(run->context);
 	tell(run, LOG_LEVEL_INFO, ops->name, "begin", step->reason);
 	report_start(run->report, ops->name, step->reason);
 	if (step->kind == STEP_KIND_PIVOT)
@@ -190,22 +220,6 @@ static int run_step(struct run *run, const struct step *step, struct verdict *ve
 		return 0;
 	tell_end(run, REPORT_FAIL, name, "failed", err->text);
 	return err_wrap(err, "%s", name);
-}
-
-/* The index of the first step that may write, in a plan that applies a role to the installed OS.
- * Any other plan has none, so that a refused machine can still enter its OS. */
-static size_t first_writer(const struct plan *plan)
-{
-	size_t first = plan->count;
-
-	for (size_t i = 0; i < plan->count; i++) {
-		if (first == plan->count &&
-			step_ops_of(plan->steps[i].kind)->writes_target)
-			first = i;
-		if (plan->steps[i].kind == STEP_KIND_STATE)
-			return first;
-	}
-	return plan->count;
 }
 
 static int guard_member(struct run *run, struct err *err)

@@ -19,6 +19,7 @@
 #include "kube/control/promote.h"
 #include "kube/upgrade/settle.h"
 #include "host/systemd.h"
+#include "record/record.h"
 #include "steps/artifact_step.h"
 #include "steps/containers/engine_parts.h"
 #include "steps/kube/cluster_parts.h"
@@ -97,7 +98,7 @@ static int list_services(
 	ret->items[0].at_once = ret->items[1].at_once = true;
 	TRY(add_engine(ret, context->env, node->engine, err));
 	if (context->role->cluster.archive_count)
-		add_service(ret, "promenade-images.service", IMAGE_ARCHIVE_DIR "/list");
+		add_service(ret, "promenade-images.service", RECORD_IMAGES "/list");
 	for (size_t i = 0; i < node->unit_count; i++)
 		if (node->units[i].enable && !node->units[i].mask)
 			add_service(ret, node->units[i].name, NULL);
@@ -108,7 +109,7 @@ static int list_services(
 	}
 	if (context->role->cluster.upgrades)
 		add_service(ret, SETTLE_UNIT, NULL);
-	if (fs_exists(env->target_fd, PROMOTE_PATH))
+	if (fs_exists(env->target_fd, RECORD_PROMOTE))
 		add_service(ret, PROMOTE_UNIT, NULL);
 	if (context->role->cluster.update.present)
 		add_running(ret, UPDATE_TIMER, NULL);

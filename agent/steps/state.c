@@ -7,16 +7,10 @@
 #include <errno.h>
 
 #include "base/fs.h"
+#include "record/record.h"
 #include "steps/ops.h"
 #include "steps/kube/member_version.h"
 #include "steps/root/proof.h"
-
-static void add_secret(
-	struct edits *edits, const char *path, const struct buf *text, const char *why)
-{
-	if (edits_add_file(edits, path, text, 0600, why) == 0)
-		edits_find(edits, path)->secret = true;
-}
 
 /* Keeps the role that the machine has its Kubernetes version from while the accepted role
  * asks for another version, or has one on trial (steps/kube/member_version.h). It is added first, because the
@@ -24,7 +18,7 @@ static void add_secret(
 static int add_role_of_version(
 	struct step_context *context, struct edits *edits, struct err *err)
 {
-	static const char path[] = UPGRADE_ROLE_PATH;
+	static const char path[] = RECORD_ROLE_OF_VERSION;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	int fd = context->env->target_fd;
 	int rc;
@@ -35,9 +29,9 @@ static int add_role_of_version(
 	}
 	if (fs_exists(fd, path))
 		return 0;
-	rc = fs_read(fd, STATE_ROLE_PATH, ROLE_BYTES_MAX, &text, err);
+	rc = record_read(fd, RECORD_ROLE, &text, err);
 	if (rc == 0)
-		add_secret(edits, path, &text,
+		edits_add_record(edits, path, &text,
 			"the role that this machine has its version from");
 	return rc == -ENOENT ? 0 : rc;
 }
@@ -46,7 +40,7 @@ static int add_role_of_version(
  * would be accepted after it. */
 static uint64_t add_serial(const struct step_context *context, struct edits *edits)
 {
-	static const char path[] = "/etc/promenade/serial";
+	static const char path[] = RECORD_SERIAL;
 	uint64_t serial = context->role->serial;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
@@ -54,7 +48,7 @@ static uint64_t add_serial(const struct step_context *context, struct edits *edi
 		serial = context->facts->target.last_serial;
 	buf_printf(&text, "%llu\n", (unsigned long long)serial);
 	if (serial)
-		edits_add_file(edits, path, &text, 0600, "highest accepted serial");
+		edits_add_record(edits, path, &text, "highest accepted serial");
 	else
 		edits_add_absent(edits, path, "it was another machine's");
 	return serial;
@@ -70,9 +64,10 @@ static int add_proof(const struct step_context *context, const struct buf *role,
 	TRY(proof_record(context->facts, role, serial, record, err));
 	TRY(proof_make(context->env, record, context->role_signature, &text, err));
 	if (text.len)
-		add_secret(edits, PROOF_PATH, &text, "that this machine accepted it");
+		edits_add_record(
+			edits, RECORD_PROOF, &text, "that this machine accepted it");
 	else
-		edits_add_absent(edits, PROOF_PATH, "nothing proves the accepted role");
+		edits_add_absent(edits, RECORD_PROOF, "nothing proves the accepted role");
 	return 0;
 }
 
@@ -85,7 +80,7 @@ static int state_compute(struct step_context *context, struct edits *ret, struct
 			err, E_BUG, "keep the accepted role: its text is not known");
 	TRY(add_role_of_version(context, ret, err));
 	buf_add(&text, context->role_text, context->role_len);
-	add_secret(ret, STATE_ROLE_PATH, &text, "the accepted role");
+	edits_add_record(ret, RECORD_ROLE, &text, "the accepted role");
 	return add_proof(context, &text, add_serial(context, ret), ret, err);
 }
 

@@ -14,19 +14,20 @@ MAY = {
     "crypto": "base",
     "role": "base formats",
     "model": "base formats crypto role",
-    "host": "base formats crypto role model",
-    "net": "base formats role model host",
-    "fetch": "base formats crypto role model host net",
-    "report": "base formats role model host net fetch",
-    "check": "base formats role model host net",
-    "kube": "base formats crypto role model host net fetch",
-    "steps": "base formats crypto role model host net fetch report check kube",
+    "record": "base formats",
+    "host": "base formats crypto role model record",
+    "net": "base formats role model record host",
+    "fetch": "base formats crypto role model record host net",
+    "report": "base formats role model record host net fetch",
+    "check": "base formats role model record host net",
+    "kube": "base formats crypto role model record host net fetch",
+    "steps": "base formats crypto role model record host net fetch report check kube",
     "pid1": "base",
-    "boot": "base formats crypto role model host net fetch report check kube steps pid1",
-    "serve": "base formats crypto role model host net fetch report kube",
-    "command": "base formats crypto role model host net fetch report check kube steps pid1 boot serve",
+    "boot": "base formats crypto role model record host net fetch report check kube steps pid1",
+    "serve": "base formats crypto role model record host net fetch report kube",
+    "command": "base formats crypto role model record host net fetch report check kube steps pid1 boot serve",
 }
-GENERATED = {"build_info.h", "help.h", "blueprints.h", "templates.h"}
+GENERATED = {"build_info.h", "help.h", "blueprints.h", "templates.h", "records.h"}
 # Headers of libraries: who alone may include them (prefixes of paths below agent/).
 USERS = {
     "curl/": ("fetch/fetch",),
@@ -44,6 +45,7 @@ USERS = {
 # What pure folders may not touch: descriptors, clock, environment (sys/mount.h is there for its flags).
 PURE = {"formats", "role", "model"}
 IMPURE = re.compile(r"^#include <(fcntl|unistd|time|sys/(?!types|mount)|poll|dirent|sched)[^>]*>")
+STORED = re.compile(r'"/?(etc|var/lib|var/log|boot)/promenade')
 
 
 def layer_of(path):
@@ -60,6 +62,8 @@ def check_line(path, number, line, report):
             report(f"{path}:{number}: '{layer}/' is no layer of design.md#layers")
         elif layer_of(target) not in {layer, *MAY[layer].split()}:
             report(f"{path}:{number}: {layer}/ may not include \"{target}\"")
+    if STORED.search(line):
+        report(f"{path}:{number}: take the path of a record from agent/record/table.py")
     if theirs:
         for prefix, users in USERS.items():
             if theirs.group(1).startswith(prefix) and not path.startswith(users):

@@ -52,7 +52,7 @@ def clang(path):
 
 def alone(path):
     return ["sh", "-c", 'printf "#include \\"%s\\"\\nextern int lint_unused;\\n" "$1" | '
-            'gcc -std=c11 -D_GNU_SOURCE -Iagent -isystem build/host/sysroot/include -fsyntax-only '
+            'gcc -std=c11 -D_GNU_SOURCE -Iagent -Ibuild/generated -isystem build/host/sysroot/include -fsyntax-only '
             '-Wall -Wextra -Werror -x c -', "sh", path[len("agent/"):]]
 
 
@@ -104,6 +104,7 @@ CHECKS = {
     "layers": lambda: run([sys.executable, "tests/lint/layers.py"]),
     "sizes": lambda: run([sys.executable, "tests/lint/sizes.py"]),
     "role-keys": lambda: run([sys.executable, "agent/role/generate.py", "--check"]),
+    "records": lambda: run([sys.executable, "agent/record/generate.py", "--check"]),
     "texts": lambda: run([sys.executable, "tests/lint/texts.py"]),
     "python": lambda: run([sys.executable, "-m", "py_compile", *[
         f for f in run(["git", "ls-files", "*.py"])[1].split() if os.path.exists(f)]]),

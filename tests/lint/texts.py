@@ -79,7 +79,7 @@ def check_folders():
 
 def check_codes():
     with open("agent/base/err.h", encoding="utf-8") as header:
-        codes = re.findall(r"^\t(E_\w+)(?: = E_FIRST)?,", header.read(), re.M)
+        codes = re.findall(r"^\tROW\((E_\w+),", header.read(), re.M)
     with open("agent/man/promenade.8", encoding="utf-8") as page:
         section = page.read().partition(".SH ERROR CODES")[2].partition(".SH")[0]
     documented = re.findall(r"^\.B (E_\w+)$", section, re.M)

@@ -6,6 +6,7 @@
 
 #include "kube/control/bootstrap_record.h"
 #include "kube/control/join_record.h"
+#include "record/record.h"
 
 #define PIN "sha256:abcd"
 #define OTHER_PIN "sha256:1234"
@@ -96,8 +97,7 @@ static void whole_life(void **state)
 	end();
 	assert_int_equal(look(), BOOTSTRAP_DONE);
 	assert_int_equal(
-		fs_read(root.env.target_fd, BOOTSTRAP_RECORD_PATH, 4096, &record, NULL),
-		0);
+		fs_read(root.env.target_fd, RECORD_BOOTSTRAP, 4096, &record, NULL), 0);
 	assert_string_equal(buf_text(&record),
 		"machine=aa:bb:cc:dd:ee:ff\nnode=cp1\naddress=192.0.2.10\n"
 		"caCertHash=" PIN "\netcdCluster=00000000000012ab\n");

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* report/journal on a temporary folder that is both the running system and the target. */
+#include "record/record.h"
 #include "report/journal.h"
 #include "temp_root.h"
 
@@ -39,7 +40,7 @@ static void test_target_has_all_lines_of_this_boot(void **state UNUSED)
 	journal_add(&journal, "root", "done", "");
 	journal_close_target(&journal);
 	read_into(JOURNAL_RUN_PATH, &run);
-	read_into(JOURNAL_TARGET_PATH, &target);
+	read_into(RECORD_JOURNAL, &target);
 	assert_string_equal(run.bytes, target.bytes);
 	assert_memory_equal(run.bytes, "boot=b-1 t=", 11);
 	assert_non_null(strstr(run.bytes,
@@ -58,8 +59,7 @@ static mode_t mode_of(const char *path)
 /* Also what an earlier version has made. */
 static void test_only_root_reads(void **state UNUSED)
 {
-	static const char *const paths[] = {
-		&JOURNAL_TARGET_PATH[1], &JOURNAL_TARGET_PATH ".1"[1]};
+	static const char *const paths[] = {&RECORD_JOURNAL[1], &RECORD_JOURNAL ".1"[1]};
 	struct journal journal;
 	struct err err = ERR_INIT;
 
@@ -87,13 +87,13 @@ static void test_rotation(void **state UNUSED)
 	struct err err = ERR_INIT;
 
 	memset(old, 'x', sizeof(old));
-	temp_root_put(&root, &JOURNAL_TARGET_PATH[1], old, sizeof(old));
+	temp_root_put(&root, &RECORD_JOURNAL[1], old, sizeof(old));
 	journal_init(&journal, &root.env);
 	journal_add(&journal, "swap", "begin", "m");
 	assert_int_equal(journal_open_target(&journal, &err), 0);
 	journal_close_target(&journal);
-	read_into(JOURNAL_TARGET_PATH, &now);
-	read_into(JOURNAL_TARGET_PATH ".1", &kept);
+	read_into(RECORD_JOURNAL, &now);
+	read_into(RECORD_JOURNAL ".1", &kept);
 	assert_int_equal(kept.len, sizeof(old));
 	assert_memory_equal(now.bytes, "boot=b-1 ", 9);
 }
@@ -104,12 +104,12 @@ static void test_a_torn_line_is_not_glued_to(void **state UNUSED)
 	struct journal journal;
 	struct err err = ERR_INIT;
 
-	temp_root_text(&root, &JOURNAL_TARGET_PATH[1], "boot=b-0 t=1.000 step=sw");
+	temp_root_text(&root, &RECORD_JOURNAL[1], "boot=b-0 t=1.000 step=sw");
 	journal_init(&journal, &root.env);
 	journal_add(&journal, "swap", "begin", "m");
 	assert_int_equal(journal_open_target(&journal, &err), 0);
 	journal_close_target(&journal);
-	read_into(JOURNAL_TARGET_PATH, &now);
+	read_into(RECORD_JOURNAL, &now);
 	assert_non_null(strstr(now.bytes, "step=sw\nboot=b-1 "));
 }
 

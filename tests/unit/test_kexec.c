@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* What is loaded for kexec: the kernel that the installed OS has, and what its boot loader would
  * say to it. */
+#include "record/record.h"
 #include "steps/root/kexec.h"
 #include "unit/root_world.h"
 
@@ -199,7 +200,7 @@ static void check_note(struct world *w, const char *word)
 	(void)snprintf(
 		wanted, sizeof(wanted), "%s 6.12.0 /boot/vmlinuz-" RELEASE " 6", word);
 	assert_int_equal(
-		fs_read_line(w->env.target_fd, KEXEC_NOTE, line, sizeof(line)), 0);
+		fs_read_line(w->env.target_fd, RECORD_KEXEC, line, sizeof(line)), 0);
 	assert_string_equal(line, wanted);
 }
 
@@ -272,8 +273,8 @@ static void test_life_of_note(void **state)
 	put(w, "etc/systemd/system/promenade-network.service", KEXEC_NOTE_UP);
 	put(w, "boot/vmlinuz-" RELEASE, "kernel");
 	put(w, "boot/initrd.img-" RELEASE, "initramfs");
-	put(w, KEXEC_NOTE, "firmware 6.12.0 /boot/vmlinuz-" RELEASE " 6\n");
-	(void)snprintf(path, sizeof(path), "%s" KEXEC_NOTE, w->outside);
+	put(w, RECORD_KEXEC, "firmware 6.12.0 /boot/vmlinuz-" RELEASE " 6\n");
+	(void)snprintf(path, sizeof(path), "%s" RECORD_KEXEC, w->outside);
 	TOOL("/bin/touch", "-d", "yesterday", path);
 	close_volume(w);
 	(void)str_copy(w->facts.kernel, sizeof(w->facts.kernel), "6.12.0");
@@ -282,7 +283,7 @@ static void test_life_of_note(void **state)
 	before = sectors_written(w, 0);
 	assert_int_equal(boot(w), -E_UNSUPPORTED);
 	assert_int_equal(sectors_written(w, 0), before);
-	change(w, KEXEC_NOTE, "firmware 6.12.0 /boot/vmlinuz-" RELEASE " 6\n");
+	change(w, RECORD_KEXEC, "firmware 6.12.0 /boot/vmlinuz-" RELEASE " 6\n");
 	assert_int_equal(boot(w), -E_KERNEL);
 	/* Another kernel by the same name, in an OS that is mounted read-only. */
 	change(w, "boot/vmlinuz-" RELEASE, "newer kernel");
@@ -301,7 +302,7 @@ static void test_note_on_read_only(void **state)
 	change(w, "promenade-kexec", "kexec 1 /boot/vmlinuz 6\nfor 4c4c\n");
 	(void)snprintf(script, sizeof(script),
 		"mount -r %s /boot && %s && ! test -w /boot && "
-		"test \"$(cat " KEXEC_NOTE ")\" = 'for 4c4c'",
+		"test \"$(cat " RECORD_KEXEC ")\" = 'for 4c4c'",
 		w->parts[0].path, KEXEC_NOTE_UP);
 	TOOL("/usr/bin/unshare", "--mount", "/bin/sh", "-c", script);
 }
@@ -332,7 +333,7 @@ static void test_note_opens_boot_alone(void **state)
 	w->env.sys = &sys;
 	assert_int_equal(kexec_prepare(&w->context, false, &pivot, &err), 0);
 	w->env.sys = sys_real();
-	assert_true(fs_exists(w->env.target_fd, KEXEC_NOTE));
+	assert_true(fs_exists(w->env.target_fd, RECORD_KEXEC));
 	assert_int_equal(root_unmount(&w->env, &err), 0);
 	assert_int_equal(sectors_written(w, 0), before);
 }

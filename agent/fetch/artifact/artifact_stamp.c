@@ -9,8 +9,9 @@
 
 #include "base/fs.h"
 #include "base/str.h"
+#include "record/record.h"
 
-#define STAMP_DIR "/var/lib/promenade/artifacts/"
+#define STAMP_DIR RECORD_STAMPS "/"
 #define STAMP_HEAD "promenade artifact 1"
 /* 65536 files with names of usual length. */
 #define STAMP_BYTES_MAX (16U << 20)
@@ -200,7 +201,6 @@ int artifact_stamp_write(const struct env *env, const char *path,
 	const struct artifact_stamp *stamp, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct fs_content content = {.mode = 0644};
 	char name[4096];
 	int rc = stamp_path(path, name, sizeof(name));
 
@@ -218,9 +218,7 @@ int artifact_stamp_write(const struct env *env, const char *path,
 		rc = -ENOMEM;
 	if (rc < 0)
 		return err_errno(err, -rc, "note what was put at '%s'", path);
-	content.bytes = text.bytes;
-	content.len = text.len;
-	return fs_replace(env->sys, env->target_fd, name, &content, err);
+	return record_write(env->sys, env->target_fd, name, &text, err);
 }
 
 int artifact_stamp_remove(const struct env *env, const char *path, struct err *err)

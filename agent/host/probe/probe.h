@@ -84,9 +84,6 @@ bool probe_cloud_init_waits(int target_fd) MUST_USE;
 void probe_network_managers(const struct env *env, const struct facts *facts,
 	enum fact_network_manager ret[PROBE_NETWORK_MANAGERS]);
 
-/* On an OS that the agent has installed: the records of what is done once there. */
-#define PROBE_INSTALL_DIR "/etc/promenade/install"
-
 /* True when the OS has the record of this step for the disk with this GUID. */
 bool probe_is_recorded(int target_fd, const char *step, const char *guid) MUST_USE;
 

@@ -9,6 +9,7 @@
 #include "base/fs.h"
 #include "host/nic_name.h"
 #include "host/probe/probe.h"
+#include "record/record.h"
 
 static bool any_exists(int fd, const char *const *paths)
 {
@@ -300,6 +301,6 @@ void probe_network_managers(const struct env *env, const struct facts *facts,
 	else if (ifupdown && fs_exists(fd, "etc/network/interfaces"))
 		ret[count] = FACT_NETWORK_IFUPDOWN;
 	/* A cloud image has counted on cloud-init to give netplan a link. */
-	else if (netplan.installed && fs_exists(fd, PROBE_INSTALL_DIR))
+	else if (netplan.installed && fs_exists(fd, RECORD_INSTALL))
 		ret[count] = FACT_NETWORK_NETPLAN;
 }

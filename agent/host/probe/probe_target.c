@@ -10,6 +10,7 @@
 #include "host/probe/probe.h"
 #include "formats/version.h"
 #include "model/plan.h"
+#include "record/record.h"
 #include "role/role.h"
 
 /* The highest that a role can have: a higher one in the file would refuse every role. */
@@ -138,11 +139,11 @@ bool probe_is_by_root(int fd, const char *path)
 
 uint64_t probe_serial(int target_fd)
 {
-	static const char path[] = "etc/promenade/serial";
+	static const char path[] = RECORD_SERIAL;
 	uint64_t serial;
 	char line[32];
 
-	return probe_is_by_root(target_fd, "etc/promenade") &&
+	return probe_is_by_root(target_fd, RECORD_ETC_DIR) &&
 			       probe_is_by_root(target_fd, path) &&
 			       fs_read_line(target_fd, path, line, sizeof(line)) == 0 &&
 			       str_to_u64(line, SERIAL_MAX, &serial)
@@ -154,7 +155,7 @@ bool probe_is_recorded(int target_fd, const char *step, const char *guid)
 {
 	char path[64], line[64];
 
-	(void)snprintf(path, sizeof(path), PROBE_INSTALL_DIR "/%s", step);
+	(void)snprintf(path, sizeof(path), RECORD_INSTALL "/%s", step);
 	return fs_read_line(target_fd, path, line, sizeof(line)) == 0 &&
 	       strcmp(line, guid) == 0;
 }
@@ -167,7 +168,7 @@ static bool is_of_other_machine(int fd, const struct facts *facts)
 	struct role role CLEANUP(role_done) = {.name = NULL};
 	struct role_mistakes mistakes = {.count = 0};
 
-	return fs_read(fd, "etc/promenade/role.yaml", ROLE_BYTES_MAX, &text, NULL) == 0 &&
+	return record_read(fd, RECORD_ROLE, &text, NULL) == 0 &&
 	       role_parse(buf_text(&text), text.len, &role, &mistakes, NULL) == 0 &&
 	       plan_match_role(facts, &role, NULL) == -E_ROLE_MATCH;
 }
@@ -192,7 +193,7 @@ int probe_target(struct env *env, struct facts *facts, struct err *err)
 			: -1;
 	probe_programs(env->target_fd, &target);
 	if (!is_of_other_machine(env->target_fd, facts)) {
-		target.prepared = fs_exists(env->target_fd, "etc/promenade/role.yaml");
+		target.prepared = fs_exists(env->target_fd, RECORD_ROLE);
 		target.last_serial = probe_serial(env->target_fd);
 	}
 	target.prepared_serial = target.last_serial;

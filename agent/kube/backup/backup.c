@@ -17,12 +17,13 @@
 #include "kube/backup/members.h"
 #include "kube/control/bootstrap.h"
 #include "kube/etcd/aside.h"
+#include "record/record.h"
 
-#define WORK_DIR SCRATCH_HOME "/work"
+#define WORK_DIR RECORD_ETCD "/work"
 #define WORK_FILE WORK_DIR "/snapshot.db"
 #define WORK_DATA WORK_DIR "/data"
 /* The path of the last backup that was uploaded. */
-#define UPLOADED_PATH SCRATCH_HOME "/uploaded"
+#define UPLOADED_PATH RECORD_ETCD "/uploaded"
 #define TRANSFER_MS 3600000U
 
 struct sink {
@@ -242,11 +243,10 @@ int backup_make(struct env *env, const struct role *role, const struct facts *fa
 	int rc;
 
 	*ret = (struct backup){.path = ""};
-	TRY(fs_make_private(env->sys, env->target_fd, SCRATCH_HOME, err));
-	lock = fs_open(env->target_fd, SCRATCH_HOME, O_RDONLY | O_DIRECTORY);
+	TRY(fs_make_private(env->sys, env->target_fd, RECORD_ETCD, err));
+	lock = fs_open(env->target_fd, RECORD_ETCD, O_RDONLY | O_DIRECTORY);
 	if (lock < 0 || flock(lock, LOCK_EX) < 0)
-		return err_errno(
-			err, lock < 0 ? -lock : errno, "lock '" SCRATCH_HOME "'");
+		return err_errno(err, lock < 0 ? -lock : errno, "lock '" RECORD_ETCD "'");
 	TRY(fs_remove_tree(env->sys, env->target_fd, WORK_DIR, err));
 	rc = make(env, role, facts, ret, err);
 	/* The next backup removes what is left. */
@@ -295,7 +295,7 @@ int backup_upload(struct env *env, struct fetch *fetch, const struct role *role,
 	const struct strlist *pins = &role->cluster.ca_cert_hashes;
 	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
 	const struct encryption encryption = encryption_look(env, role, backup->path);
-	const unsigned int recovery = aside_recovered(env, ASIDE_RECOVERED_PATH);
+	const unsigned int recovery = aside_recovered(env, RECORD_RECOVERED);
 	char digest[65], note[1200];
 
 	TRY(fs_map(env->target_fd, backup->path, &map, err));

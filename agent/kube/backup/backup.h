@@ -8,8 +8,9 @@
 
 #include "fetch/fetch.h"
 #include "kube/backup/scratch.h"
+#include "record/record.h"
 
-#define BACKUP_DIR SCRATCH_HOME "/backups"
+#define BACKUP_DIR RECORD_ETCD "/backups"
 #define BACKUP_TIMER "promenade-etcd.timer"
 
 struct backup {

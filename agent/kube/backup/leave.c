@@ -25,10 +25,7 @@
 #include "kube/pki/identity.h"
 #include "kube/upgrade/turn.h"
 #include "kube/upgrade/upgrade.h"
-
-/* Both hold the pin of the cluster. */
-#define LEAVING_PATH "/etc/promenade/leaving"
-#define LEFT_PATH "/etc/promenade/left"
+#include "record/record.h"
 
 #define CNI_DIR "/etc/cni/net.d"
 #define PODS_DIR "/var/lib/kubelet/pods"
@@ -38,17 +35,14 @@
 /* kubelet's unit starts only where one of the first two is, so a kill leaves nothing that runs. */
 static const char *const files[] = {JOIN_KUBELET_CONF, JOIN_BOOTSTRAP_CONF, CLIENT_ADMIN,
 	"/etc/kubernetes/super-admin.conf", "/etc/kubernetes/controller-manager.conf",
-	"/etc/kubernetes/scheduler.conf", JOIN_WORKER_RECORD_PATH, JOIN_RECORD_PATH,
-	BOOTSTRAP_RECORD_PATH, BOOTSTRAP_GENESIS_PATH, PROMOTE_PATH, MOVE_PATH,
-	MOVE_LINK_PATH, MOVE_UNIT_PATH, UPGRADE_RECORD_PATH, TURN_NOTE_PATH,
-	ASIDE_RECOVERED_PATH, UPGRADE_ROLE_PATH, CNI_DIR "/10-flannel.conflist"};
+	"/etc/kubernetes/scheduler.conf", MOVE_LINK_PATH, MOVE_UNIT_PATH,
+	CNI_DIR "/10-flannel.conflist"};
 
 /* They are emptied, because each may be a file system of its own. The images of the engine stay,
  * and kubelet removes containers that its next cluster does not know. `kubeadm upgrade` leaves copies
  * of etcd's data in tmp. */
-static const char *const folders[] = {MANIFEST_DIR, ASIDE_PARKED_TOP,
-	"/etc/kubernetes/pki", "/etc/kubernetes/tmp", ETCD_DEFAULT_DATA_DIR, SCRATCH_HOME,
-	UPGRADE_DIR, "/var/lib/kubelet", "/var/lib/cni"};
+static const char *const folders[] = {MANIFEST_DIR, RECORD_PARKED, "/etc/kubernetes/pki",
+	"/etc/kubernetes/tmp", ETCD_DEFAULT_DATA_DIR, "/var/lib/kubelet", "/var/lib/cni"};
 
 /* 0: the machine's CA is one of these; E_TRUST: it is another. */
 static int check_ca(const struct env *env, const struct strlist *pins, struct err *err)
@@ -70,7 +64,7 @@ static bool stays(const struct env *env, const struct role_cluster *cluster)
 
 bool leave_has_begun(const struct env *env)
 {
-	return fs_exists(env->target_fd, LEAVING_PATH);
+	return fs_exists(env->target_fd, RECORD_LEAVING);
 }
 
 bool leave_is_due(const struct env *env, const struct role *role)
@@ -88,7 +82,7 @@ bool leave_has_left(const struct env *env, const struct role *role)
 	char pin[CERTIFICATE_PIN_SIZE + 1];
 	const bool has_begun = leave_has_begun(env);
 
-	return fs_read_line(env->target_fd, has_begun ? LEAVING_PATH : LEFT_PATH, pin,
+	return fs_read_line(env->target_fd, has_begun ? RECORD_LEAVING : RECORD_LEFT, pin,
 		       sizeof(pin)) == 0 &&
 	       role_has_pin(&role->cluster, pin) &&
 	       (has_begun || !stays(env, &role->cluster));
@@ -102,7 +96,7 @@ int leave_check_pin(const struct env *env, const struct role *role, struct err *
 	if (!pin || stays(env, &role->cluster) ||
 		check_ca(env, &(struct strlist){.items = &pin, .count = 1},
 			&(struct err)ERR_INIT) != -E_TRUST ||
-		(fs_read_line(env->target_fd, LEFT_PATH, left, sizeof(left)) == 0 &&
+		(fs_read_line(env->target_fd, RECORD_LEFT, left, sizeof(left)) == 0 &&
 			strcmp(left, pin) == 0))
 		return 0;
 	return err_set(err, E_ROLE,
@@ -113,6 +107,8 @@ void leave_places(struct strlist *ret)
 {
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++)
 		strlist_add(ret, folders[i]);
+	strlist_add(ret, RECORD_ETCD);
+	strlist_add(ret, RECORD_UPGRADE_COPY);
 }
 
 /* One of two voters can only be removed with its own vote. So its etcd runs as its pod would. */
@@ -388,8 +384,8 @@ static int begin(const struct leave *leave, struct strlist *warnings, struct err
 			*note.fleet_lock
 				? "free it at the FleetLock server"
 				: "remove its line by 'kubectl -n kube-system edit configmap promenade-turns'");
-	return fs_replace(leave->env->sys, leave->env->target_fd, LEAVING_PATH,
-		&(struct fs_content){pin, strlen(pin), 0644}, err);
+	return record_write(
+		leave->env->sys, leave->env->target_fd, RECORD_LEAVING, BUF_OF(pin), err);
 }
 
 /* Before the static pod goes, which says where the data are. A directory that the operator has chosen
@@ -398,7 +394,7 @@ static int remove_moved_data(
 	const struct env *env, struct strlist *warnings, struct err *err)
 {
 	static const char *const names[] = {
-		"member", CLAIM_OWN_NAME, CLAIM_JOIN_MARKER, CLAIM_BOOTSTRAP_MARKER};
+		"member", RECORD_ETCD_ASIDE, RECORD_JOIN_MARKER, RECORD_BOOTSTRAP_MARKER};
 	const struct etcd_paths paths = etcd_paths(env);
 
 	if (paths.unknown)
@@ -425,9 +421,10 @@ int leave_run(const struct leave *leave, struct strlist *warnings, struct err *e
 		TRY(begin(leave, warnings, err));
 	for (size_t i = 0; i < ARRAY_LEN(files); i++)
 		TRY(fs_remove(env->sys, env->target_fd, files[i], err));
+	TRY(record_forget(env->sys, env->target_fd, RECORD_SCOPE_CLUSTER, err));
 	TRY(remove_moved_data(env, warnings, err));
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++)
 		TRY(empty_folder(env, folders[i], warnings, err));
 	warn_of_networks(leave, warnings);
-	return aside_rename(env, LEAVING_PATH, LEFT_PATH, 0, err);
+	return aside_rename(env, RECORD_LEAVING, RECORD_LEFT, 0, err);
 }

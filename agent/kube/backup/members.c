@@ -17,6 +17,7 @@
 #include "kube/control/join_record.h"
 #include "kube/control/promote.h"
 #include "kube/etcd/etcd_json.h"
+#include "record/record.h"
 
 #define ASK_MS 8000U
 /* Field 5 of ObjectMeta in protobuf, 36 bytes long. */
@@ -128,9 +129,9 @@ uint64_t members_learner_id(const struct env *env)
 	struct buf marker CLEANUP(buf_done) = BUF_INIT;
 	char text[32] = "";
 
-	if (fs_read(env->target_fd, claim_marker(env, CLAIM_JOIN_MARKER).path,
-		    FS_TEXT_MAX, &marker, NULL) == 0)
-		claim_value(&marker, "member", text, sizeof(text));
+	if (record_read(env->target_fd, claim_marker(env, RECORD_JOIN_MARKER).path,
+		    &marker, NULL) == 0)
+		record_value(&marker, "member", text, sizeof(text));
 	return strtoull(text, NULL, 16);
 }
 
@@ -152,8 +153,8 @@ static int read_voters(const struct env *env, struct local_etcd *ret, struct err
 {
 	struct buf notes CLEANUP(buf_done) = BUF_INIT;
 
-	TRY(fs_read(env->target_fd, PROMOTE_PATH, FS_TEXT_MAX, &notes, err));
-	return claim_values(&notes, "endpoint", &ret->urls) < 0
+	TRY(record_read(env->target_fd, RECORD_PROMOTE, &notes, err));
+	return record_values(&notes, "endpoint", &ret->urls) < 0
 		       ? err_errno(err, ENOMEM, "list etcd's voters")
 		       : 0;
 }

@@ -18,6 +18,7 @@
 #include "kube/etcd/local_etcd.h"
 #include "kube/node/join.h"
 #include "kube/upgrade/upgrade.h"
+#include "record/record.h"
 
 #define SCHEME "https://"
 #define CLUSTER_INFO "/api/v1/namespaces/kube-public/configmaps/cluster-info"
@@ -28,7 +29,7 @@ static const char unit_text[] =
 	"[Unit]\n"
 	"Description=Finish moving this control plane to its new address\n"
 	"Documentation=man:promenade(8)\n"
-	"ConditionPathExists=" MOVE_PATH "\n"
+	"ConditionPathExists=" RECORD_MOVE "\n"
 	"After=kubelet.service\n"
 	"StartLimitIntervalSec=86400\n"
 	"StartLimitBurst=30\n"
@@ -48,7 +49,7 @@ static const char *const pod_keys[] = {"advertise", "--bind-address", "--listen-
 static const char *const kubelet_keys[] = {"address:", "healthzBindAddress:", NULL};
 static const char *const endpoint_keys[] = {"server:", "controlPlaneEndpoint:", NULL};
 
-/* The content of MOVE_PATH. */
+/* The content of RECORD_MOVE. */
 struct note {
 	struct strlist addresses;
 	bool interrupted, restored;
@@ -63,17 +64,17 @@ static void note_done(struct note *note)
 static int read_note(const struct env *env, struct note *ret, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = fs_read(env->target_fd, MOVE_PATH, FS_TEXT_MAX, &text, err);
+	int rc = record_read(env->target_fd, RECORD_MOVE, &text, err);
 	char flag[2];
 
 	if (rc < 0)
 		return rc == -ENOENT ? 1 : rc;
-	claim_value(&text, "interrupted", flag, sizeof(flag));
+	record_value(&text, "interrupted", flag, sizeof(flag));
 	ret->interrupted = *flag == '1';
-	claim_value(&text, "restored", flag, sizeof(flag));
+	record_value(&text, "restored", flag, sizeof(flag));
 	ret->restored = *flag == '1';
-	return claim_values(&text, "address", &ret->addresses) < 0
-		       ? err_errno(err, ENOMEM, "read '" MOVE_PATH "'")
+	return record_values(&text, "address", &ret->addresses) < 0
+		       ? err_errno(err, ENOMEM, "read '" RECORD_MOVE "'")
 		       : 0;
 }
 
@@ -86,9 +87,8 @@ static int write_note(const struct env *env, const struct note *note, struct err
 	for (size_t i = 0; i < note->addresses.count; i++)
 		buf_printf(&text, "address=%s\n", note->addresses.items[i]);
 	if (text.failed || note->addresses.failed)
-		return err_errno(err, ENOMEM, "write '" MOVE_PATH "'");
-	return fs_replace(env->sys, env->target_fd, MOVE_PATH,
-		&(struct fs_content){text.bytes, text.len, 0644}, err);
+		return err_errno(err, ENOMEM, "write '" RECORD_MOVE "'");
+	return record_write(env->sys, env->target_fd, RECORD_MOVE, &text, err);
 }
 
 static int install_unit(const struct env *env, struct err *err)
@@ -155,7 +155,7 @@ static int move_file(const struct env *env, const char *path, const struct note 
 static int move_pods(const struct control_plane_config *config, const struct note *note,
 	struct err *err)
 {
-	static const char *const tops[] = {"", ASIDE_PARKED_TOP, UPGRADE_FILES};
+	static const char *const tops[] = {"", RECORD_PARKED, UPGRADE_FILES};
 	const struct host_replacement how = {pod_keys, .to = config->address};
 
 	for (size_t top = 0; top < ARRAY_LEN(tops); top++)
@@ -365,5 +365,5 @@ int move_finish(struct env *env, struct api *api, const char *endpoint,
 	TRY(update_endpoint(api, &note, endpoint, changes, err));
 	TRY(fs_remove(env->sys, env->target_fd, MOVE_LINK_PATH, err));
 	TRY(fs_remove(env->sys, env->target_fd, MOVE_UNIT_PATH, err));
-	return fs_remove(env->sys, env->target_fd, MOVE_PATH, err);
+	return fs_remove(env->sys, env->target_fd, RECORD_MOVE, err);
 }

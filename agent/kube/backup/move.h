@@ -4,7 +4,7 @@
  * changes the static pods, the kubeconfigs and the record; the usual renewal then adds the address
  * to the certificates. After the boot, move_finish() changes what the cluster itself stores.
  *
- * MOVE_PATH exists from before the first change until after the last one. It lists every address
+ * RECORD_MOVE exists from before the first change until after the last one. It lists every address
  * that the machine has had since, so that an interrupted move can be resumed, reverted or redirected.
  */
 #ifndef PROMENADE_KUBE_BACKUP_MOVE_H
@@ -12,7 +12,6 @@
 
 #include "kube/control/control_plane.h"
 
-#define MOVE_PATH "/etc/promenade/move"
 /* Runs `promenade etcd watch` after each boot until the move is finished. */
 #define MOVE_UNIT "promenade-move.service"
 #define MOVE_UNIT_PATH "/etc/systemd/system/" MOVE_UNIT

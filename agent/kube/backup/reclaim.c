@@ -14,6 +14,7 @@
 #include "kube/etcd/local_etcd.h"
 #include "model/plan.h"
 #include "net/address_owner.h"
+#include "record/record.h"
 
 static const struct call_limits brief = {.connect_ms = 2000, .request_ms = 4000};
 
@@ -27,9 +28,9 @@ static bool read_owner(const struct env *env, struct owner *ret)
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	const bool found = join_record_read_claim(env, &text);
 
-	claim_value(&text, "machine", ret->machine, sizeof(ret->machine));
-	claim_value(&text, "node", ret->node, sizeof(ret->node));
-	claim_value(&text, "address", ret->address, sizeof(ret->address));
+	record_value(&text, "machine", ret->machine, sizeof(ret->machine));
+	record_value(&text, "node", ret->node, sizeof(ret->node));
+	record_value(&text, "address", ret->address, sizeof(ret->address));
 	return found;
 }
 

@@ -23,8 +23,9 @@
 #include "kube/control/control_plane_join.h"
 #include "kube/control/promote.h"
 #include "kube/etcd/aside.h"
+#include "record/record.h"
 
-#define WORK_DIR "%s/" CLAIM_OWN_NAME "/work" /* of the data directory */
+#define WORK_DIR "%s/" RECORD_ETCD_ASIDE "/work" /* of the data directory */
 /* A client that has seen a higher revision than etcd's gets no events, and no error. This is
  * eleven days of 1000 writes a second. */
 #define BUMP 1000000000ULL
@@ -63,7 +64,7 @@ static struct path below(const char *dir, const char *rest)
 
 bool recover_is_due(const struct env *env, const struct role *role)
 {
-	return role->cluster.recover.id > aside_recovered(env, ASIDE_RECOVERED_PATH);
+	return role->cluster.recover.id > aside_recovered(env, RECORD_RECOVERED);
 }
 
 bool recover_look(const struct control_plane_config *config, struct strlist *changes,
@@ -76,7 +77,7 @@ bool recover_look(const struct control_plane_config *config, struct strlist *cha
 			strlist_printf(warnings,
 				"recovery %u is done on this machine: take cluster.recover out when all control planes are back; another recovery needs the id %u",
 				recover->id,
-				aside_recovered(config->env, ASIDE_RECOVERED_PATH) + 1);
+				aside_recovered(config->env, RECORD_RECOVERED) + 1);
 		return false;
 	}
 	if (local_etcd_may_run(config->env)) {
@@ -103,8 +104,8 @@ static int note_id(
 	char id[16];
 
 	(void)snprintf(id, sizeof(id), "%u\n", config->role->cluster.recover.id);
-	return fs_replace(config->env->sys, config->env->target_fd, path,
-		&(struct fs_content){id, strlen(id), 0644}, err);
+	return record_write(
+		config->env->sys, config->env->target_fd, path, BUF_OF(id), err);
 }
 
 /* Data of a cluster that was full have its alarm. */
@@ -307,9 +308,9 @@ static int replace_data(const struct control_plane *node, struct err *err)
 		return err_wrap(err, RECOVER_FAILED);
 	}
 	TRY(bootstrap_record_end(env, err));
-	TRY(fs_remove(env->sys, env->target_fd, PROMOTE_PATH, err));
-	TRY(fs_remove(env->sys, env->target_fd, claim_marker(env, CLAIM_JOIN_MARKER).path,
-		err));
+	TRY(fs_remove(env->sys, env->target_fd, RECORD_PROMOTE, err));
+	TRY(fs_remove(env->sys, env->target_fd,
+		claim_marker(env, RECORD_JOIN_MARKER).path, err));
 	return aside_replace(env, below(work_of(env).data, "/member").text, err);
 }
 
@@ -440,5 +441,5 @@ int recover_run(const struct control_plane_config *config, struct err *err)
 	rc = recover_is_on(config->role) ? lead(config, rc == 0, err) : 1;
 	if (rc == 1)
 		rc = join_record_anew(env, &claim, err);
-	return rc < 0 ? rc : note_id(config, ASIDE_RECOVERED_PATH, err);
+	return rc < 0 ? rc : note_id(config, RECORD_RECOVERED, err);
 }

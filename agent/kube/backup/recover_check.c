@@ -14,6 +14,7 @@
 #include "kube/control/bootstrap.h"
 #include "kube/control/control_plane_join.h"
 #include "kube/etcd/aside.h"
+#include "record/record.h"
 
 bool recover_is_on(const struct role *role)
 {
@@ -145,8 +146,8 @@ static int check_backups(const struct control_plane_config *config, struct err *
 	unsigned int id;
 
 	TRY(bootstrap_read_backup_note(config, &note, err));
-	claim_value(&note, "recovery", text, sizeof(text));
-	claim_value(&note, "file", file, sizeof(file));
+	record_value(&note, "recovery", text, sizeof(text));
+	record_value(&note, "file", file, sizeof(file));
 	id = (unsigned int)strtoul(text, NULL, 10);
 	if (id < config->role->cluster.recover.id)
 		return 0;

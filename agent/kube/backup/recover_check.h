@@ -6,9 +6,10 @@
 
 #include "kube/backup/scratch.h"
 #include "kube/control/control_plane.h"
+#include "record/record.h"
 
 /* In the directory 'member' of recovered data; holds the id of the recovery. */
-#define RECOVER_ID_FILE "/promenade-recovered"
+#define RECOVER_ID_FILE "/" RECORD_RECOVERED_MARKER
 #define RECOVER_FAILED "recover etcd, whose data are as before"
 
 struct recover_source {

@@ -18,8 +18,9 @@
 #include "kube/control/bootstrap.h"
 #include "kube/etcd/etcd_json.h"
 #include "kube/node/node_object.h"
+#include "record/record.h"
 
-#define PROGRAMS SCRATCH_HOME "/programs"
+#define PROGRAMS RECORD_ETCD "/programs"
 #define PKI "/etc/kubernetes/pki/"
 #define CLIENT_URL "https://127.0.0.1:2479"
 /* etcd allocates two files of 64 MB for its log, here and as the member. */
@@ -110,7 +111,7 @@ int scratch_find_programs(struct scratch *scratch, struct err *err)
 	(void)snprintf(dir, sizeof(dir), PROGRAMS "/3.%u.%u", ETCD_MINOR(version),
 		version % 1000);
 	if (!fs_exists(env->target_fd, dir)) {
-		TRY(fs_make_private(env->sys, env->target_fd, SCRATCH_HOME, err));
+		TRY(fs_make_private(env->sys, env->target_fd, RECORD_ETCD, err));
 		TRY(fs_remove_tree(env->sys, env->target_fd, PROGRAMS, err));
 		TRY(fs_make_dirs(env->sys, env->target_fd, dir, err));
 	}

@@ -15,7 +15,6 @@
 #include "model/facts.h"
 #include "role/role.h"
 
-#define SCRATCH_HOME "/var/lib/promenade/etcd"
 #define SCRATCH_PATH_SIZE 1024
 
 /* The first block is the caller's, and borrowed; the rest begins as zero. */

@@ -9,8 +9,9 @@
 #include "base/log.h"
 #include "formats/json.h"
 #include "kube/backup/scratch.h"
+#include "record/record.h"
 
-#define NOTE_PATH SCRATCH_HOME "/defragment"
+#define NOTE_PATH RECORD_ETCD "/defragment"
 /* server/storage/quota.go, DefaultQuotaBytes */
 #define DEFAULT_QUOTA (2ULL << 30)
 

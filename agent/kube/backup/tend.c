@@ -13,6 +13,7 @@
 #include "kube/assets/objects.h"
 #include "kube/backup/move.h"
 #include "kube/node/node_object.h"
+#include "record/record.h"
 
 #define ROLE_LABEL "node-role.kubernetes.io/control-plane"
 
@@ -131,7 +132,7 @@ int control_plane_tend(struct env *env, const struct role *role, struct strlist 
 	int rc = connect_local(env, &admin, err);
 
 	if (rc < 0)
-		return fs_exists(env->target_fd, MOVE_PATH) ? rc : 0;
+		return fs_exists(env->target_fd, RECORD_MOVE) ? rc : 0;
 	if (move_finish(env, admin.api, client_endpoint(&admin, role->cluster.endpoint),
 		    changes, err) < 0)
 		return err_wrap(err, "finish the move to a new address");

@@ -11,6 +11,7 @@
 #include "kube/assets/manifests.h"
 #include "kube/etcd/aside.h"
 #include "kube/upgrade/upgrade.h"
+#include "record/record.h"
 
 /* Beside etcd's data while member/wal is a copy that etcd does not use yet. */
 #define MARKER "promenade-wal"
@@ -53,7 +54,7 @@ static int copy_log(const struct env *env, const char *from, struct err *err)
 /* Also in the pod that a rollback would restore. */
 static int clear_flag(const struct env *env, struct err *err)
 {
-	static const char *const tops[] = {"", ASIDE_PARKED_TOP, UPGRADE_FILES};
+	static const char *const tops[] = {"", RECORD_PARKED, UPGRADE_FILES};
 
 	for (size_t i = 0; i < ARRAY_LEN(tops); i++) {
 		json_t *pod CLEANUP(json_done) = NULL;

@@ -11,6 +11,7 @@
 #include "formats/json.h"
 #include "kube/control/bootstrap_parts.h"
 #include "kube/control/survivors.h"
+#include "record/record.h"
 
 /* If two clocks differ by more, one of them is wrong; boot_clock.c has the same limit. */
 #define CLOCK_APART_S 300
@@ -147,7 +148,7 @@ int bootstrap_read_backup_note(
 	request.url = url.bytes;
 	IGNORE_RESULT(
 		fetch_small(config->fetch, &request, &answer, &(struct err)ERR_INIT));
-	claim_value(&answer.body, "caCertHash", pin, sizeof(pin));
+	record_value(&answer.body, "caCertHash", pin, sizeof(pin));
 	if (strlist_has(&cluster->ca_cert_hashes, pin))
 		*ret = answer.body;
 	else
@@ -164,7 +165,7 @@ static int check_no_backup(const struct control_plane *node, struct err *err)
 	TRY(bootstrap_read_backup_note(node->config, &note, err));
 	if (!note.len)
 		return 0;
-	claim_value(&note, "file", file, sizeof(file));
+	record_value(&note, "file", file, sizeof(file));
 	return err_set(err, E_EXISTS,
 		"this cluster has existed, and a bootstrap would make it empty: start another control plane, or name the backup '%.120s' in cluster.recover; or, to start over with an empty cluster, rename '%.64s-" BOOTSTRAP_BACKUP_NOTE
 		"' at cluster.backup.url and keep the backups",

@@ -12,8 +12,9 @@
 #include "kube/assets/objects.h"
 #include "kube/assets/yaml.h"
 #include "kube/control/bootstrap_parts.h"
+#include "record/record.h"
 
-#define MANIFESTS_DIR BOOTSTRAP_WORK_DIR "/manifests"
+#define MANIFESTS_DIR RECORD_BOOTSTRAP_WORK "/manifests"
 #define MANIFEST_BYTES_MAX (16U * 1024U * 1024U)
 #define FURTHER_PATH_SIZE (sizeof(MANIFESTS_DIR) + 72)
 

@@ -9,8 +9,6 @@
 #include "kube/control/temporary.h"
 #include "kube/etcd/etcd.h"
 
-/* For programs out of archives and other files that the bootstrap alone needs. */
-#define BOOTSTRAP_WORK_DIR "/var/lib/promenade/bootstrap"
 #define BOOTSTRAP_PATH_SIZE 128
 
 struct bootstrap {

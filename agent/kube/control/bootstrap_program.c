@@ -10,6 +10,7 @@
 #include "kube/images/image_archive.h"
 #include "kube/images/image_program.h"
 #include "kube/node/node_object.h"
+#include "record/record.h"
 
 static const char *image_of(const struct bootstrap *bootstrap, enum component component)
 {
@@ -39,7 +40,7 @@ int bootstrap_extract(const struct env *env, const struct role_cluster *cluster,
 		char archive[BOOTSTRAP_PATH_SIZE];
 		int rc;
 
-		(void)snprintf(archive, sizeof(archive), IMAGE_ARCHIVE_DIR "/%s.tar",
+		(void)snprintf(archive, sizeof(archive), RECORD_IMAGES "/%s.tar",
 			cluster->archives[i].source.sha256);
 		rc = image_program_extract(env, archive, wanted, err);
 		if (rc <= 0 && rc != -E_ARCHIVE)
@@ -74,8 +75,8 @@ int bootstrap_find_program(struct bootstrap *bootstrap, enum component component
 		.goarch = node_object_goarch(bootstrap->node.config->facts->arch)};
 	int rc;
 
-	(void)snprintf(path, BOOTSTRAP_PATH_SIZE, BOOTSTRAP_WORK_DIR "/%s", name);
-	TRY(fs_make_dirs(env->sys, env->target_fd, BOOTSTRAP_WORK_DIR, err));
+	(void)snprintf(path, BOOTSTRAP_PATH_SIZE, RECORD_BOOTSTRAP_WORK "/%s", name);
+	TRY(fs_make_dirs(env->sys, env->target_fd, RECORD_BOOTSTRAP_WORK, err));
 	rc = bootstrap_extract(env, &bootstrap->node.config->role->cluster, &wanted, err);
 	bootstrap->from_image[component] = rc == 0;
 	if (rc == 0)

@@ -19,20 +19,12 @@
 #include "kube/etcd/claim.h"
 #include "host/env.h"
 
-#define BOOTSTRAP_RECORD_PATH "/etc/promenade/bootstrap"
-/* The name under which earlier releases wrote the record. The file keeps that name, so that those
- * releases still recognize the machine. */
-#define BOOTSTRAP_GENESIS_PATH "/etc/promenade/genesis"
-
 enum bootstrap_state {
 	BOOTSTRAP_NEW,        /* no data, no record */
 	BOOTSTRAP_BROKEN_OFF, /* data of an unfinished bootstrap of this machine */
 	BOOTSTRAP_UNFINISHED, /* the cluster is made, the static pods may be missing */
 	BOOTSTRAP_DONE
 };
-
-/* The path of the record on this target, under either name. Static storage. */
-const char *bootstrap_record_path(const struct env *env) MUST_USE;
 
 /* True while a bootstrap has begun and has not written the static pods. Reads the target. */
 bool bootstrap_record_has_marker(const struct env *env) MUST_USE;

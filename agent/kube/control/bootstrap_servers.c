@@ -11,10 +11,11 @@
 #include "crypto/secret.h"
 #include "kube/control/bootstrap_parts.h"
 #include "kube/etcd/data_dir.h"
+#include "record/record.h"
 
 /* The servers run with the flags of the agent's own static pods. */
 #define DB_PATH ETCD_DEFAULT_DATA_DIR "/member/snap/db"
-#define LOCAL_CERTIFICATE BOOTSTRAP_WORK_DIR "/local.pem"
+#define LOCAL_CERTIFICATE RECORD_BOOTSTRAP_WORK "/local.pem"
 #define LOCAL_CERTIFICATE_SECONDS 86400
 /* Before this the API server does not give up waiting for etcd or its own first objects.
  */
@@ -206,7 +207,7 @@ int bootstrap_fill(struct bootstrap *bootstrap, struct err *err)
 	TRY(make_clients(bootstrap, err));
 	TRY(temporary_loopback_up(env, err));
 	/* A killed attempt may have left something there. */
-	TRY(fs_remove_tree(env->sys, env->target_fd, BOOTSTRAP_WORK_DIR, err));
+	TRY(fs_remove_tree(env->sys, env->target_fd, RECORD_BOOTSTRAP_WORK, err));
 	TRY(bootstrap_find_program(bootstrap, COMPONENT_ETCD, etcd, err));
 	TRY(start_server(bootstrap, COMPONENT_ETCD, etcd, &bootstrap->etcd, err));
 	/* etcd starts while the other program is extracted. */
@@ -262,5 +263,5 @@ int bootstrap_stop_servers(
 	TRY(temporary_stop(&bootstrap->etcd, stop_seconds(bootstrap), err));
 	TRY(check_free(env, err));
 	*ret_cluster = status.cluster_id;
-	return fs_remove_tree(env->sys, env->target_fd, BOOTSTRAP_WORK_DIR, err);
+	return fs_remove_tree(env->sys, env->target_fd, RECORD_BOOTSTRAP_WORK, err);
 }

@@ -20,6 +20,7 @@
 #include "kube/control/promote.h"
 #include "kube/etcd/aside.h"
 #include "kube/etcd/etcd_files.h"
+#include "record/record.h"
 
 int control_plane_join_look(
 	const struct control_plane_config *config, enum join_state *ret, struct err *err)
@@ -68,10 +69,10 @@ static int keep_files(struct cp_join *join, struct err *err)
 	struct buf record CLEANUP(buf_done) = BUF_INIT;
 	const int fd = join->node.config->env->target_fd;
 
-	if (fs_exists(fd, JOIN_RECORD_PATH))
-		TRY(fs_read(fd, JOIN_RECORD_PATH, FS_TEXT_MAX, &record, err));
-	if (claim_values(&record, "apiName", &join->node.api_names) < 0)
-		return err_errno(err, ENOMEM, "read '" JOIN_RECORD_PATH "'");
+	if (fs_exists(fd, RECORD_CONTROL_PLANE))
+		TRY(record_read(fd, RECORD_CONTROL_PLANE, &record, err));
+	if (record_values(&record, "apiName", &join->node.api_names) < 0)
+		return err_errno(err, ENOMEM, "read '" RECORD_CONTROL_PLANE "'");
 	return control_plane_write_pki(&join->node, err);
 }
 
@@ -100,8 +101,7 @@ static int finish_join(struct cp_join *join, struct err *err)
 	TRY(control_plane_write_pki(node, err));
 	if (!anew)
 		return 0;
-	TRY(fs_remove(
-		config->env->sys, config->env->target_fd, BOOTSTRAP_RECORD_PATH, err));
+	TRY(fs_remove(config->env->sys, config->env->target_fd, RECORD_BOOTSTRAP, err));
 	return aside_unpark_pod(config->env, node->params.initial_cluster, err);
 }
 
@@ -195,9 +195,8 @@ int control_plane_join_run(const struct control_plane_config *config, struct err
 	join.recovery = config->role->cluster.recover.id;
 	if (join.record.state == JOIN_ANEW) {
 		/* The role may be an earlier one, to which the boot has fallen back. */
-		if (aside_recovered(config->env, ASIDE_RECOVERED_PATH) > join.recovery)
-			join.recovery =
-				aside_recovered(config->env, ASIDE_RECOVERED_PATH);
+		if (aside_recovered(config->env, RECORD_RECOVERED) > join.recovery)
+			join.recovery = aside_recovered(config->env, RECORD_RECOVERED);
 		TRY(join_record_anew(config->env, &join.claim, err));
 		TRY(join_record_look(config->env, &join.claim, &join.record, err));
 	}

@@ -14,6 +14,7 @@
 #include "kube/control/control_plane_join_parts.h"
 #include "kube/etcd/aside.h"
 #include "kube/etcd/etcd_member.h"
+#include "record/record.h"
 
 #define PODS_PATH                                                                        \
 	"/api/v1/namespaces/kube-system/pods?labelSelector=component%3Detcd%2Ctier%3D"   \
@@ -347,11 +348,9 @@ static int note_recovery(struct cp_join *join, struct err *err)
 	struct buf id CLEANUP(buf_done) = BUF_INIT;
 
 	TRY(etcd_get(join->etcd, NULL, ASIDE_RECOVERED_KEY, &id, err));
-	if (strtoul(buf_text(&id), NULL, 10) <=
-		aside_recovered(env, ASIDE_RECOVERED_PATH))
+	if (strtoul(buf_text(&id), NULL, 10) <= aside_recovered(env, RECORD_RECOVERED))
 		return 0;
-	return fs_replace(env->sys, env->target_fd, ASIDE_RECOVERED_PATH,
-		&(struct fs_content){id.bytes, id.len, 0644}, err);
+	return record_write(env->sys, env->target_fd, RECORD_RECOVERED, &id, err);
 }
 
 int cp_join_etcd(struct cp_join *join, struct err *err)

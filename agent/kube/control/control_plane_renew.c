@@ -6,6 +6,7 @@
 #include "kube/control/control_plane_join.h"
 #include "kube/running/restart.h"
 #include "kube/etcd/local_etcd.h"
+#include "record/record.h"
 
 /* Reads the CA's pin and the API server's names that were recorded when this machine
  * became a control plane. 1: there is no record. */
@@ -14,8 +15,8 @@ static int read_record(struct control_plane *node, struct strlist *pins, struct 
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	TRY(join_record_read(node->config->env, &text, err));
-	if (claim_values(&text, "caCertHash", pins) < 0 ||
-		claim_values(&text, "apiName", &node->api_names) < 0)
+	if (record_values(&text, "caCertHash", pins) < 0 ||
+		record_values(&text, "apiName", &node->api_names) < 0)
 		return err_errno(err, ENOMEM, "read the record of this control plane");
 	return 0;
 }

@@ -21,8 +21,6 @@
 #include "kube/etcd/claim.h"
 #include "host/env.h"
 
-#define JOIN_RECORD_PATH "/etc/promenade/control-plane"
-
 enum join_state {
 	JOIN_NEW,        /* no data, no record */
 	JOIN_BROKEN_OFF, /* an unfinished join of this machine */

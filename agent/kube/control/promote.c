@@ -12,6 +12,7 @@
 #include "kube/etcd/claim.h"
 #include "kube/etcd/etcd.h"
 #include "kube/etcd/local_etcd.h"
+#include "record/format.h"
 
 #define UNIT_PATH "/etc/systemd/system/" PROMOTE_UNIT
 #define LINK_PATH "/etc/systemd/system/multi-user.target.wants/" PROMOTE_UNIT
@@ -53,9 +54,7 @@ int promote_leave(
 		promotion->member, promotion->timeout_s);
 	for (size_t i = 0; i < promotion->voters->count; i++)
 		buf_printf(&text, "endpoint=%s\n", promotion->voters->items[i]);
-	if (text.failed)
-		return err_errno(err, ENOMEM, "write '" PROMOTE_PATH "'");
-	TRY(write_text(env, PROMOTE_PATH, text.bytes, err));
+	TRY(record_write(env->sys, env->target_fd, RECORD_PROMOTE, &text, err));
 	TRY(write_text(env, UNIT_PATH, unit_text, err));
 	return fs_replace_link(
 		env->sys, env->target_fd, LINK_PATH, "../" PROMOTE_UNIT, err);
@@ -66,11 +65,11 @@ int promote_leave(
  * would take the data for somebody else's. */
 static int clean_up(const struct env *env, struct err *err)
 {
-	static const char *const paths[] = {PROMOTE_PATH, LINK_PATH, UNIT_PATH};
+	static const char *const paths[] = {RECORD_PROMOTE, LINK_PATH, UNIT_PATH};
 
-	if (fs_exists(env->target_fd, JOIN_RECORD_PATH))
+	if (fs_exists(env->target_fd, RECORD_CONTROL_PLANE))
 		TRY(fs_remove(env->sys, env->target_fd,
-			claim_marker(env, CLAIM_JOIN_MARKER).path, err));
+			claim_marker(env, RECORD_JOIN_MARKER).path, err));
 	for (size_t i = 0; i < ARRAY_LEN(paths); i++)
 		TRY(fs_remove(env->sys, env->target_fd, paths[i], err));
 	return 0;
@@ -94,22 +93,22 @@ static int read_notes(const struct env *env, struct notes *notes, struct err *er
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char number[32];
 	uint64_t seconds;
-	int rc = fs_read(env->target_fd, PROMOTE_PATH, FS_TEXT_MAX, &text, err);
+	int rc = record_read(env->target_fd, RECORD_PROMOTE, &text, err);
 
 	if (rc < 0)
 		return rc == -ENOENT ? 1 : rc;
-	claim_value(&text, "node", notes->node, sizeof(notes->node));
-	claim_value(&text, "member", number, sizeof(number));
+	record_value(&text, "node", notes->node, sizeof(notes->node));
+	record_value(&text, "member", number, sizeof(number));
 	notes->member = strtoull(number, NULL, 16);
-	claim_value(&text, "timeout", number, sizeof(number));
+	record_value(&text, "timeout", number, sizeof(number));
 	if (!str_to_u64(number, UINT32_MAX / 1000, &seconds))
 		seconds = 0;
 	notes->timeout_s = (unsigned int)seconds;
-	if (claim_values(&text, "endpoint", &notes->voters.urls) < 0)
-		return err_errno(err, ENOMEM, "read '" PROMOTE_PATH "'");
+	if (record_values(&text, "endpoint", &notes->voters.urls) < 0)
+		return err_errno(err, ENOMEM, "read '" RECORD_PROMOTE "'");
 	if (!notes->member || !notes->timeout_s || !notes->voters.urls.count)
 		return err_set(err, E_FORMAT,
-			"'" PROMOTE_PATH
+			"'" RECORD_PROMOTE
 			"' names no member, timeout or endpoint: rename it, and promote the member with 'etcdctl member promote'");
 	return 0;
 }
@@ -174,8 +173,10 @@ static int promote_member(struct env *env, struct notes *notes,
 int promote_run(struct env *env, void (*say)(const char *what), struct err *err)
 {
 	struct notes notes CLEANUP(notes_done) = {.node = ""};
-	int rc = read_notes(env, &notes, err);
+	int rc;
 
+	TRY(record_check_format(env->target_fd, RECORD_FORMAT, err));
+	rc = read_notes(env, &notes, err);
 	if (rc == 0)
 		rc = promote_member(env, &notes, say, err);
 	return rc < 0 ? rc : clean_up(env, err);

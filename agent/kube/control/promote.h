@@ -16,7 +16,6 @@
 #include "host/env.h"
 
 #define PROMOTE_UNIT "promenade-promote.service"
-#define PROMOTE_PATH "/etc/promenade/promote"
 
 /* Who is to be promoted. Borrowed. */
 struct promotion {

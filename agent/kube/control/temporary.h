@@ -13,8 +13,9 @@
 #include "base/err.h"
 #include "base/str.h"
 #include "host/env.h"
+#include "record/record.h"
 
-#define TEMPORARY_LOG_DIR "/var/log/promenade"
+#define TEMPORARY_LOG_DIR RECORD_LOGS
 
 /* What to run. Borrowed during the call; name must outlive the process. */
 struct temporary_program {

@@ -12,11 +12,12 @@
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
 #include "kube/assets/yaml.h"
+#include "record/record.h"
 
 #define POD_PATH MANIFEST_DIR "/etcd.yaml"
-#define PARKED_PATH ASIDE_PARKED_TOP POD_PATH
-#define ASIDE_DIR "%s/" CLAIM_OWN_NAME "/aside" /* of the data directory */
-#define EXCHANGE 2U                             /* RENAME_EXCHANGE of linux/fs.h */
+#define PARKED_PATH RECORD_PARKED POD_PATH
+#define ASIDE_DIR "%s/" RECORD_ETCD_ASIDE "/aside" /* of the data directory */
+#define EXCHANGE 2U                                /* RENAME_EXCHANGE of linux/fs.h */
 
 unsigned int aside_recovered(const struct env *env, const char *path)
 {
@@ -159,7 +160,7 @@ int aside_forbid_beginning(const struct env *env, struct err *err)
 
 int aside_unpark_pod(const struct env *env, const char *members, struct err *err)
 {
-	TRY(make_existing(env, ASIDE_PARKED_TOP, PARKED_PATH, members, err));
+	TRY(make_existing(env, RECORD_PARKED, PARKED_PATH, members, err));
 	TRY(aside_rename(env, PARKED_PATH, POD_PATH, 0, err));
-	return fs_remove_tree(env->sys, env->target_fd, ASIDE_PARKED_TOP, err);
+	return fs_remove_tree(env->sys, env->target_fd, RECORD_PARKED, err);
 }

@@ -18,12 +18,8 @@
 
 #define ASIDE_KEEP 3U
 #define ASIDE_PATH_SIZE ETCD_PATH_SIZE
-/* For manifest_read(). */
-#define ASIDE_PARKED_TOP "/etc/kubernetes/parked"
 
-/* The id of the last recovery (kube/backup/recover.h): that this machine has followed, and that
- * the cluster has had. */
-#define ASIDE_RECOVERED_PATH "/etc/promenade/recovered"
+/* The key in etcd with the id of the cluster's last recovery (kube/backup/recover.h). */
 #define ASIDE_RECOVERED_KEY "/promenade/recovered"
 
 /* The id in such a file; 0 when there is none. */

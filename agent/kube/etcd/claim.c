@@ -11,43 +11,7 @@
 #include "formats/json.h"
 #include "kube/pki/identity.h"
 #include "kube/pki/pki_stored.h"
-
-#define BYTES_MAX 8192U
-
-/* The value of the next line KEY=VALUE from at on, NULL when there is none. */
-static const char *find_value(const char *at, const char *key, size_t *ret_len)
-{
-	size_t len = strlen(key);
-
-	for (; *at; at += strcspn(at, "\n"), at += *at == '\n') {
-		if (strncmp(at, key, len) != 0 || at[len] != '=')
-			continue;
-		*ret_len = strcspn(at + len + 1, "\n");
-		return at + len + 1;
-	}
-	return NULL;
-}
-
-void claim_value(const struct buf *text, const char *key, char *value, size_t size)
-{
-	size_t len = 0;
-	const char *found = find_value(buf_text(text), key, &len);
-
-	(void)snprintf(value, size, "%.*s", (int)len, found ? found : "");
-}
-
-int claim_values(const struct buf *text, const char *key, struct strlist *ret)
-{
-	const char *at = buf_text(text);
-	size_t len = 0;
-
-	while ((at = find_value(at, key, &len))) {
-		strlist_printf(ret, "%.*s", (int)len, at);
-		at += len;
-		at += *at == '\n';
-	}
-	return ret->failed ? -ENOMEM : 0;
-}
+#include "record/record.h"
 
 int claim_refuse_name(const char *recorded, const char *wanted, struct err *err)
 {
@@ -60,12 +24,12 @@ int claim_read(const struct env *env, const char *path, const struct claim *clai
 	struct buf *ret, struct err *err)
 {
 	char machine[64], node[256];
-	int rc = fs_read(env->target_fd, path, BYTES_MAX, ret, err);
+	int rc = record_read(env->target_fd, path, ret, err);
 
 	if (rc < 0)
 		return rc == -ENOENT ? 1 : rc;
-	claim_value(ret, "machine", machine, sizeof(machine));
-	claim_value(ret, "node", node, sizeof(node));
+	record_value(ret, "machine", machine, sizeof(machine));
+	record_value(ret, "node", node, sizeof(node));
 	if (*node && strcmp(node, claim->node) != 0)
 		return claim_refuse_name(node, claim->node, err);
 	if (*node && (!claim->machine || strcasecmp(machine, claim->machine) == 0))
@@ -73,29 +37,6 @@ int claim_read(const struct env *env, const char *path, const struct claim *clai
 	return err_set(err, E_EXISTS,
 		"'%s' says that machine '%s' became a control plane as '%.63s', which is not this one: put the disk back into that machine. If the file is damaged, or the disk is this machine's now, correct its lines 'machine=' and 'node=' (see 'promenade facts')",
 		path, machine, node);
-}
-
-int claim_set(const struct env *env, const char *path, const char *key, const char *value,
-	struct err *err)
-{
-	struct buf text CLEANUP(buf_done) = BUF_INIT,
-			changed CLEANUP(buf_done) = BUF_INIT;
-	const char *old;
-	size_t len = 0;
-	int rc = fs_read(env->target_fd, path, BYTES_MAX, &text, err);
-
-	if (rc < 0)
-		return rc == -ENOENT ? 0 : rc;
-	old = find_value(buf_text(&text), key, &len);
-	if (old)
-		buf_printf(&changed, "%.*s%s%s", (int)(old - text.bytes), text.bytes,
-			value, old + len);
-	else
-		buf_printf(&changed, "%s=%s\n%s", key, value, buf_text(&text));
-	if (changed.failed)
-		return err_errno(err, ENOMEM, "write '%s'", path);
-	return fs_replace(env->sys, env->target_fd, path,
-		&(struct fs_content){changed.bytes, changed.len, 0644}, err);
 }
 
 struct claim_marker claim_marker(const struct env *env, const char *name)
@@ -120,14 +61,10 @@ int claim_write(const struct env *env, const char *path, const struct claim *cla
 	const char *more, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct fs_content content = {.mode = 0644};
 
-	if (buf_printf(&text, "machine=%s\nnode=%s\naddress=%s\n%s", claim->machine,
-		    claim->node, claim->address, more) < 0)
-		return err_errno(err, ENOMEM, "write '%s'", path);
-	content.bytes = text.bytes;
-	content.len = text.len;
-	return fs_replace(env->sys, env->target_fd, path, &content, err);
+	buf_printf(&text, "machine=%s\nnode=%s\naddress=%s\n%s", claim->machine,
+		claim->node, claim->address, more);
+	return record_write(env->sys, env->target_fd, path, &text, err);
 }
 
 /* Named as fs_replace() names its temporary files. */
@@ -151,7 +88,7 @@ int claim_data_found(
 		return rc == -ENOENT ? 0 : err_errno(err, -rc, "list '%s'", paths.data);
 	for (size_t i = 0; i < names.count; i++)
 		if (strcmp(names.items[i], "lost+found") != 0 &&
-			strcmp(names.items[i], CLAIM_OWN_NAME) != 0 &&
+			strcmp(names.items[i], RECORD_ETCD_ASIDE) != 0 &&
 			!is_temporary(names.items[i], marker))
 			*ret = true;
 	return 0;
@@ -181,7 +118,7 @@ int claim_check_owner(const struct env *env, const char *path, const struct clai
 	char pin[128];
 
 	TRY(claim_read(env, path, claim, &record, err));
-	claim_value(&record, "caCertHash", pin, sizeof(pin));
+	record_value(&record, "caCertHash", pin, sizeof(pin));
 	if (!accepts_pin(claim, pin) && !accepts_current_ca(env, claim))
 		return err_set(err, E_EXISTS,
 			"this machine is a control plane of another cluster, its CA is %s: correct caCertHashes; or, to take it out of that cluster, name that pin in cluster.leave.caCertHash",
@@ -198,7 +135,7 @@ int claim_check_record(const struct env *env, const char *path, const struct cla
 	TRY(claim_check_owner(env, path, claim, err));
 	/* Other files there are no data of etcd, which would begin an empty cluster. */
 	if (fs_exists(env->target_fd, paths.member) ||
-		fs_exists(env->target_fd, claim_marker(env, CLAIM_JOIN_MARKER).path))
+		fs_exists(env->target_fd, claim_marker(env, RECORD_JOIN_MARKER).path))
 		return 0;
 	TRY(etcd_paths_check(env, err));
 	return err_set(err, E_EXISTS,

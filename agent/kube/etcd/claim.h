@@ -16,13 +16,6 @@
 #include "host/env.h"
 #include "kube/etcd/data_dir.h"
 
-/* The agent's folder beside etcd's data, which may be a file system of their own. */
-#define CLAIM_OWN_NAME "promenade"
-/* Beside etcd's data while a control plane joins; stays until its etcd has started. */
-#define CLAIM_JOIN_MARKER "promenade-join"
-/* There until a bootstrap has written the static pods. */
-#define CLAIM_BOOTSTRAP_MARKER "promenade-bootstrap"
-
 /* The machine that claims the data. Borrowed. */
 struct claim {
 	const char *machine;        /* its UUID, serial number or MAC; NULL: any */
@@ -30,12 +23,6 @@ struct claim {
 	const char *address;        /* that it advertises */
 	const struct strlist *pins; /* of the cluster's CA; empty: any */
 };
-
-/* Value of the first line KEY=VALUE, "" when there is none. */
-void claim_value(const struct buf *text, const char *key, char *value, size_t size);
-
-/* Appends the values of all such lines, in order. Errors: -ENOMEM. */
-int claim_values(const struct buf *text, const char *key, struct strlist *ret) MUST_USE;
 
 /* Reads the file at path, which must name this machine and node. 1: there is no such
  * file. Caller buf_done()s. Errors: E_EXISTS: it names another machine or node; errno. */
@@ -45,10 +32,6 @@ int claim_read(const struct env *env, const char *path, const struct claim *clai
 /* Writes the claim and further lines, durably. Errors: errno. */
 int claim_write(const struct env *env, const char *path, const struct claim *claim,
 	const char *more, struct err *err) MUST_USE;
-
-/* Sets one value in the file at path, if that exists, and keeps all other lines. Errors: errno. */
-int claim_set(const struct env *env, const char *path, const char *key, const char *value,
-	struct err *err) MUST_USE;
 
 struct claim_marker {
 	char path[ETCD_PATH_SIZE];
@@ -73,7 +56,7 @@ int claim_check_record(const struct env *env, const char *path, const struct cla
 int claim_check_owner(const struct env *env, const char *path, const struct claim *claim,
 	struct err *err) MUST_USE;
 
-/* True when the data folder holds anything but lost+found, CLAIM_OWN_NAME and the temporary file of a
+/* True when the data folder holds anything but lost+found, RECORD_ETCD_ASIDE and the temporary file of a
  * killed attempt to write the marker of that name. Errors: errno. */
 int claim_data_found(
 	const struct env *env, const char *marker, bool *ret, struct err *err) MUST_USE;

@@ -8,6 +8,7 @@
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
 #include "kube/etcd/aside.h"
+#include "record/record.h"
 
 static struct etcd_paths paths_at(const char *data, const char *unknown)
 {
@@ -101,7 +102,7 @@ int etcd_pod_read(const struct env *env, json_t **ret, struct err *err)
 
 	if (rc == -ENOENT)
 		rc = manifest_read(
-			env->target_fd, ASIDE_PARKED_TOP, COMPONENT_ETCD, ret, err);
+			env->target_fd, RECORD_PARKED, COMPONENT_ETCD, ret, err);
 	return rc == -ENOENT ? 1 : rc;
 }
 
@@ -122,6 +123,6 @@ int etcd_paths_check(const struct env *env, struct err *err)
 	return unknown ? err_set(err, E_UNSUPPORTED,
 				 "cannot tell where etcd's data are from its static pod '%s" MANIFEST_DIR
 				 "/etcd.yaml': %s. Edit the pod so that --data-dir names one directory on a hostPath volume that holds all of the data",
-				 aside_is_parked(env) ? ASIDE_PARKED_TOP : "", unknown)
+				 aside_is_parked(env) ? RECORD_PARKED : "", unknown)
 		       : 0;
 }

@@ -14,8 +14,9 @@
 #include "kube/assets/manifests.h"
 #include "kube/etcd/claim.h"
 #include "kube/etcd/data_dir.h"
+#include "record/record.h"
 
-#define DEFAULT_MARKER ETCD_DEFAULT_DATA_DIR "/" CLAIM_JOIN_MARKER
+#define DEFAULT_MARKER ETCD_DEFAULT_DATA_DIR "/" RECORD_JOIN_MARKER
 #define DATA_DIR_KEY "etcd.local.dataDir '%.150s' of ConfigMap kube-system/kubeadm-config"
 
 /* Most of etcd's flags belong to one member. These do not: a member with a smaller quota than the
@@ -124,12 +125,11 @@ static int copy_marker(const struct env *env, const char *dir, struct err *err)
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char path[ETCD_PATH_SIZE];
 
-	(void)snprintf(path, sizeof(path), "%s/" CLAIM_JOIN_MARKER, dir);
-	TRY(fs_read(env->target_fd, DEFAULT_MARKER, FS_TEXT_MAX, &text, err));
+	(void)snprintf(path, sizeof(path), "%s/" RECORD_JOIN_MARKER, dir);
+	TRY(record_read(env->target_fd, DEFAULT_MARKER, &text, err));
 	if (!fs_exists(env->target_fd, dir))
 		TRY(fs_make_private(env->sys, env->target_fd, dir, err));
-	return fs_replace(env->sys, env->target_fd, path,
-		&(struct fs_content){text.bytes, text.len, 0644}, err);
+	return record_write(env->sys, env->target_fd, path, &text, err);
 }
 
 int member_pod_make(const struct member_pod *plan, const struct env *env,

@@ -10,9 +10,6 @@
 #include "base/err.h"
 #include "base/str.h"
 
-/* Where the target has the role's archives: HEX.tar, by their digest. */
-#define IMAGE_ARCHIVE_DIR "/var/lib/promenade/images"
-
 /* Appends "DIGEST NAME" for each image of the archive fd (borrowed):
  * the digest of its manifest, "-" where the archive does not say, and the name that `ctr
  * images import` gives it. An image without a full name, which no pod could use, becomes a

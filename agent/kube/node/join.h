@@ -28,8 +28,6 @@
 #define JOIN_KUBELET_CONF "/etc/kubernetes/kubelet.conf"
 #define JOIN_BOOTSTRAP_CONF "/etc/kubernetes/bootstrap-kubelet.conf"
 #define JOIN_KUBELET_CONFIG "/var/lib/kubelet/config.yaml"
-/* Written when this machine has joined as a worker: what its files were made from. */
-#define JOIN_WORKER_RECORD_PATH "/etc/promenade/cluster"
 
 /* All borrowed. */
 struct join_config {

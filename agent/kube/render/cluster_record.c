@@ -7,13 +7,14 @@
 #include "fetch/fetch.h"
 #include "formats/url.h"
 #include "kube/pki/kubeconfig.h"
+#include "record/record.h"
 
 #define CONNECT_MS 2000U
 #define REQUEST_MS 5000U
 
 bool cluster_record_exists(int dir_fd)
 {
-	return dir_fd >= 0 && fs_exists(dir_fd, CLUSTER_RECORD_PATH);
+	return dir_fd >= 0 && fs_exists(dir_fd, RECORD_SITE_CLUSTER);
 }
 
 static void add_url(struct strlist *urls, const char *url)
@@ -70,13 +71,13 @@ bool cluster_record_probe(
 	struct fetch *fetch CLEANUP(fetch_free) = NULL;
 
 	config.limits.connect_ms = CONNECT_MS;
-	if (fs_read(dir_fd, "pki/ca.crt", FS_TEXT_MAX, &ca, NULL) < 0 || !ca.len ||
-		fetch_new(env, &config, &fetch, &(struct err)ERR_INIT) < 0)
+	if (fs_read(dir_fd, RECORD_SITE_PKI "/ca.crt", FS_TEXT_MAX, &ca, NULL) < 0 ||
+		!ca.len || fetch_new(env, &config, &fetch, &(struct err)ERR_INIT) < 0)
 		return false;
 	list_urls(document, &urls);
-	if (fs_read(dir_fd, "admin.conf", FS_TEXT_MAX, &text, NULL) == 0 &&
-		kubeconfig_read(buf_text(&text), text.len, "admin.conf", &admin, NULL) ==
-			0)
+	if (record_read(dir_fd, RECORD_SITE_ADMIN, &text, NULL) == 0 &&
+		kubeconfig_read(
+			buf_text(&text), text.len, RECORD_SITE_ADMIN, &admin, NULL) == 0)
 		add_url(&urls, admin.server);
 	for (size_t i = 0; i < urls.count; i++)
 		if (answers(fetch, &ca, urls.items[i]))

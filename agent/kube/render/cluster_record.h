@@ -10,7 +10,6 @@
 #include "host/env.h"
 #include "role/cluster_document.h"
 
-#define CLUSTER_RECORD_PATH "cluster-exists"
 #define CLUSTER_RECORD_TEXT                                                              \
 	"The API server of this cluster has answered, so no role bootstraps it again.\n" \
 	"To start over with a new cluster, rename this directory.\n"

@@ -3,10 +3,14 @@
 
 #include <string.h>
 
+#include "record/record.h"
+
 static const struct file {
 	const char *name, *issuer;
-} files[EXPIRY_FILES] = {{"pki/ca.crt", NULL}, {"pki/front-proxy-ca.crt", NULL},
-	{"pki/etcd/ca.crt", NULL}, {EXPIRY_SERVER_CA, NULL}, {EXPIRY_ADMIN, "pki/ca.crt"},
+} files[EXPIRY_FILES] = {{RECORD_SITE_PKI "/ca.crt", NULL},
+	{RECORD_SITE_PKI "/front-proxy-ca.crt", NULL},
+	{RECORD_SITE_PKI "/etcd/ca.crt", NULL}, {EXPIRY_SERVER_CA, NULL},
+	{RECORD_SITE_ADMIN, RECORD_SITE_PKI "/ca.crt"},
 	{EXPIRY_SERVER, EXPIRY_SERVER_CA}};
 
 /* A leaf's notBefore is its CA's, so it does not tell when the leaf was issued. admin.conf is issued for a year, and

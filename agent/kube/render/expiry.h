@@ -4,10 +4,10 @@
 #define PROMENADE_KUBE_RENDER_EXPIRY_H
 
 #include "kube/pki/pki_expiry.h"
+#include "record/record.h"
 
-#define EXPIRY_SERVER_CA "serve/tls/ca.pem"
-#define EXPIRY_SERVER "serve/tls/server.pem"
-#define EXPIRY_ADMIN "admin.conf"
+#define EXPIRY_SERVER_CA RECORD_SITE_TLS "/ca.pem"
+#define EXPIRY_SERVER RECORD_SITE_TLS "/server.pem"
 
 /* The certificates of a site directory. Worker credentials are not among them: they last for hours. */
 enum { EXPIRY_FILES = 6 };

@@ -11,6 +11,7 @@
 #include "kube/render/cluster_record.h"
 #include "kube/render/expiry.h"
 #include "kube/render/render_parts.h"
+#include "record/record.h"
 
 void render_files_done(struct render_files *files)
 {
@@ -35,7 +36,7 @@ static int read_authorities(struct render *render, size_t *ret_found)
 		struct buf pem CLEANUP(secret_done) = BUF_INIT;
 		char path[64];
 
-		(void)snprintf(path, sizeof(path), "pki/%s", part->path);
+		(void)snprintf(path, sizeof(path), RECORD_SITE_PKI "/%s", part->path);
 		TRY(render_read(render, path, &pem));
 		/* The public key of service accounts can be derived from the private one. */
 		if (!pem.len && !missing && !str_has_suffix(path, ".pub"))
@@ -63,9 +64,9 @@ static int create_authorities(struct render *render)
 		struct buf pem CLEANUP(secret_done) = BUF_INIT;
 		char path[64];
 
-		(void)snprintf(path, sizeof(path), "pki/%s", part->path);
+		(void)snprintf(path, sizeof(path), RECORD_SITE_PKI "/%s", part->path);
 		TRY(authorities_part_pem(&render->authorities, part, &pem, render->err));
-		TRY(render_add(render, path, 0600, &pem));
+		TRY(render_add(render, path, &pem));
 	}
 	return 0;
 }
@@ -83,7 +84,7 @@ static int find_cluster(struct render *render)
 		return 0;
 	render->cluster_exists = true;
 	buf_add_str(&text, CLUSTER_RECORD_TEXT);
-	return render_add(render, CLUSTER_RECORD_PATH, 0644, &text);
+	return render_add(render, RECORD_SITE_CLUSTER, &text);
 }
 
 /* Uses the CAs of OUT/pki. New ones are made only where none of their files is there. */
@@ -96,7 +97,7 @@ static int load_authorities(struct render *render)
 		return err_set(render->err, E_TRUST,
 			"the CAs in 'pki' are gone, and their cluster exists: restore that directory from your backup, or from /etc/kubernetes/pki of a control plane");
 	if (!found && render->input->out_fd >= 0 &&
-		fs_exists(render->input->out_fd, "review"))
+		fs_exists(render->input->out_fd, RECORD_SITE_REVIEW))
 		strlist_add(&render->files->remarks,
 			"warning: this directory was rendered before, but 'pki' is missing, as in a new Git clone, so these roles are for a new cluster. To keep an existing cluster, restore its 'pki' and render again before you serve them");
 	if (!found)
@@ -112,7 +113,8 @@ static int read_pin(struct render *render)
 	const struct buf *pem = &render->authorities.ca.certificate_pem;
 	struct certificate_info info CLEANUP(certificate_info_done) = {.ca = false};
 
-	TRY(certificate_read(pem->bytes, pem->len, "pki/ca.crt", &info, render->err));
+	TRY(certificate_read(
+		pem->bytes, pem->len, RECORD_SITE_PKI "/ca.crt", &info, render->err));
 	(void)str_copy(render->pin, sizeof(render->pin), info.spki_pin);
 	return 0;
 }
@@ -190,7 +192,7 @@ static void add_warnings(const struct render *render)
 	for (size_t i = 0; i < input->document->machine_count; i++)
 		if (input->document->machines[i].bootstrap && !render->cluster_exists)
 			strlist_printf(&render->files->remarks,
-				"warning: 'roles/%s.yaml' bootstraps the cluster, and on a blank disk it could create a second, empty one. Once the cluster is up, run this command again and serve the new role. If this host cannot reach the API server, first create the file '" CLUSTER_RECORD_PATH
+				"warning: 'roles/%s.yaml' bootstraps the cluster, and on a blank disk it could create a second, empty one. Once the cluster is up, run this command again and serve the new role. If this host cannot reach the API server, first create the file '" RECORD_SITE_CLUSTER
 				"' in the output directory",
 				input->document->machines[i].name);
 	if (!input->refresh) /* serve withdraws such roles itself */

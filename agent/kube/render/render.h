@@ -5,15 +5,7 @@
  * first, so an error leaves the output directory as it was. A CA that is there is used
  * and never made anew; a credential that is there stays, unless renewing is asked for.
  * admin.conf is renewed from half of its life on.
- *
- *   OUT/pki/                      the CAs and the key of service accounts   0600, keep it
- *   OUT/admin.conf                for kubectl                               0600
- *   OUT/credentials/NAME.pem      a worker's: certificate, key, CA          0600
- *   OUT/credentials/NAME.json     a control plane's: a Secret               0600
- *   OUT/roles/NAME.yaml, .sig     one role per machine, signed              0644
- *   OUT/review/                   what the machines will make of it         0644
- *   OUT/cluster-exists            see cluster_record.h                      0644
- *   OUT/.gitignore                keeps the secrets out of git              0644
+ * files.md lists the output.
  */
 #ifndef PROMENADE_KUBE_RENDER_RENDER_H
 #define PROMENADE_KUBE_RENDER_RENDER_H
@@ -35,7 +27,6 @@
 /* A file of the output. */
 struct render_file {
 	char *path; /* "roles/w1.yaml", beneath the output directory */
-	mode_t mode;
 	struct buf bytes;
 };
 
@@ -80,9 +71,8 @@ int render_write(const struct sys_ops *sys, int out_fd, const struct render_file
 int render_ignore(const struct sys_ops *sys, int out_fd, const char *patterns,
 	struct err *err) MUST_USE;
 
-/* True when the file beneath out_fd has these bytes and this mode. */
-bool render_is_written(
-	int out_fd, const char *path, const struct fs_content *content) MUST_USE;
+/* True when the file beneath out_fd has these bytes and the mode of its record. */
+bool render_is_written(int out_fd, const char *path, const struct buf *content) MUST_USE;
 
 /* Wipes and frees; takes one that is all zero. */
 void render_files_done(struct render_files *files);

@@ -11,6 +11,7 @@
 #include "kube/pki/pki.h"
 #include "kube/render/expiry.h"
 #include "kube/render/render_parts.h"
+#include "record/record.h"
 
 #define ADMIN_NAME "kubernetes-admin"
 #define HOUR_S 3600
@@ -18,7 +19,7 @@
 void render_credential_path(
 	const struct cluster_machine *machine, char *path, size_t size)
 {
-	(void)snprintf(path, size, "credentials/%s.%s", machine->name,
+	(void)snprintf(path, size, RECORD_SITE_CREDENTIALS "/%s.%s", machine->name,
 		machine->role == ROLE_NODE_WORKER ? "pem" : "json");
 }
 
@@ -28,7 +29,8 @@ static const char *why_useless(const struct render *render, const struct buf *pe
 {
 	const struct buf *ca = &render->authorities.ca.certificate_pem;
 	struct certificate_text leaf = {pem->bytes, pem->len, "credential"};
-	struct certificate_text authority = {ca->bytes, ca->len, "pki/ca.crt"};
+	struct certificate_text authority = {
+		ca->bytes, ca->len, RECORD_SITE_PKI "/ca.crt"};
 	struct certificate_info info CLEANUP(certificate_info_done) = {.ca = false};
 
 	if (certificate_read(pem->bytes, pem->len, "credential", &info, NULL) < 0)
@@ -98,7 +100,7 @@ static int add_worker(struct render *render, const char *node, const char *path)
 		secret_add(&bundle, pair.certificate.bytes, pair.certificate.len) < 0 ||
 		secret_add(&bundle, pair.key.bytes, pair.key.len) < 0 ||
 		secret_add(&bundle, ca->bytes, ca->len) < 0;
-	return render_add(render, path, 0600, &bundle);
+	return render_add(render, path, &bundle);
 }
 
 static int add_control_plane(struct render *render, const char *path)
@@ -117,7 +119,7 @@ static int add_control_plane(struct render *render, const char *path)
 	if (!render->input->renew && !render->input->refresh && !bytes.failed &&
 		strcmp(buf_text(&old), buf_text(&bytes)) == 0)
 		return 0;
-	return render_add(render, path, 0600, &bytes);
+	return render_add(render, path, &bytes);
 }
 
 /* For `serve`: true when admin.conf is for another endpoint, or its certificate is of no use. */
@@ -140,13 +142,13 @@ static int add_admin(struct render *render)
 	struct kubeconfig config CLEANUP(kubeconfig_done) = {.document = NULL};
 	bool keeps_edits = false;
 
-	TRY(render_read(render, EXPIRY_ADMIN, &old));
-	IGNORE_RESULT(kubeconfig_read(buf_text(&old), old.len, EXPIRY_ADMIN, &config,
+	TRY(render_read(render, RECORD_SITE_ADMIN, &old));
+	IGNORE_RESULT(kubeconfig_read(buf_text(&old), old.len, RECORD_SITE_ADMIN, &config,
 		NULL)); /* a damaged one has no server */
 	if (old.len && !input->renew &&
 		!(input->refresh && is_admin_stale(render, &config))) {
 		if (!config.server ||
-			!expiry_read(input->out_fd, EXPIRY_ADMIN, input->now).is_due)
+			!expiry_read(input->out_fd, RECORD_SITE_ADMIN, input->now).is_due)
 			return 0;
 		cluster.server = config.server;
 		keeps_edits = true; /* such as the operator's tunnel or proxy */
@@ -157,9 +159,9 @@ static int add_admin(struct render *render)
 			&old, &config.certificate_pem, &pair.certificate) &&
 		kubeconfig_replace_data(&old, &config.key_pem, &pair.key) &&
 		kubeconfig_replace_data(&old, &config.ca_pem, ca))
-		return render_add(render, EXPIRY_ADMIN, 0600, &old);
+		return render_add(render, RECORD_SITE_ADMIN, &old);
 	text.failed = kubeconfig_write_user(&cluster, ADMIN_NAME, &pair, &text) < 0;
-	return render_add(render, EXPIRY_ADMIN, 0600, &text);
+	return render_add(render, RECORD_SITE_ADMIN, &text);
 }
 
 int render_credentials(struct render *render)

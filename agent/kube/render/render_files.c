@@ -8,10 +8,10 @@
 
 #include "base/fs.h"
 
-int render_add(struct render *render, const char *path, mode_t mode, struct buf *bytes)
+int render_add(struct render *render, const char *path, struct buf *bytes)
 {
 	struct render_files *files = render->files;
-	struct render_file file = {.path = strdup(path), .mode = mode, .bytes = *bytes};
+	struct render_file file = {.path = strdup(path), .bytes = *bytes};
 
 	if (!file.path || bytes->failed ||
 		array_append(&files->items, &files->count, &file, sizeof(file)) < 0) {

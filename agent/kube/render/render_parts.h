@@ -40,7 +40,6 @@ int render_read(const struct render *render, const char *path, struct buf *ret) 
 
 /* Appends a file to the result; bytes move into it. Errors: -ENOMEM, also when an append
  * to bytes has failed. */
-int render_add(
-	struct render *render, const char *path, mode_t mode, struct buf *bytes) MUST_USE;
+int render_add(struct render *render, const char *path, struct buf *bytes) MUST_USE;
 
 #endif

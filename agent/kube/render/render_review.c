@@ -8,6 +8,7 @@
 #include "kube/assets/objects.h"
 #include "kube/assets/yaml.h"
 #include "kube/render/render_parts.h"
+#include "record/record.h"
 
 /* All objects in one file, in the order in which they are applied. */
 static int add_objects(struct render *render)
@@ -22,7 +23,7 @@ static int add_objects(struct render *render)
 		buf_add_str(&text, i ? "---\n" : "");
 		yaml_write(json_array_get(objects, i), &text);
 	}
-	return render_add(render, "review/objects.yaml", 0644, &text);
+	return render_add(render, RECORD_SITE_REVIEW "/objects.yaml", &text);
 }
 
 static int add_kubelet_config(struct render *render)
@@ -32,7 +33,7 @@ static int add_kubelet_config(struct render *render)
 
 	TRY(kubelet_config_base(&render->params, &config, render->err));
 	yaml_write(config, &text);
-	return render_add(render, "review/kubelet-config.yaml", 0644, &text);
+	return render_add(render, RECORD_SITE_REVIEW "/kubelet-config.yaml", &text);
 }
 
 static int add_static_pods(struct render *render, const struct cluster_machine *machine)
@@ -51,10 +52,10 @@ static int add_static_pods(struct render *render, const struct cluster_machine *
 		if (i == COMPONENT_ETCD && !machine->bootstrap)
 			continue;
 		(void)snprintf(path, sizeof(path),
-			"review/%s/etc/kubernetes/manifests/%s.yaml", machine->name,
-			component_name((enum component)i));
+			RECORD_SITE_REVIEW "/%s/etc/kubernetes/manifests/%s.yaml",
+			machine->name, component_name((enum component)i));
 		TRY(manifest_write(&params, (enum component)i, &text, render->err));
-		TRY(render_add(render, path, 0644, &text));
+		TRY(render_add(render, path, &text));
 	}
 	return 0;
 }

@@ -256,7 +256,7 @@ static int add_signature(struct render *render, const char *path, const struct b
 		    render->err) < 0)
 		return err_wrap(render->err, "sign '%s'", path);
 	(void)snprintf(name, sizeof(name), "%s.sig", path);
-	return render_add(render, name, 0644, &signature);
+	return render_add(render, name, &signature);
 }
 
 /* When the signed role in text was made; 0 where it is none, or half of its time is over. */
@@ -320,7 +320,7 @@ static int add_role(struct render *render, const struct cluster_machine *machine
 		return err_errno(render->err, ENOMEM, "render '%s'", path);
 	TRY(check_role(render, machine, node, &text));
 	TRY(add_signature(render, path, &text));
-	return render_add(render, path, 0644, &text);
+	return render_add(render, path, &text);
 }
 
 /* All control planes would set their data aside, and wait for a machine that is not there. */

@@ -7,10 +7,8 @@
 
 #include "crypto/secret.h"
 #include "kube/render/render.h"
+#include "record/format.h"
 
-#define PKI_DIR "pki"
-#define PKI_STAGE "pki.new"
-#define IGNORE_PATH ".gitignore"
 /* Not "*": the directory may be the top of a repository, and people keep roles/ and review/ in git. The stars cover
  * copies and fs_replace()'s temporary files. */
 #define SECRET_PATTERNS                                                                  \
@@ -24,7 +22,7 @@ struct writer {
 	struct strlist *done;
 };
 
-bool render_is_written(int out_fd, const char *path, const struct fs_content *content)
+bool render_is_written(int out_fd, const char *path, const struct buf *content)
 {
 	struct buf old CLEANUP(secret_done) = BUF_INIT;
 	struct stat status;
@@ -33,7 +31,7 @@ bool render_is_written(int out_fd, const char *path, const struct fs_content *co
 	       old.len == content->len &&
 	       (!old.len || memcmp(old.bytes, content->bytes, old.len) == 0) &&
 	       fs_stat(out_fd, path, true, &status) == 0 &&
-	       (status.st_mode & 07777) == content->mode;
+	       (status.st_mode & 07777) == record_mode(path);
 }
 
 static bool has_line(const char *text, const char *line, size_t len)
@@ -51,8 +49,8 @@ int render_ignore(
 {
 	struct buf old CLEANUP(buf_done) = BUF_INIT, text CLEANUP(buf_done) = BUF_INIT;
 
-	if (fs_exists(out_fd, IGNORE_PATH))
-		TRY(fs_read(out_fd, IGNORE_PATH, FS_TEXT_MAX, &old, err));
+	if (fs_exists(out_fd, RECORD_SITE_IGNORE))
+		TRY(record_read(out_fd, RECORD_SITE_IGNORE, &old, err));
 	for (size_t len; *patterns; patterns += len + 1) {
 		len = strcspn(patterns, "\n");
 		if (has_line(buf_text(&old), "*", 1) ||
@@ -66,22 +64,13 @@ int render_ignore(
 	if (!text.len && !text.failed)
 		return 0;
 	if (buf_add_str(&text, buf_text(&old)) < 0 || text.failed)
-		return err_errno(err, ENOMEM, "write '" IGNORE_PATH "'");
-	return fs_replace(sys, out_fd, IGNORE_PATH,
-		&(struct fs_content){text.bytes, text.len, 0644}, err);
-}
-
-static int write_file(const struct writer *work, const struct render_file *file,
-	const char *path, struct err *err)
-{
-	struct fs_content content = {file->bytes.bytes, file->bytes.len, file->mode};
-
-	return fs_replace(work->sys, work->out_fd, path, &content, err);
+		return err_errno(err, ENOMEM, "write '" RECORD_SITE_IGNORE "'");
+	return record_write(sys, out_fd, RECORD_SITE_IGNORE, &text, err);
 }
 
 static bool is_pki(const struct render_file *file)
 {
-	return str_has_prefix(file->path, PKI_DIR "/");
+	return str_has_prefix(file->path, RECORD_SITE_PKI "/");
 }
 
 /* Writes new CAs, if there are any. They appear all at once, by a rename that fails where a
@@ -97,19 +86,22 @@ static int write_pki(const struct writer *work, struct err *err)
 		if (!is_pki(file))
 			continue;
 		if (!count++)
-			TRY(fs_remove_tree(work->sys, work->out_fd, PKI_STAGE, err));
-		(void)snprintf(
-			path, sizeof(path), PKI_STAGE "%s", file->path + strlen(PKI_DIR));
-		TRY(write_file(work, file, path, err));
+			TRY(fs_remove_tree(
+				work->sys, work->out_fd, RECORD_SITE_PKI_STAGE, err));
+		(void)snprintf(path, sizeof(path), RECORD_SITE_PKI_STAGE "%s",
+			file->path + strlen(RECORD_SITE_PKI));
+		TRY(record_write(work->sys, work->out_fd, path, &file->bytes, err));
 	}
 	if (!count)
 		return 0;
-	if (fchmodat(work->out_fd, PKI_STAGE, 0700, 0) < 0 ||
-		renameat(work->out_fd, PKI_STAGE, work->out_fd, PKI_DIR) < 0 ||
+	if (fchmodat(work->out_fd, RECORD_SITE_PKI_STAGE, 0700, 0) < 0 ||
+		renameat(work->out_fd, RECORD_SITE_PKI_STAGE, work->out_fd,
+			RECORD_SITE_PKI) < 0 ||
 		fsync(work->out_fd) < 0)
-		return err_errno(err, errno, "put the new CAs in place as '" PKI_DIR "'");
-	strlist_add(
-		work->done, "made the CAs: " PKI_DIR "/ (keep it safe and backed up)");
+		return err_errno(
+			err, errno, "put the new CAs in place as '" RECORD_SITE_PKI "'");
+	strlist_add(work->done,
+		"made the CAs: " RECORD_SITE_PKI "/ (keep it safe and backed up)");
 	return 0;
 }
 
@@ -119,15 +111,14 @@ int render_write(const struct sys_ops *sys, int out_fd, const struct render_file
 	const struct writer *work = &(struct writer){sys, out_fd, files, ret_done};
 
 	TRY(render_ignore(sys, out_fd, SECRET_PATTERNS, err));
+	TRY(record_stamp(sys, out_fd, RECORD_SITE_FORMAT, err));
 	TRY(write_pki(work, err));
 	for (size_t i = 0; i < work->files->count; i++) {
 		const struct render_file *file = &work->files->items[i];
 
-		if (is_pki(file) || render_is_written(out_fd, file->path,
-					    &(struct fs_content){file->bytes.bytes,
-						    file->bytes.len, file->mode}))
+		if (is_pki(file) || render_is_written(out_fd, file->path, &file->bytes))
 			continue;
-		TRY(write_file(work, file, file->path, err));
+		TRY(record_write(work->sys, work->out_fd, file->path, &file->bytes, err));
 		strlist_printf(work->done, "wrote %s", file->path);
 	}
 	return 0;

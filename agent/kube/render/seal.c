@@ -9,6 +9,7 @@
 #include "base/fs.h"
 #include "crypto/secret.h"
 #include "host/machine_key.h"
+#include "record/record.h"
 
 #define SECRET_MAX (256U * 1024U) /* as the agent takes it, kube/node/join.c */
 /* Of host names, and of the suffixes below. */
@@ -39,7 +40,7 @@ static struct path path_of(const char *folder, const char *name, const char *suf
 static bool has_secret(
 	const struct seal_folders *folders, const char *name, const struct kind *kind)
 {
-	struct path path = path_of("credentials/", name, kind->suffix);
+	struct path path = path_of(RECORD_SITE_CREDENTIALS "/", name, kind->suffix);
 
 	return fs_exists(folders->from_fd, path.text);
 }
@@ -54,7 +55,7 @@ bool seal_is_control_plane(const struct seal_folders *folders, const char *name)
 
 bool seal_was_compared(int from_fd, const char *name)
 {
-	struct path path = path_of("released/", name, "");
+	struct path path = path_of(RECORD_SITE_RELEASED "/", name, "");
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	uint8_t key[HPKE_PUBLIC_LEN];
 
@@ -76,7 +77,7 @@ static bool is_before(const struct timespec *one, const struct timespec *two)
 static bool is_changed(const struct seal_folders *folders, const char *name,
 	const struct kind *kind, const struct stat *released)
 {
-	struct path secret = path_of("credentials/", name, kind->suffix);
+	struct path secret = path_of(RECORD_SITE_CREDENTIALS "/", name, kind->suffix);
 	struct path sealed = path_of("", name, kind->suffix);
 	struct stat from, to;
 
@@ -101,7 +102,7 @@ static bool has_same_code(const uint8_t *one, const uint8_t *two)
 enum seal_state seal_look(const struct seal_folders *folders, struct seal_ask *ask)
 {
 	const bool compare = seal_is_control_plane(folders, ask->name);
-	struct path path = path_of("released/", ask->name, "");
+	struct path path = path_of(RECORD_SITE_RELEASED "/", ask->name, "");
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	uint8_t key[HPKE_PUBLIC_LEN];
 	struct stat released;
@@ -128,7 +129,8 @@ static int seal_file(const struct seal_folders *folders, const struct seal_ask *
 	const struct kind *kind, struct err *err)
 {
 	const struct hpke_context context = {ask->name, ""};
-	struct path secret = path_of("credentials/", ask->name, kind->suffix);
+	struct path secret =
+		path_of(RECORD_SITE_CREDENTIALS "/", ask->name, kind->suffix);
 	struct path path = path_of("", ask->name, kind->suffix);
 	struct buf plain CLEANUP(secret_done) = BUF_INIT,
 			 sealed CLEANUP(buf_done) = BUF_INIT;
@@ -144,14 +146,12 @@ static int seal_file(const struct seal_folders *folders, const struct seal_ask *
 static int note_key(
 	const struct seal_folders *folders, const struct seal_ask *ask, struct err *err)
 {
-	struct path path = path_of("released/", ask->name, "");
+	struct path path = path_of(RECORD_SITE_RELEASED "/", ask->name, "");
 	char key[MACHINE_KEY_TEXT_SIZE], text[RECORD_MAX];
-	struct fs_content content = {.bytes = text, .mode = 0600};
 
 	machine_key_text(ask->key, key);
-	content.len = (size_t)snprintf(
-		text, sizeof(text), "%s%s\n", key, ask->compared ? COMPARED : "");
-	return fs_replace(folders->sys, folders->from_fd, path.text, &content, err);
+	(void)snprintf(text, sizeof(text), "%s%s\n", key, ask->compared ? COMPARED : "");
+	return record_write(folders->sys, folders->from_fd, path.text, BUF_OF(text), err);
 }
 
 /* Render may write a control plane's secrets after seal_look() has found a worker. */

@@ -12,6 +12,7 @@
 #include "kube/control/self_host.h"
 #include "kube/etcd/local_etcd.h"
 #include "kube/upgrade/turn.h"
+#include "record/record.h"
 
 #define PAUSE_MS 1000U
 /* A server that ends soon after each start may be seen running once. */
@@ -28,8 +29,8 @@ static const char unit_text[] =
 	"[Unit]\n"
 	"Description=Whether the node works after its upgrade\n"
 	"Documentation=man:promenade(8)\n"
-	"ConditionPathExists=|" UPGRADE_RECORD_PATH "\n"
-	"ConditionPathExists=|" TURN_NOTE_PATH "\n"
+	"ConditionPathExists=|" RECORD_UPGRADE "\n"
+	"ConditionPathExists=|" RECORD_TURN "\n"
 	"After=network.target promenade.service promenade-behind.service\n"
 	"StartLimitIntervalSec=0\n"
 	"\n"

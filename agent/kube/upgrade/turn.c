@@ -12,6 +12,7 @@
 #include "kube/assets/yaml.h"
 #include "kube/etcd/local_etcd.h"
 #include "kube/upgrade/drain.h"
+#include "record/record.h"
 
 #define LOCK "promenade-turns"
 #define LOCK_PATH "/api/v1/namespaces/kube-system/configmaps/" LOCK
@@ -41,22 +42,26 @@ static const char *const state_names[] = {[TURN_NONE] = "",
 	[TURN_BEGUN] = "begun",
 	[TURN_REBOOTS] = "reboots",
 	[TURN_KEPT] = "kept",
-	[TURN_MISSED] = "missed"};
+	[TURN_MISSED] = "missed",
+	NULL};
 
 /* A note that is damaged counts as begun, so that the turn is given back. */
 int turn_read(const struct env *env, struct turn_note *ret, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	json_t *note CLEANUP(json_done) = NULL;
-	int rc = fs_read(env->target_fd, TURN_NOTE_PATH, FS_TEXT_MAX, &text, err);
+	int rc = record_read(env->target_fd, RECORD_TURN, &text, err);
 
 	*ret = (struct turn_note){.state = rc < 0 ? TURN_NONE : TURN_BEGUN};
 	if (rc < 0)
 		return rc == -ENOENT ? 0 : rc;
 	note = json_loads(buf_text(&text), 0, NULL);
-	for (size_t i = TURN_BEGUN; i < ARRAY_LEN(state_names); i++)
-		if (strcmp(json_text_at(note, "state"), state_names[i]) == 0)
-			ret->state = (enum turn_state)i;
+	rc = note ? record_state(
+			    RECORD_TURN, json_text_at(note, "state"), state_names, err)
+		  : TURN_BEGUN;
+	if (rc < 0)
+		return rc;
+	ret->state = (enum turn_state)rc;
 	(void)str_copy(ret->role, sizeof(ret->role), json_text_at(note, "role"));
 	(void)str_copy(ret->before, sizeof(ret->before), json_text_at(note, "before"));
 	(void)str_copy(ret->boot, sizeof(ret->boot), json_text_at(note, "boot"));
@@ -75,16 +80,15 @@ int turn_write(struct turn *turn, enum turn_state state, struct err *err)
 
 	note->state = state;
 	if (state == TURN_NONE)
-		return fs_remove(env->sys, env->target_fd, TURN_NOTE_PATH, err);
+		return fs_remove(env->sys, env->target_fd, RECORD_TURN, err);
 	(void)env_boot_id(env, note->boot);
 	json = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "state", state_names[state],
 		"role", note->role, "before", note->before, "boot", note->boot,
 		"fleetLock", note->fleet_lock, "group", note->group);
 	text = json_dumps(json, JSON_INDENT(1));
 	if (!text)
-		return err_errno(err, ENOMEM, "write '" TURN_NOTE_PATH "'");
-	return fs_replace(env->sys, env->target_fd, TURN_NOTE_PATH,
-		&(struct fs_content){text, strlen(text), 0600}, err);
+		return err_errno(err, ENOMEM, "write '" RECORD_TURN "'");
+	return record_write(env->sys, env->target_fd, RECORD_TURN, BUF_OF(text), err);
 }
 
 bool turn_has_rebooted(const struct turn *turn)
@@ -327,7 +331,7 @@ int turn_end(struct turn *turn, enum turn_state state, struct err *err)
 	if (gives && *turn->note.fleet_lock &&
 		call_fleet_lock(turn, "steady-state", err) < 0)
 		return err_wrap(err,
-			"give the turn back (if the server is gone for good, rename '" TURN_NOTE_PATH
+			"give the turn back (if the server is gone for good, rename '" RECORD_TURN
 			"')");
 	return turn_write(turn, state, err);
 }

@@ -19,8 +19,6 @@
 #include "kube/api/client.h"
 #include "role/role.h"
 
-#define TURN_NOTE_PATH "/etc/promenade/turn"
-
 enum turn_state {
 	TURN_NONE,
 	TURN_BEGUN,   /* it may have the turn, and the node may be cordoned */

@@ -16,33 +16,36 @@
 #include "kube/etcd/local_etcd.h"
 #include "kube/node/join.h"
 #include "kube/upgrade/merge.h"
+#include "record/record.h"
 
 /* A second copy of the files holds the room that the way back needs: the new version's images
  * and logs may fill the disk during the trial. */
-#define UPGRADE_ROOM UPGRADE_DIR "/room"
+#define UPGRADE_ROOM RECORD_UPGRADE_COPY "/room"
 
 static const char *const state_names[] = {[UPGRADE_NONE] = "",
 	[UPGRADE_BEGUN] = "begun",
 	[UPGRADE_TRIAL] = "trial",
 	[UPGRADE_PROVEN] = "proven",
-	[UPGRADE_FAILED] = "failed"};
+	[UPGRADE_FAILED] = "failed",
+	NULL};
 
-#define READ(key, member) claim_value(&text, key, ret->member, sizeof(ret->member))
+#define READ(key, member) record_value(&text, key, ret->member, sizeof(ret->member))
 
 int upgrade_read(const struct env *env, struct upgrade_record *ret, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	char word[16];
+	char word[48];
+	int rc = record_read(env->target_fd, RECORD_UPGRADE, &text, err);
 
 	*ret = (struct upgrade_record){.state = UPGRADE_NONE};
-	if (!fs_exists(env->target_fd, UPGRADE_RECORD_PATH))
-		return 0;
-	TRY(fs_read(env->target_fd, UPGRADE_RECORD_PATH, FS_TEXT_MAX, &text, err));
-	claim_value(&text, "state", word, sizeof(word));
-	for (size_t i = 0; i < ARRAY_LEN(state_names); i++)
-		if (strcmp(word, state_names[i]) == 0)
-			ret->state = (enum upgrade_state)i;
-	claim_value(&text, "newKubelet", word, sizeof(word));
+	if (!text.len)
+		return rc == -ENOENT ? 0 : rc;
+	record_value(&text, "state", word, sizeof(word));
+	rc = record_state(RECORD_UPGRADE, word, state_names, err);
+	if (rc < 0)
+		return rc;
+	ret->state = (enum upgrade_state)rc;
+	record_value(&text, "newKubelet", word, sizeof(word));
 	ret->new_kubelet = *word == '1';
 	READ("from", from.kubernetes);
 	READ("fromEtcd", from.etcd);
@@ -60,17 +63,15 @@ int upgrade_write(
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	if (record->state == UPGRADE_NONE)
-		return fs_remove(env->sys, env->target_fd, UPGRADE_RECORD_PATH, err);
+		return fs_remove(env->sys, env->target_fd, RECORD_UPGRADE, err);
 	if (record->state == UPGRADE_PROVEN || record->state == UPGRADE_FAILED)
 		TRY(fs_remove_tree(env->sys, env->target_fd, UPGRADE_ROOM, err));
-	if (buf_printf(&text,
-		    "state=%s\nfrom=%s\nfromEtcd=%s\nto=%s\ntoEtcd=%s\nnewKubelet=%d\nrole=%s\nboot=%s\nreason=%s\n",
-		    state_names[record->state], record->from.kubernetes,
-		    record->from.etcd, record->to.kubernetes, record->to.etcd,
-		    record->new_kubelet, record->role, record->boot, record->reason) < 0)
-		return err_errno(err, ENOMEM, "write '" UPGRADE_RECORD_PATH "'");
-	return fs_replace(env->sys, env->target_fd, UPGRADE_RECORD_PATH,
-		&(struct fs_content){text.bytes, text.len, 0644}, err);
+	buf_printf(&text,
+		"state=%s\nfrom=%s\nfromEtcd=%s\nto=%s\ntoEtcd=%s\nnewKubelet=%d\nrole=%s\nboot=%s\nreason=%s\n",
+		state_names[record->state], record->from.kubernetes, record->from.etcd,
+		record->to.kubernetes, record->to.etcd, record->new_kubelet, record->role,
+		record->boot, record->reason);
+	return record_write(env->sys, env->target_fd, RECORD_UPGRADE, &text, err);
 }
 
 int upgrade_digest(const char *text, size_t len, char hex[65], struct err *err)
@@ -129,7 +130,7 @@ int upgrade_params(struct cluster_params *params, const struct role *role,
 static int make_copy(const struct env *env, const struct strlist *paths, bool has_etcd,
 	struct err *err)
 {
-	TRY(fs_make_private(env->sys, env->target_fd, UPGRADE_DIR, err));
+	TRY(fs_make_private(env->sys, env->target_fd, RECORD_UPGRADE_COPY, err));
 	for (size_t i = 0; i < paths->count; i++) {
 		struct buf copy CLEANUP(buf_done) = BUF_INIT;
 
@@ -147,12 +148,12 @@ int upgrade_begin(const struct env *env, const struct strlist *paths,
 	struct upgrade_record *record, struct err *err)
 {
 	/* Beside the record of an earlier failure, half a copy would be put back. */
-	TRY(fs_remove(env->sys, env->target_fd, UPGRADE_RECORD_PATH, err));
-	TRY(fs_remove_tree(env->sys, env->target_fd, UPGRADE_DIR, err));
+	TRY(fs_remove(env->sys, env->target_fd, RECORD_UPGRADE, err));
+	TRY(fs_remove_tree(env->sys, env->target_fd, RECORD_UPGRADE_COPY, err));
 	if (make_copy(env, paths, *record->from.etcd, err) < 0) {
 		/* It may have filled the disk that etcd needs. */
-		IGNORE_RESULT(
-			fs_remove_tree(env->sys, env->target_fd, UPGRADE_DIR, NULL));
+		IGNORE_RESULT(fs_remove_tree(
+			env->sys, env->target_fd, RECORD_UPGRADE_COPY, NULL));
 		return err_wrap(err, "keep a copy of what the upgrade replaces");
 	}
 	record->state = UPGRADE_BEGUN;

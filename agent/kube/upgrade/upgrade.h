@@ -21,16 +21,14 @@
 #include "host/env.h"
 #include "kube/api/api.h"
 #include "kube/control/control_plane.h"
+#include "record/record.h"
 #include "role/role.h"
 
-#define UPGRADE_RECORD_PATH "/etc/promenade/upgrade"
-#define UPGRADE_ROLE_PATH "/etc/promenade/role-of-version.yaml"
-#define UPGRADE_DIR "/var/lib/promenade/upgrade"
 /* Has each file that is put back, by its path from the root. */
-#define UPGRADE_FILES UPGRADE_DIR "/files"
+#define UPGRADE_FILES RECORD_UPGRADE_COPY "/files"
 /* etcd's folder member/ as it was. It is never put back by the agent's own decision, because
  * writes would be lost; it stays after an upgrade that has failed. */
-#define UPGRADE_ETCD UPGRADE_DIR "/member"
+#define UPGRADE_ETCD RECORD_UPGRADE_COPY "/member"
 
 enum upgrade_state {
 	UPGRADE_NONE,

@@ -15,6 +15,7 @@
 #include "kube/pki/identity.h"
 #include "kube/upgrade/rules.h"
 #include "kube/upgrade/upgrade.h"
+#include "record/record.h"
 
 /* The error of a server that does not answer, as a reason to wait. */
 static int not_yet(struct err *err, const char *what)
@@ -131,7 +132,7 @@ static int check_files(const struct env *env, const struct role *role, struct er
 static int check_room(const struct env *env, struct err *err)
 {
 	struct strlist files CLEANUP(strlist_done) = STRLIST_INIT;
-	const char *home = "/var/lib/promenade";
+	const char *home = RECORD_LIB_DIR;
 	char pattern[ETCD_PATH_SIZE];
 	uint64_t bytes = 0;
 	struct stat st;
@@ -163,7 +164,7 @@ int upgrade_check(struct env *env, const struct role *role,
 			facts.to = params_kubelet_minor(role);
 		return rules_judge(&facts, err);
 	}
-	if (fs_exists(env->target_fd, PROMOTE_PATH))
+	if (fs_exists(env->target_fd, RECORD_PROMOTE))
 		return err_set(err, E_NOT_YET,
 			"its etcd has no vote yet: see 'journalctl -u " PROMOTE_UNIT "'");
 	TRY(params_init(&known, upgrade->from.kubernetes, err));

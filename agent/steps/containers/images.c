@@ -16,24 +16,23 @@
 #include "kube/images/image_archive.h"
 #include "kube/images/image_program.h"
 #include "kube/node/node_object.h"
+#include "record/record.h"
 #include "steps/artifact_step.h"
 #include "steps/ops.h"
 #include "steps/edit/unit_file.h"
 
-#define DIR_PATH IMAGE_ARCHIVE_DIR
-#define SCRIPT_PATH "/etc/promenade/import-images"
 #define UNIT_NAME "promenade-images.service"
-#define PATH_SIZE (sizeof(DIR_PATH) + 72)
+#define PATH_SIZE (sizeof(RECORD_IMAGES) + 72)
 
-/* One line of DIR_PATH/list: ARCHIVE DIGEST NAME. */
+/* One line of RECORD_IMAGES/list: ARCHIVE DIGEST NAME. */
 static const char script_text[] =
 	"#!/bin/sh\n"
-	"# Written by promenade. Imports the images of " DIR_PATH
+	"# Written by promenade. Imports the images of " RECORD_IMAGES
 	"/list into containerd\n"
 	"# where they are not there yet, and pins them: kubelet's garbage collection leaves\n"
 	"# them alone (containerd, internal/cri/labels).\n"
 	"set -u\n"
-	"dir=" DIR_PATH "\n"
+	"dir=" RECORD_IMAGES "\n"
 	"imported=\n"
 	"failed=0\n"
 	"\n"
@@ -91,7 +90,7 @@ static const char unit_text[] = "[Unit]\n"
 				"Type=oneshot\n"
 				"RemainAfterExit=yes\n"
 				"TimeoutStartSec=infinity\n"
-				"ExecStart=/bin/sh " SCRIPT_PATH "\n"
+				"ExecStart=/bin/sh " RECORD_IMPORT_IMAGES "\n"
 				"\n"
 				"[Install]\n"
 				"WantedBy=multi-user.target\n";
@@ -111,7 +110,8 @@ static void images_fetches(const struct step_context *context, struct artifact_l
 			.mode = 0644,
 			.plain = true};
 
-		(void)snprintf(path, sizeof(path), DIR_PATH "/%s.tar", source->sha256);
+		(void)snprintf(
+			path, sizeof(path), RECORD_IMAGES "/%s.tar", source->sha256);
 		if (!strlist_has(&ret->paths, path))
 			artifact_list_add(ret, &archive);
 	}
@@ -201,7 +201,7 @@ static int add_import(struct step_context *context, struct edits *edits, struct 
 		(void)snprintf(snapshotter, sizeof(snapshotter), " --snapshotter %s",
 			context->snapshotter);
 	buf_printf(&script, script_text, snapshotter);
-	edits_add_file(edits, SCRIPT_PATH, &script, 0755, "imports and pins images");
+	edits_add_record(edits, RECORD_IMPORT_IMAGES, &script, "imports and pins images");
 	unit_add_file(&set, UNIT_NAME, unit_text);
 	return unit_add_enable(&set, UNIT_NAME, err);
 }
@@ -220,7 +220,7 @@ static int add_list(struct step_context *context, struct edits *edits, struct er
 		rc = add_archive(&listing, &list.items[i], err);
 	if (rc == 0) {
 		buf_add(&listing.text, buf_text(&listing.broken), listing.broken.len);
-		edits_add_file(edits, DIR_PATH "/list", &listing.text, 0644,
+		edits_add_record(edits, RECORD_IMAGES "/list", &listing.text,
 			"images of the archives");
 	}
 	buf_done(&listing.broken);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "record/record.h"
 #include "steps/edit/original.h"
 
 static void edit_done(struct edit *edit)
@@ -86,6 +87,15 @@ int edits_add_text(
 	struct edit like = {.kind = EDIT_FILE, .len = strlen(text), .mode = 0644};
 
 	return edits_add(edits, &like, path, text, why);
+}
+
+void edits_add_record(
+	struct edits *edits, const char *path, const struct buf *text, const char *why)
+{
+	const mode_t mode = record_mode(path);
+
+	if (edits_add_file(edits, path, text, mode, why) == 0)
+		edits_find(edits, path)->secret = !(mode & S_IROTH);
 }
 
 int edits_add_link(

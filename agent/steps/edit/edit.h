@@ -89,6 +89,10 @@ int edits_add_changed(struct edits *edits, const struct env *env, const char *pa
 int edits_add_text(
 	struct edits *edits, const char *path, const char *text, const char *why);
 
+/* As edits_add_file() for a record, which gets the mode that the table of records has for it. */
+void edits_add_record(
+	struct edits *edits, const char *path, const struct buf *text, const char *why);
+
 /* Adds "path shall be a symlink to target". Errors: -ENOMEM. */
 int edits_add_link(
 	struct edits *edits, const char *path, const char *target, const char *why);

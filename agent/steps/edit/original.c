@@ -15,13 +15,11 @@
 #include "crypto/verify.h"
 #include "fetch/artifact/artifact.h"
 #include "formats/line_undo.h"
+#include "record/record.h"
 #include "steps/edit/trial.h"
 
 /* What is beneath it is this program's own. */
-#define OWN_FOLDER "/etc/promenade/"
-
-/* The texts that the agent has put in the place of others, by their digests. */
-#define NOTES "/etc/promenade/written"
+#define OWN_FOLDER RECORD_ETC_DIR "/"
 
 /* A larger file is kept by a hard link alone. */
 #define COPY_BYTES_MAX (64U * 1024U * 1024U)
@@ -126,7 +124,8 @@ int original_undo(const struct env *env, const struct made *made, const char *na
 	char path[128];
 	int rc;
 
-	(void)snprintf(path, sizeof(path), NOTES "/%s", newest ? newest->sha256 : "");
+	(void)snprintf(
+		path, sizeof(path), RECORD_WRITTEN "/%s", newest ? newest->sha256 : "");
 	if (!newest || !read_text(env, at->saved, &before) ||
 		!read_text(env, path, &written) || !read_text(env, at->path, &now))
 		return 0;
@@ -145,13 +144,13 @@ static bool is_made(const struct made *made, const char *sha256)
 int original_forget(const struct env *env, const struct made *made, struct err *err)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
-	char path[NAME_MAX + sizeof(NOTES) + 1];
-	int rc = fs_list(env->target_fd, NOTES, &names);
+	char path[NAME_MAX + sizeof(RECORD_WRITTEN) + 1];
+	int rc = fs_list(env->target_fd, RECORD_WRITTEN, &names);
 
 	if (rc < 0 && rc != -ENOENT)
-		return err_errno(err, -rc, "list '" NOTES "'");
+		return err_errno(err, -rc, "list '" RECORD_WRITTEN "'");
 	for (size_t i = 0; i < names.count; i++) {
-		(void)snprintf(path, sizeof(path), NOTES "/%s", names.items[i]);
+		(void)snprintf(path, sizeof(path), RECORD_WRITTEN "/%s", names.items[i]);
 		if (!is_made(made, names.items[i]))
 			TRY(fs_remove(env->sys, env->target_fd, path, err));
 	}
@@ -212,13 +211,13 @@ int original_give_back(const struct env *env, const struct original *at,
 static int note(const struct env *env, const struct edit *edit, const char *sha256,
 	struct err *err)
 {
-	const struct fs_content content = {edit->content, edit->len, 0600};
 	char path[128];
 
-	(void)snprintf(path, sizeof(path), NOTES "/%s", sha256);
+	(void)snprintf(path, sizeof(path), RECORD_WRITTEN "/%s", sha256);
 	return fs_exists(env->target_fd, path)
 		       ? 0
-		       : fs_replace(env->sys, env->target_fd, path, &content, err);
+		       : record_write(env->sys, env->target_fd, path,
+				 BUF_VIEW(edit->content, edit->len), err);
 }
 
 /* What has the program's name in its path was never the OS's, unless the role has put it

@@ -8,16 +8,16 @@
 #include "base/fs.h"
 #include "crypto/verify.h"
 #include "fetch/artifact/artifact.h"
+#include "record/record.h"
 #include "steps/edit/original.h"
 #include "steps/edit/unit_file.h"
 #include "steps/made.h"
 
-#define DIR "/etc/promenade/network"
-#define RECORD DIR "/trial"
-#define EARLIER DIR "/earlier"
-#define TRIED DIR "/tried"
-#define BACK DIR "/back"
-#define REFUSED DIR "/refused"
+#define RECORD RECORD_NETWORK "/trial"
+#define EARLIER RECORD_NETWORK "/earlier"
+#define TRIED RECORD_NETWORK "/tried"
+#define BACK RECORD_NETWORK "/back"
+#define REFUSED RECORD_NETWORK "/refused"
 #define NM_STATE "/var/lib/NetworkManager/NetworkManager.state"
 /* The system that runs has read its configuration before; gone at the next boot. */
 #define LATER "run/promenade/network-later"
@@ -114,12 +114,11 @@ static int keep_earlier(struct env *env, struct err *err)
 	if (fs_stat(env->target_fd, BACK, false, &st) < 0 || !st.st_size)
 		return 0;
 	TRY(copy_all(env, "", EARLIER, err));
-	return fs_replace(env->sys, env->target_fd, BACK, &empty, err);
+	return record_write(env->sys, env->target_fd, BACK, BUF_OF(""), err);
 }
 
 int trial_turn(struct env *env, bool back, struct err *err)
 {
-	static const struct fs_content whole = {"whole\n", 6, 0600};
 	const char *from = back ? EARLIER : TRIED;
 
 	/* `nmcli networking off`, by which a turn begins, must not outlast a power cut. */
@@ -127,14 +126,14 @@ int trial_turn(struct env *env, bool back, struct err *err)
 	if (back && !trial_is_back(env)) {
 		TRY(fs_make_dirs(env->sys, env->target_fd, TRIED, err));
 		TRY(copy_all(env, "", TRIED, err));
-		TRY(fs_replace(env->sys, env->target_fd, BACK, &empty, err));
+		TRY(record_write(env->sys, env->target_fd, BACK, BUF_OF(""), err));
 	}
 	TRY(keep_earlier(env, err));
 	/* Somebody may have removed it. Without any file there would be no network. */
 	if (!fs_exists(env->target_fd, from))
 		return err_errno(err, ENOENT, "give back '%s'", from);
 	TRY(copy_all(env, from, "", err));
-	return back ? fs_replace(env->sys, env->target_fd, BACK, &whole, err)
+	return back ? record_write(env->sys, env->target_fd, BACK, BUF_OF("whole\n"), err)
 		    : fs_remove(env->sys, env->target_fd, BACK, err);
 }
 
@@ -165,10 +164,8 @@ static int append(const struct env *env, const char *from, const char *more,
 
 	if (rc < 0 && rc != -ENOENT)
 		return rc;
-	if (buf_add_str(&text, more) < 0)
-		return err_errno(err, ENOMEM, "write '%s'", to);
-	return fs_replace(env->sys, env->target_fd, to,
-		&(struct fs_content){text.bytes, text.len, 0600}, err);
+	buf_add_str(&text, more);
+	return record_write(env->sys, env->target_fd, to, &text, err);
 }
 
 #define DHCP_FILE "/etc/systemd/network/zz-promenade-dhcp.network"
@@ -195,7 +192,7 @@ static int keep_way_back(const struct env *env, struct err *err)
 		TRY(fs_replace(env->sys, env->target_fd, EARLIER DHCP_FILE,
 			&(struct fs_content){text, strlen(text), 0644}, err));
 	}
-	return append(env, MADE_PATH, made, EARLIER "/made", err);
+	return append(env, RECORD_MADE, made, EARLIER "/made", err);
 }
 
 /* What the step has asked for before, in a role that was not tried, is not refused with it. */
@@ -203,7 +200,7 @@ static int note_asked(const struct env *env, const struct edits *edits, struct e
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT, ret CLEANUP(buf_done) = BUF_INIT;
 	const char *step = edits->step ? edits->step : "";
-	int rc = fs_read(env->target_fd, RECORD, FS_TEXT_MAX, &text, err);
+	int rc = record_read(env->target_fd, RECORD, &text, err);
 	char digest[65];
 
 	if (rc < 0 && rc != -ENOENT)
@@ -216,10 +213,7 @@ static int note_asked(const struct env *env, const struct edits *edits, struct e
 			buf_printf(&ret, "%s\n", line);
 	}
 	buf_printf(&ret, "%s %s\n", digest, step);
-	if (ret.failed)
-		return err_errno(err, ENOMEM, "write '" RECORD "'");
-	return fs_replace(env->sys, env->target_fd, RECORD,
-		&(struct fs_content){ret.bytes, ret.len, 0600}, err);
+	return record_write(env->sys, env->target_fd, RECORD, &ret, err);
 }
 
 int trial_begin(struct env *env, const struct edits *edits, struct err *err)
@@ -267,11 +261,8 @@ static int remember_made(const struct env *env, struct err *err)
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	TRY(add_made(env, EARLIER "/made", true, &text, err));
-	TRY(add_made(env, MADE_PATH, false, &text, err));
-	if (text.failed)
-		return err_errno(err, ENOMEM, "write '" MADE_PATH "'");
-	return fs_replace(env->sys, env->target_fd, MADE_PATH,
-		&(struct fs_content){buf_text(&text), text.len, 0600}, err);
+	TRY(add_made(env, RECORD_MADE, false, &text, err));
+	return record_write(env->sys, env->target_fd, RECORD_MADE, &text, err);
 }
 
 int trial_end(struct env *env, struct err *err)
@@ -280,14 +271,14 @@ int trial_end(struct env *env, struct err *err)
 
 	if (trial_is_back(env)) {
 		TRY(remember_made(env, err));
-		IGNORE_RESULT(fs_read_line(env->target_fd, "/etc/promenade/serial",
-			serial, sizeof(serial))); /* the role has none */
+		IGNORE_RESULT(fs_read_line(env->target_fd, RECORD_SERIAL, serial,
+			sizeof(serial))); /* the role has none */
 		TRY(append(env, RECORD, serial, REFUSED, err));
 	}
 	/* It goes first: without it, what is left means nothing. */
 	TRY(fs_remove(env->sys, env->target_fd, RECORD, err));
 	if (!trial_has_refused(env))
-		return fs_remove_tree(env->sys, env->target_fd, DIR, err);
+		return fs_remove_tree(env->sys, env->target_fd, RECORD_NETWORK, err);
 	TRY(fs_remove(env->sys, env->target_fd, BACK, err));
 	/* TRIED stays: it has what a person has written since the trial began. */
 	return fs_remove_tree(env->sys, env->target_fd, EARLIER, err);
@@ -300,7 +291,7 @@ int trial_settle(struct env *env, struct err *err)
 	TRY(trial_turn(env, true, err));
 	TRY(remember_made(env, err));
 	TRY(fs_remove(env->sys, env->target_fd, RECORD, err));
-	return fs_remove_tree(env->sys, env->target_fd, DIR, err);
+	return fs_remove_tree(env->sys, env->target_fd, RECORD_NETWORK, err);
 }
 
 int trial_leave_refused(const struct env *env, struct edits *edits)
@@ -309,7 +300,7 @@ int trial_leave_refused(const struct env *env, struct edits *edits)
 	const char *serial;
 	char digest[65];
 
-	if (fs_read(env->target_fd, REFUSED, FS_TEXT_MAX, &text, NULL) < 0 ||
+	if (record_read(env->target_fd, REFUSED, &text, NULL) < 0 ||
 		identify(edits, digest, NULL) < 0 || !strstr(buf_text(&text), digest))
 		return 0;
 	for (size_t i = 0; i < edits->count; i++)

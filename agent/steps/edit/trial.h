@@ -25,7 +25,6 @@
 #include "steps/edit/edit.h"
 
 #define TRIAL_UNIT "promenade-network.service"
-#define TRIAL_CA "/etc/promenade/ca.pem" /* of the receiver of the unit's events */
 
 /* True for a file that a network manager reads. */
 bool trial_concerns(const char *path) MUST_USE;

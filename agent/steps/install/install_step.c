@@ -11,6 +11,7 @@
 #include "base/fs.h"
 #include "host/probe/block.h"
 #include "host/probe/probe.h"
+#include "record/record.h"
 #include "steps/install/install_parts.h"
 #include "steps/ops.h"
 
@@ -102,7 +103,6 @@ int install_record(struct step_context *context, const struct step *step,
 	const struct err *failure, struct err *err)
 {
 	const char *guid = context->plan->install.disk->table;
-	const struct fs_content content = {guid, strlen(guid), 0644};
 	char path[64];
 
 	if (failure) {
@@ -110,9 +110,9 @@ int install_record(struct step_context *context, const struct step *step,
 		return 0;
 	}
 	(void)snprintf(
-		path, sizeof(path), PROBE_INSTALL_DIR "/%s", step_kind_name(step->kind));
-	return fs_replace(
-		context->env->sys, context->env->target_fd, path, &content, err);
+		path, sizeof(path), RECORD_INSTALL "/%s", step_kind_name(step->kind));
+	return record_write(
+		context->env->sys, context->env->target_fd, path, BUF_OF(guid), err);
 }
 
 int install_read_table(const struct env *env, const struct fact_disk *disk,

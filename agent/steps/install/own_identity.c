@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "record/format.h"
 #include "steps/edit/unit_file.h"
 #include "steps/install/install_parts.h"
 #include "steps/ops.h"
@@ -43,10 +44,6 @@ static const struct {
 	{"/etc/nvme/hostnqn", "nqn.2014-08.org.nvmexpress:uuid:"},
 	{"/etc/nvme/hostid", ""},
 };
-
-/* Of the machine that the image was taken from. Step state writes this one's. */
-static const char *const kept_files[] = {
-	"/etc/promenade/role.yaml", "/etc/promenade/serial", PROOF_PATH};
 
 /* These keep cloud-init from the seed: Ubuntu's installer leaves the first, and the second can name a
  * data source before all lists (ds-identify, read_config). One that is made later is the operator's. */
@@ -263,9 +260,9 @@ static int identity_apply(
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 	const struct env *env = context->env;
 	/* As a node may, whose operator has removed the record of this step. */
-	const bool uses_kept_role = context->ran_before ||
-				    context->role->cluster.kept[0] ||
-				    context->role->cluster.upgrades;
+	const bool uses_kept_role =
+		context->ran_before || context->role->cluster.kept[0] ||
+		context->role->cluster.upgrades || context->role->cluster.goes_back;
 
 	if (install_is_recorded(context, step)) /* the role has other keys */
 		return 0;
@@ -276,8 +273,9 @@ static int identity_apply(
 			return err_errno(err, ENOMEM, "list '%s'", shared_files[i]);
 	for (size_t i = 0; i < paths.count; i++)
 		TRY(fs_remove(env->sys, env->target_fd, paths.items[i], err));
-	for (size_t i = 0; i < ARRAY_LEN(kept_files) && !uses_kept_role; i++)
-		TRY(fs_remove(env->sys, env->target_fd, kept_files[i], err));
+	if (!uses_kept_role)
+		TRY(record_forget(env->sys, env->target_fd,
+			record_scopes_of_clone(env->target_fd), err));
 	for (size_t i = 0;
 		i < ARRAY_LEN(seed_blockers) && context->role->os.install.user_data; i++)
 		TRY(fs_remove(env->sys, env->target_fd, seed_blockers[i], err));

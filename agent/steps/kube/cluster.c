@@ -19,6 +19,7 @@
 #include "kube/node/join.h"
 #include "kube/pki/kubeconfig.h"
 #include "crypto/secret.h"
+#include "record/record.h"
 #include "steps/kube/cluster_parts.h"
 #include "steps/kube/expiry_report.h"
 #include "steps/kube/kubelet_parts.h"
@@ -39,7 +40,7 @@ static int make_config(struct step_context *context, struct join_config *ret,
 		.role = context->role,
 		.address = address,
 		.local = kubelet_local(context),
-		.is_member = fs_exists(context->env->target_fd, JOIN_WORKER_RECORD_PATH),
+		.is_member = fs_exists(context->env->target_fd, RECORD_WORKER),
 		.now = (int64_t)time(NULL)};
 	return 0;
 }
@@ -69,8 +70,7 @@ static bool record_is(const struct env *env, const struct buf *record)
 {
 	struct buf found CLEANUP(buf_done) = BUF_INIT;
 
-	return fs_read(env->target_fd, JOIN_WORKER_RECORD_PATH, FS_TEXT_MAX, &found,
-		       NULL) == 0 &&
+	return record_read(env->target_fd, RECORD_WORKER, &found, NULL) == 0 &&
 	       strcmp(buf_text(&found), buf_text(record)) == 0;
 }
 
@@ -84,10 +84,9 @@ bool cluster_worker_version(
 	struct err err = ERR_INIT;
 	bool conf;
 
-	if (fs_read(env->target_fd, JOIN_WORKER_RECORD_PATH, FS_TEXT_MAX, &record, NULL) <
-		0)
+	if (record_read(env->target_fd, RECORD_WORKER, &record, NULL) < 0)
 		return false;
-	claim_value(&record, "version", version, size);
+	record_value(&record, "version", version, size);
 	return join_look(&config, &found, &conf, why, sizeof(why), &err) == 0 &&
 	       found == JOIN_FOUND_GOOD;
 }
@@ -237,7 +236,8 @@ static int join_worker(struct step_context *context, struct err *err)
 	TRY(write_files(&config, &files, err));
 	TRY(join_register(join, err));
 	make_record(&config, &record);
-	return write_file(&config, NULL, JOIN_WORKER_RECORD_PATH, &record, err);
+	return record_write(
+		config.env->sys, config.env->target_fd, RECORD_WORKER, &record, err);
 }
 
 static int cluster_apply(

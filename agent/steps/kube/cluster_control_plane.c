@@ -25,6 +25,7 @@
 #include "kube/etcd/aside.h"
 #include "kube/etcd/claim.h"
 #include "kube/etcd/local_etcd.h"
+#include "record/record.h"
 #include "steps/kube/cluster_parts.h"
 #include "steps/kube/kubelet_parts.h"
 #include "steps/kube/member_address.h"
@@ -45,7 +46,7 @@ static bool makes_cluster(const struct control_plane_config *config)
 	return (is_bootstrap(config->role) ||
 		       (join_record_exists(env) && bootstrap_record_has_marker(env))) &&
 	       !config->role->cluster.recover.id &&
-	       !fs_exists(env->target_fd, JOIN_RECORD_PATH) &&
+	       !fs_exists(env->target_fd, RECORD_CONTROL_PLANE) &&
 	       !join_record_has_marker(env) && !aside_is_parked(env);
 }
 

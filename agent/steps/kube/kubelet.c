@@ -15,13 +15,12 @@
 #include "kube/etcd/aside.h"
 #include "kube/node/join.h"
 #include "kube/node/node_object.h"
+#include "record/record.h"
 #include "steps/edit/original.h"
 #include "steps/kube/kubelet_parts.h"
 #include "steps/kube/member_address.h"
 #include "steps/network/network_map.h"
 #include "steps/ops.h"
-
-#define STAMP_PATH "/var/lib/promenade/kubelet-image"
 
 /* What each engine means for kubelet. */
 struct engine {
@@ -260,7 +259,7 @@ static int lacks_program(struct step_context *context, struct err *err)
 		return 0;
 	TRY(make_stamp(context, &stamp, err));
 	IGNORE_RESULT(
-		fs_read(context->env->target_fd, STAMP_PATH, FS_TEXT_MAX, &found, NULL));
+		record_read(context->env->target_fd, RECORD_KUBELET_IMAGE, &found, NULL));
 	return strcmp(buf_text(&found), buf_text(&stamp)) != 0;
 }
 
@@ -268,7 +267,7 @@ static void kubelet_places(const struct step_context *context, struct strlist *r
 {
 	if (context->role->node.kubelet.image) {
 		strlist_add(ret, context->role->node.kubelet.binary);
-		strlist_add(ret, STAMP_PATH);
+		strlist_add(ret, RECORD_KUBELET_IMAGE);
 	}
 }
 
@@ -318,8 +317,7 @@ static int kubelet_apply(
 					kubelet->image);
 	TRY(publish(env, fresh, kubelet->binary, err));
 	TRY(make_stamp(context, &stamp, err));
-	return fs_replace(env->sys, env->target_fd, STAMP_PATH,
-		&(struct fs_content){stamp.bytes, stamp.len, 0644}, err);
+	return record_write(env->sys, env->target_fd, RECORD_KUBELET_IMAGE, &stamp, err);
 }
 
 /* Warns of a missing binary, unless an artifact that is not there yet may bring it, and of one

@@ -16,6 +16,7 @@
 #include "kube/etcd/local_etcd.h"
 #include "kube/pki/pki_external.h"
 #include "net/address_owner.h"
+#include "record/record.h"
 #include "steps/kube/kubelet_parts.h"
 #include "steps/kube/member_guard.h"
 
@@ -25,7 +26,7 @@ static void read_recorded(const struct env *env, char address[64])
 	json_t *pod CLEANUP(json_done) = NULL;
 
 	IGNORE_RESULT(join_record_read(env, &text, NULL));
-	claim_value(&text, "address", address, 64);
+	record_value(&text, "address", address, 64);
 	/* kubeadm has made it. */
 	if (!*address && fs_exists(env->target_fd, etcd_paths(env).member) &&
 		manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, NULL) == 0)

@@ -19,6 +19,7 @@
 #include "kube/images/image_archive.h"
 #include "kube/node/join.h"
 #include "kube/upgrade/settle.h"
+#include "record/format.h"
 #include "steps/edit/unit_file.h"
 #include "steps/kube/cluster_parts.h"
 #include "steps/kube/kubelet_parts.h"
@@ -41,7 +42,7 @@ static void member_done(struct member *member)
 
 void version_read_earlier(const struct env *env, struct role *ret)
 {
-	static const char *const paths[] = {UPGRADE_ROLE_PATH, STATE_ROLE_PATH};
+	static const char *const paths[] = {RECORD_ROLE_OF_VERSION, RECORD_ROLE};
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	struct role_mistakes mistakes = {.count = 0};
 	int rc = -ENOENT;
@@ -175,9 +176,9 @@ static int take_archives(
 {
 	for (size_t i = 0; i < earlier->archive_count; i++) {
 		struct role_archive *archive = &earlier->archives[i];
-		char path[sizeof(IMAGE_ARCHIVE_DIR) + 72];
+		char path[sizeof(RECORD_IMAGES) + 72];
 
-		(void)snprintf(path, sizeof(path), IMAGE_ARCHIVE_DIR "/%s.tar",
+		(void)snprintf(path, sizeof(path), RECORD_IMAGES "/%s.tar",
 			archive->source.sha256);
 		if (has_archive(cluster, archive->source.sha256) ||
 			!fs_exists(env->target_fd, path))
@@ -424,6 +425,7 @@ int version_choose(struct env *env, struct role *role, const struct buf *text,
 	struct upgrade_record last;
 	struct err why = ERR_INIT;
 
+	TRY(record_check_format(env->target_fd, RECORD_FORMAT, err));
 	/* The role of an earlier boot must not take the machine back into a cluster that it has left, nor
 	 * out of one that it has joined again since. */
 	if (is_stale && (leave_has_left(env, role) ||
@@ -506,8 +508,7 @@ int version_begin(
 {
 	static const char *const files[] = {MANIFEST_DIR, JOIN_KUBELET_CONFIG,
 		KUBELET_INSTANCE_CONFIG, KUBELET_FLAGS_PATH, UNIT_DIR "/kubelet.service",
-		UNIT_DIR "/kubelet.service.d", IMAGE_ARCHIVE_DIR "/list",
-		JOIN_WORKER_RECORD_PATH};
+		UNIT_DIR "/kubelet.service.d", RECORD_IMAGES "/list", RECORD_WORKER};
 	struct member member CLEANUP(member_done) = {.control_plane = false};
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 	struct upgrade_record record;

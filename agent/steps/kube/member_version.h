@@ -20,8 +20,6 @@
 #include "kube/upgrade/upgrade.h"
 #include "role/role.h"
 
-#define STATE_ROLE_PATH "/etc/promenade/role.yaml"
-
 /* Reads the role that the machine has its version from; without one ret stays as it is. Caller
  * role_done()s. */
 void version_read_earlier(const struct env *env, struct role *ret);

@@ -19,6 +19,7 @@
 #include "kube/control/join_record.h"
 #include "kube/node/join.h"
 #include "net/address_owner.h"
+#include "record/record.h"
 #include "steps/kube/cluster_parts.h"
 #include "steps/kube/member_address.h"
 #include "steps/kube/member_version.h"
@@ -123,8 +124,7 @@ static bool read_accepted(const struct env *env, char ret[URL_SERVER_SIZE])
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	struct role_mistakes mistakes = {.count = 0};
 
-	return fs_read(env->target_fd, STATE_ROLE_PATH, ROLE_BYTES_MAX, &text, NULL) ==
-		       0 &&
+	return record_read(env->target_fd, RECORD_ROLE, &text, NULL) == 0 &&
 	       role_parse(buf_text(&text), text.len, &accepted, &mistakes, NULL) == 0 &&
 	       accepted.cluster.endpoint &&
 	       str_copy(ret, URL_SERVER_SIZE, accepted.cluster.endpoint);

@@ -9,13 +9,12 @@
 #include "build_info.h"
 #include "crypto/secret.h"
 #include "model/template.h"
+#include "record/record.h"
 #include "steps/edit/unit_file.h"
 #include "steps/ops.h"
 
-/* A folder for policy_read(). */
-#define SOURCE_DIR "/etc/promenade/source"
 /* Lines of a word and its value: url, header, proxy, noproxy. */
-#define REQUEST_PATH SOURCE_DIR "/request"
+#define REQUEST_PATH RECORD_SOURCE "/request"
 
 /* Tells `promenade serve` that the request is not that of a boot. */
 #define RUNNING_HEADER "X-Promenade-Running: yes"
@@ -31,8 +30,7 @@ static const char service_text[] = "[Unit]\n"
 
 static void add_private(struct edits *edits, const char *path, const struct buf *text)
 {
-	if (edits_add_file(edits, path, text, 0600, "for `promenade update`") == 0)
-		edits_find(edits, path)->secret = true;
+	edits_add_record(edits, path, text, "for `promenade update`");
 }
 
 static void add_policy(const struct policy *policy, struct edits *ret)
@@ -46,14 +44,15 @@ static void add_policy(const struct policy *policy, struct edits *ret)
 		policy->unsigned_injected ? "yes" : "no");
 	for (size_t i = 0; i < policy->role_servers.count; i++)
 		buf_printf(&conf, "role-server %s\n", policy->role_servers.items[i]);
-	add_private(ret, SOURCE_DIR "/policy.conf", &conf);
+	add_private(ret, RECORD_SOURCE "/policy.conf", &conf);
 	buf_add_list(&keys, &policy->keys, "\n");
 	if (keys.len || keys.failed)
-		add_private(ret, SOURCE_DIR "/keys/all.pem", &keys);
+		add_private(ret, RECORD_SOURCE "/keys/all.pem", &keys);
 	else
-		edits_add_absent(ret, SOURCE_DIR "/keys/all.pem", "no key signs roles");
-	add_private(ret, SOURCE_DIR "/ca.pem", &policy->ca_pem);
-	add_private(ret, SOURCE_DIR "/client.pem", &policy->client_pem);
+		edits_add_absent(
+			ret, RECORD_SOURCE "/keys/all.pem", "no key signs roles");
+	add_private(ret, RECORD_SOURCE "/ca.pem", &policy->ca_pem);
+	add_private(ret, RECORD_SOURCE "/client.pem", &policy->client_pem);
 }
 
 /* The variables are filled in here: the OS knows neither the boot NIC nor the lease of this
@@ -153,8 +152,8 @@ static void source_done(struct source *source)
 static int read_source(struct source *source, struct err *err)
 {
 	const int root = source->env.target_fd;
-	int fd CLEANUP(fd_close) = fs_open(root, SOURCE_DIR, O_DIRECTORY);
-	int rc = fs_read(root, REQUEST_PATH, FS_TEXT_MAX, &source->text, err);
+	int fd CLEANUP(fd_close) = fs_open(root, RECORD_SOURCE, O_DIRECTORY);
+	int rc = record_read(root, REQUEST_PATH, &source->text, err);
 
 	if (rc < 0 && rc != -ENOENT)
 		return rc;

@@ -11,6 +11,7 @@
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
 #include "kube/assets/yaml.h"
+#include "record/record.h"
 #include "steps/kube/cluster_parts.h"
 #include "steps/kube/member_version.h"
 #include "steps/ops.h"
@@ -20,8 +21,8 @@ static void upgrade_places(const struct step_context *context, struct strlist *r
 {
 	const struct role *role = context->role;
 
-	strlist_add(ret, UPGRADE_DIR);
-	strlist_add(ret, UPGRADE_RECORD_PATH);
+	strlist_add(ret, RECORD_UPGRADE_COPY);
+	strlist_add(ret, RECORD_UPGRADE);
 	strlist_add(ret, "/var/lib/kubelet");
 	for (size_t i = 0; role->cluster.goes_back && i < role->artifact_count; i++)
 		strlist_add(ret, role->artifacts[i].path);
@@ -37,7 +38,7 @@ static bool keeps_copy(const struct role_cluster *cluster)
 {
 	return cluster->kept[0] ||
 	       (cluster->recover.file &&
-		       str_is_beneath(cluster->recover.file, UPGRADE_DIR));
+		       str_is_beneath(cluster->recover.file, RECORD_UPGRADE_COPY));
 }
 
 /* kubelet reads each file of the folder whose name does not begin with a dot, so it may run an
@@ -76,7 +77,8 @@ static int version_check(struct step_context *context, const struct step *step U
 	if (cluster->upgrades)
 		warn_of_second_pods(context->env, &ret->warnings);
 	if (cluster->upgrades && !is_under_way(&record))
-		strlist_printf(&ret->changes, "copy kubelet%s to '" UPGRADE_DIR "'",
+		strlist_printf(&ret->changes,
+			"copy kubelet%s to '" RECORD_UPGRADE_COPY "'",
 			cluster_is_control_plane(cluster)
 				? ", static pods and etcd's data"
 				: "");
@@ -113,7 +115,7 @@ static int go_back(const struct step_context *context, struct err *err)
 	TRY(upgrade_go_back(env, &record, err));
 	if (keeps_copy(&context->role->cluster))
 		return 0;
-	TRY(fs_remove_tree(env->sys, env->target_fd, UPGRADE_DIR, err));
+	TRY(fs_remove_tree(env->sys, env->target_fd, RECORD_UPGRADE_COPY, err));
 	record.state = UPGRADE_NONE;
 	return upgrade_write(env, &record, err);
 }

@@ -6,18 +6,15 @@
 #include "base/compiler.h"
 #include "base/err.h"
 #include "formats/boot_menu.h"
+#include "record/record.h"
 #include "steps/step.h"
 
-/* On the file system of /boot: which kexec the machine was left by. The installed OS says by
- * KEXEC_NOTE_UP that it is up, and makes a read-only file system writable for that moment. A unit
- * gives '$' and '%' meanings of its own. */
-#define KEXEC_NOTE "/boot/promenade-kexec"
 #define KEXEC_NOTE_EDIT "sed -i \"/^kexec/d;s/^firmware/avoid/\" "
 #define KEXEC_NOTE_UP                                                                            \
-	"/bin/sh -c 'grep -qs -e ^kexec -e ^firmware " KEXEC_NOTE " || exit 0; "                 \
-	"test -w /boot && exec " KEXEC_NOTE_EDIT KEXEC_NOTE "; "                                 \
+	"/bin/sh -c 'grep -qs -e ^kexec -e ^firmware " RECORD_KEXEC " || exit 0; "               \
+	"test -w /boot && exec " KEXEC_NOTE_EDIT RECORD_KEXEC "; "                               \
 	"cd /boot; mountpoint -q /boot || cd /; mount -o remount,rw . || exit; " KEXEC_NOTE_EDIT \
-		KEXEC_NOTE "; mount -o remount,ro .'"
+		RECORD_KEXEC "; mount -o remount,ro .'"
 
 /* Where an archive behind the initramfs leaves agent, role and unit (steps/behind.h), and how the
  * OS's systemd finds the unit (node.md#an-archive-behind-the-oss-initramfs). */

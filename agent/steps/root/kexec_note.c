@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "host/firmware.h"
 #include "host/probe/probe.h"
+#include "record/record.h"
 #include "steps/edit/trial.h"
 #include "steps/edit/unit_file.h"
 #include "steps/root/kexec.h"
@@ -31,8 +32,8 @@ bool kexec_is_noted(const struct step_context *context, const char *root)
 
 	(void)snprintf(machine, sizeof(machine), root ? "for %s %s\n" : "for %s",
 		context->facts->uuid, root);
-	return fs_read(fd, KEXEC_NOTE, FS_TEXT_MAX, &note, NULL) == 0 &&
-	       strstr(buf_text(&note), machine) && probe_is_by_root(fd, KEXEC_NOTE);
+	return record_read(fd, RECORD_KEXEC, &note, NULL) == 0 &&
+	       strstr(buf_text(&note), machine) && probe_is_by_root(fd, RECORD_KEXEC);
 }
 
 /* Whether a unit will run KEXEC_NOTE_UP. */
@@ -54,7 +55,7 @@ static bool is_back_at_once(int fd)
 {
 	struct stat st;
 
-	return fs_stat(fd, KEXEC_NOTE, true, &st) < 0 ||
+	return fs_stat(fd, RECORD_KEXEC, true, &st) < 0 ||
 	       time(NULL) - st.st_mtime < RESTART_S;
 }
 
@@ -65,18 +66,17 @@ static void write_note(
 	struct err why = ERR_INIT;
 	const char *root = "";
 	char text[800];
-	/* An EFI system partition takes no mode without x. */
-	struct fs_content content = {text, 0, 0755};
 
 	if (context->boot_is_half || !is_answered(context))
 		return;
 	for (size_t i = 0; !context->behind && i < context->plan->count; i++)
 		if (context->plan->steps[i].root)
 			root = context->plan->steps[i].root->path;
-	content.len = (size_t)snprintf(text, sizeof(text), "%s%s\nfor %s%s%s\n", word,
-		kernels, context->facts->uuid, root[0] ? " " : "", root);
-	if (root_open_place(env, KEXEC_NOTE, &why) == 0 &&
-		fs_replace(env->sys, env->target_fd, KEXEC_NOTE, &content, &why) == 0)
+	(void)snprintf(text, sizeof(text), "%s%s\nfor %s%s%s\n", word, kernels,
+		context->facts->uuid, root[0] ? " " : "", root);
+	if (root_open_place(env, RECORD_KEXEC, &why) == 0 &&
+		record_write(
+			env->sys, env->target_fd, RECORD_KEXEC, BUF_OF(text), &why) == 0)
 		return;
 	log_event(LOG_LEVEL_WARN, "pivot", "warn",
 		"%s; a kexec that does not come up will be tried again", why.text);
@@ -93,7 +93,7 @@ static void say_way(
 			failure->text);
 	else
 		log_event(LOG_LEVEL_WARN, "pivot", "warn",
-			"%srename '" KEXEC_NOTE
+			"%srename '" RECORD_KEXEC
 			"' of the installed OS to try that kexec again",
 			failure ? ""
 			: context->behind
@@ -116,7 +116,7 @@ int kexec_prepare(const struct step_context *context, bool must, enum role_pivot
 		fs_stat(fd, plan.kernel, true, &st)); /* kexec_load() says why not */
 	(void)snprintf(same, sizeof(same), " %s %s %lld", context->facts->kernel,
 		plan.kernel, (long long)st.st_size);
-	rc = fs_read_line(fd, KEXEC_NOTE, line, sizeof(line));
+	rc = fs_read_line(fd, RECORD_KEXEC, line, sizeof(line));
 	rest = rc < 0 ? NULL : strchr(line, ' ');
 	if (rest && strcmp(rest, same) == 0) {
 		log_event(LOG_LEVEL_WARN, "pivot", "warn",

@@ -10,6 +10,7 @@
 #include "crypto/base64.h"
 #include "crypto/verify.h"
 #include "host/machine_key.h"
+#include "record/record.h"
 
 #define NO_CODE "none"
 #define PROOF_MAX 4096U
@@ -34,7 +35,7 @@ void proof_read(int root_fd, struct proof *ret)
 	char *rest, *line;
 
 	*ret = (struct proof){.record = ""};
-	if (fs_read(root_fd, PROOF_PATH, PROOF_MAX, &text, NULL) < 0)
+	if (fs_read(root_fd, RECORD_PROOF, PROOF_MAX, &text, NULL) < 0)
 		return;
 	rest = text.bytes;
 	while (rest && (line = strsep(&rest, "\n"))) {
@@ -95,7 +96,7 @@ int proof_make(struct env *env, const char *record, const struct buf *signature,
 	}
 	if (old.code[0])
 		buf_printf(ret, "tpm %s\n", old.code);
-	return ret->failed ? err_errno(err, ENOMEM, "write '" PROOF_PATH "'") : 0;
+	return ret->failed ? err_errno(err, ENOMEM, "write '" RECORD_PROOF "'") : 0;
 }
 
 int proof_is_by_tpm(

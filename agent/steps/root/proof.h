@@ -19,8 +19,6 @@
 #include "host/env.h"
 #include "model/facts.h"
 
-#define PROOF_PATH "/etc/promenade/proof"
-
 struct proof {
 	char record[65];
 	char code[65]; /* of the TPM; "": the machine had none */

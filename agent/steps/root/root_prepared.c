@@ -12,12 +12,11 @@
 #include "host/volume/multipath.h"
 #include "model/plan.h"
 #include "model/storage.h"
+#include "record/record.h"
 #include "role/role.h"
 #include "steps/root/proof.h"
 #include "steps/root/root.h"
 #include "steps/root/root_parts.h"
-
-#define ROLE_PATH "etc/promenade/role.yaml"
 
 /* How much speaks for an OS that was found. */
 enum weight {
@@ -103,8 +102,7 @@ static bool is_of_image(const struct root_search *ask, int fd, const struct role
 			ask->facts, &(struct role_install){.present = true}, &number);
 	return own &&
 	       !probe_is_recorded(fd, step_kind_name(STEP_KIND_IDENTITY), own->table) &&
-	       (!kept->os.install.present ||
-		       fs_exists(fd, PROBE_INSTALL_DIR "/identity"));
+	       (!kept->os.install.present || fs_exists(fd, RECORD_INSTALL "/identity"));
 }
 
 /* Whether the role there is this machine's, and for this OS. One that cannot be read or
@@ -142,7 +140,7 @@ static bool has_role(int fd)
 {
 	struct stat st;
 
-	return fs_stat(fd, ROLE_PATH, false, &st) != -ENOENT;
+	return fs_stat(fd, RECORD_ROLE, false, &st) != -ENOENT;
 }
 
 /* False for what cannot be looked at: only root can have made that in /etc. */
@@ -159,9 +157,9 @@ static int take_role(struct search *search, int fd, struct found *here, struct e
 	struct root_prepared *os = &here->os;
 	struct err why = ERR_INIT;
 
-	if (is_by_others(fd, "etc/promenade") || is_by_others(fd, ROLE_PATH))
+	if (is_by_others(fd, RECORD_ETC_DIR) || is_by_others(fd, RECORD_ROLE))
 		return err_set(err, E_ROOT, "others than root may write it");
-	if (fs_read(fd, ROLE_PATH, ROLE_BYTES_MAX, &os->role, &why) < 0)
+	if (record_read(fd, RECORD_ROLE, &os->role, &why) < 0)
 		log_event(LOG_LEVEL_WARN, "root", "search", "'%s': %s, ignoring",
 			os->device, why.text);
 	proof_read(fd, &here->proof);
@@ -191,7 +189,7 @@ static int look_for_os(
 	struct err why = ERR_INIT;
 
 	if (!holds_os(fd))
-		return fs_exists(fd, ROLE_PATH)
+		return fs_exists(fd, RECORD_ROLE)
 			       ? err_set(err, E_ROOT,
 					 "a role is kept there, and no OS of root's")
 			       : 0;

@@ -9,6 +9,7 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "record/record.h"
 #include "report/journal.h"
 #include "kube/assets/manifests.h"
 #include "kube/etcd/data_dir.h"
@@ -110,7 +111,7 @@ int selinux_leave(
 			"write '" AUTORELABEL_FILE
 			"': at its next start the OS labels all its files, and reboots once");
 		/* Before it could say that it is up. */
-		IGNORE_RESULT(fs_remove(env->sys, env->target_fd, KEXEC_NOTE, NULL));
+		IGNORE_RESULT(fs_remove(env->sys, env->target_fd, RECORD_KEXEC, NULL));
 		return fs_replace(
 			env->sys, env->target_fd, AUTORELABEL_FILE, &content, err);
 	}
@@ -130,7 +131,7 @@ static int list_folders(const struct env *env, struct strlist *ret, struct err *
 {
 	const struct etcd_paths etcd = etcd_paths(env);
 	const char *const folders[] = {"/etc", "/opt", "/usr/local", etcd.data,
-		"/var/lib/kubelet", "/var/lib/promenade"};
+		"/var/lib/kubelet", RECORD_LIB_DIR};
 
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++)
 		if (fs_exists(env->target_fd, folders[i]))
@@ -168,8 +169,9 @@ static int list_unlabelled(
 		strlist_add(&paths, list.paths.items[i]);
 	if (context->role->node.kubelet.image)
 		strlist_add(&paths, context->role->node.kubelet.binary);
-	strlist_add(&paths, MADE_PATH);
-	strlist_add(&paths, JOURNAL_TARGET_PATH);
+	strlist_add(&paths, RECORD_FORMAT);
+	strlist_add(&paths, RECORD_MADE);
+	strlist_add(&paths, RECORD_JOURNAL);
 	if (context->role->cluster.action != ROLE_CLUSTER_NONE) {
 		strlist_add(&paths, "/etc/kubernetes");
 		strlist_add(&paths, etcd_paths(context->env).data);
@@ -181,8 +183,8 @@ static int list_unlabelled(
 			fs_glob(context->env->target_fd, MANIFEST_DIR "/*.yaml", &paths));
 		strlist_add(&paths, SETTLE_UNIT_PATH);
 		strlist_add(&paths, SETTLE_LINK_PATH);
-		strlist_add(&paths, UPGRADE_RECORD_PATH);
-		strlist_add(&paths, UPGRADE_DIR);
+		strlist_add(&paths, RECORD_UPGRADE);
+		strlist_add(&paths, RECORD_UPGRADE_COPY);
 	}
 	if (paths.failed)
 		return err_errno(err, ENOMEM, "list what to label");
