@@ -54,7 +54,7 @@ include agent/sources.mk
 SOURCES := $(foreach folder,$(FOLDERS),$(SRC_$(folder):%=$(folder)/%.c))
 
 # 5 Objects: build/musl and build/host, the same rules.
-GENERATED := $(addprefix $(BUILD)/generated/,build_info.h help.h blueprints.h templates.h records.h)
+GENERATED := $(addprefix $(BUILD)/generated/,build_info.h help.h blueprints.h templates.h records.h unit_files.h)
 define variant
 OBJECTS_$(1) := $$(SOURCES:%.c=$(BUILD)/$(1)/%.o)
 $$(OBJECTS_$(1)): $(BUILD)/$(1)/%.o: agent/%.c $$(DEPS_STAMP_$(1)) $(BUILD)/$(1)/flags | $(GENERATED)
@@ -81,6 +81,9 @@ $(BUILD)/generated/help.h: agent/man/help.py agent/man/promenade.8 agent/man/pro
 $(BUILD)/generated/records.h: agent/record/generate.py agent/record/table.py
 	@mkdir -p $(@D)
 	$(Q)$(PYTHON) $< --header >$@.tmp && mv $@.tmp $@
+$(BUILD)/generated/unit_files.h: agent/units/embed.py $(wildcard agent/units/files/*)
+	@mkdir -p $(@D)
+	$(Q)$(PYTHON) $^ >$@.tmp && mv $@.tmp $@
 # What kube/assets/blueprint.c expands, as arrays.
 $(BUILD)/generated/blueprints.h: agent/kube/assets/blueprints/embed.py $(wildcard agent/kube/assets/blueprints/*.yaml)
 	$(Q)$(PYTHON) $^ >$@.tmp && mv $@.tmp $@

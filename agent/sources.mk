@@ -4,8 +4,8 @@
 SRC_base := \
 	confine err fs fs_copy log proc str str_show sys sys_default wait
 SRC_formats := \
-	boot_menu compression cpio daemon_json fstab gpt host_replace json json_text line_undo timeline toml \
-	toml_scan url version
+	boot_menu compression cpio daemon_json fstab gpt holes host_replace json json_text line_undo timeline \
+	toml toml_scan url version
 SRC_crypto := \
 	base64 certificate certificate_issuer certificate_read der hmac hpke jws key key_sign password pem \
 	pem_bundle secret sha256_x86 verify
@@ -26,6 +26,8 @@ SRC_host/probe := \
 	probe_unclaimed probe_unit
 SRC_host/volume := \
 	btrfs dm lvm md multipath volume
+SRC_units := \
+	table units
 SRC_net := \
 	address address_owner clock config dhcp dhcp_client dhcp_options net net_choose net_links net_made \
 	net_wait net_words netlink nlmsg packet resolve sntp
@@ -82,7 +84,7 @@ SRC_steps/containers := \
 	engine engine_containerd engine_containerd_files engine_docker engine_docker_driver engine_docker_keep \
 	engine_overlay engine_package images
 SRC_steps/edit := \
-	edit exec_flags original store trial unit_file
+	edit exec_flags original own_units store trial unit_file
 SRC_steps/install := \
 	boot_entry grow install_disk install_ready install_step install_stream own_identity
 SRC_steps/kernel := \
@@ -111,10 +113,10 @@ SRC_command := \
 	command_node command_parts command_promote command_render command_role command_seal command_self_host \
 	command_serve command_settle command_status command_update first_boot_notice main node service uplink
 FOLDERS := \
-	base formats crypto role model record host host/module host/probe host/volume net net/ipv6 net/wire \
-	fetch fetch/artifact fetch/unpack report check check/log check/nic kube/api kube/assets kube/backup \
-	kube/control kube/etcd kube/images kube/node kube/pki kube/render kube/running kube/upgrade steps \
-	steps/containers steps/edit steps/install steps/kernel steps/kube steps/network steps/root steps/swap \
-	pid1 boot serve command
+	base formats crypto role model record host host/module host/probe host/volume units net net/ipv6 \
+	net/wire fetch fetch/artifact fetch/unpack report check check/log check/nic kube/api kube/assets \
+	kube/backup kube/control kube/etcd kube/images kube/node kube/pki kube/render kube/running kube/upgrade \
+	steps steps/containers steps/edit steps/install steps/kernel steps/kube steps/network steps/root \
+	steps/swap pid1 boot serve command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.
 OPERATOR := kube/render/% serve/% command/command_render.o command/command_seal.o command/command_serve.o

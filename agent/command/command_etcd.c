@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `promenade etcd`: on a control plane that runs, by a person or by BACKUP_TIMER. */
+/* `promenade etcd`: on a control plane that runs, by a person or by promenade-etcd.timer. */
 #include "command/command_etcd.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `promenade release-leases`, which LEASES_TIMER runs. */
+/* `promenade release-leases`, which promenade-leases.timer runs. */
 #include "command/command.h"
 #include "command/command_parts.h"
 #include "kube/running/leases.h"

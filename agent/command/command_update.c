@@ -24,6 +24,7 @@
 #include "record/record.h"
 #include "steps/kube/member_version.h"
 #include "steps/kube/update_source.h"
+#include "units/units.h"
 
 /* What was last told in this boot. */
 #define TOLD_PATH "run/promenade/update-told"
@@ -153,7 +154,7 @@ static int follow(struct service *service, struct turn *turn, const struct offer
 		(void)str_copy(turn->note.role, sizeof(turn->note.role), offer->digest);
 		TRY(digest_of(&service->node.role_text, turn->note.before, err));
 		/* After a power cut during the drain, only that unit ends the turn. */
-		TRY(settle_install(&service->node.env, err));
+		TRY(unit_install(&service->node.env, SETTLE_UNIT, err));
 		rc = turn_take(turn, &offer->role, err);
 		if (rc == 0)
 			return use_turn(service, turn, &offer->role, err) < 0

@@ -9,6 +9,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "record/record.h"
+#include "units/units.h"
 
 /* cloud-init, doc/rtd/reference/modules: scripts_per_boot */
 #define FOLDER "/var/lib/cloud/scripts/per-boot"
@@ -70,17 +71,12 @@ static int write_file(const struct env *env, const char *path, const char *text,
 static int write_script(
 	const struct env *env, const char *name, const char *reason, struct err *err)
 {
-	static const char script[] =
-		"#!/bin/sh\n"
-		"# Written by promenade, which takes it away when this instance is prepared.\n"
-		"cat \"${0%/*}/../../../promenade/reason\" >&2\n"
-		"exit 1\n";
 	char path[sizeof(FOLDER) + NAME_MAX + 2], text[ERR_TEXT_MAX + 16];
 
 	(void)snprintf(text, sizeof(text), PREFIX "%s\n", reason);
 	TRY(record_write(env->sys, env->target_fd, RECORD_REASON, BUF_OF(text), err));
 	(void)snprintf(path, sizeof(path), FOLDER "/%s", name);
-	return write_file(env, path, script, 0755, err);
+	return write_file(env, path, unit_text("first-boot-notice.sh"), 0755, err);
 }
 
 void first_boot_notice(const struct env *env, const char *reason)

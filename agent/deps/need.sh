@@ -23,7 +23,7 @@ sbsigntool systemd-boot-efi zsh chromium-headless-shell
 
 # clang's run-time library is what the fuzzers link.
 lint="
-clang clang-format clang-tidy cppcheck groff-base libclang-rt-dev libcmocka-dev python3-venv shellcheck
+clang clang-format clang-tidy cppcheck groff-base libclang-rt-dev libcmocka-dev python3-venv shellcheck systemd
 "
 
 # The disk image of a NoCloud seed.

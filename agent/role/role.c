@@ -139,3 +139,20 @@ int role_check_signed(const struct role *role, struct err *err)
 		no_match ? " 'match'" : "", no_end ? " 'notAfter'" : "",
 		role->serial ? "" : " 'serial'");
 }
+
+bool cluster_is_control_plane(const struct role_cluster *cluster)
+{
+	return cluster->action == ROLE_CLUSTER_BOOTSTRAP ||
+	       cluster->role == ROLE_NODE_CONTROL_PLANE;
+}
+
+bool role_runs_control_plane(const struct role *role)
+{
+	return role->cluster.action != ROLE_CLUSTER_NONE &&
+	       cluster_is_control_plane(&role->cluster);
+}
+
+bool role_is_self_hosted(const struct role *role)
+{
+	return role_runs_control_plane(role) && role->cluster.self_hosted;
+}

@@ -51,6 +51,15 @@ int role_parse(const char *bytes, size_t len, struct role *ret,
 /* False where os.root is left out, as a system that runs already may. */
 bool role_root_is_named(const struct role_root *root) MUST_USE;
 
+/* True when the role makes the machine a control plane. */
+bool cluster_is_control_plane(const struct role_cluster *cluster) MUST_USE;
+
+/* The same, and the role joins or bootstraps a cluster. */
+bool role_runs_control_plane(const struct role *role) MUST_USE;
+
+/* The same, and that control plane is self-hosted. */
+bool role_is_self_hosted(const struct role *role) MUST_USE;
+
 /* True when pin is one of the cluster's caCertHashes, in either case. */
 bool role_has_pin(const struct role_cluster *cluster, const char *pin) MUST_USE;
 

@@ -411,7 +411,7 @@ int servers_install(const struct site *site, const char *more, char *ret, size_t
 		return err_set(err, E_EXISTS,
 			"'%s' is for another document of this name: rename this one, or move that unit to a backup directory",
 			path);
-	site_expand(template_serve_service, holes, &unit);
+	holes_expand(template_serve_service, holes, &unit);
 	if (unit.failed)
 		return err_errno(err, ENOMEM, "write '%s'", path);
 	TRY(fs_replace(site->env->sys, site->env->run_fd, path,

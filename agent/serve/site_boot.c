@@ -266,7 +266,7 @@ static int write_configuration(struct site *site, const char *path, const char *
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	site_expand(template, holes, &text);
+	holes_expand(template, holes, &text);
 	site->must_restart |= !render_is_written(site->fd, path, &text);
 	return site_put(site, path, &text, err);
 }
@@ -283,7 +283,7 @@ static int write_scripts(
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	for (size_t i = 0; i < ARRAY_LEN(scripts); i++) {
-		site_expand(template_settings_ipxe, holes, &text);
+		holes_expand(template_settings_ipxe, holes, &text);
 		buf_add_str(&text, strchr(scripts[i].text, '\n') + 1);
 		TRY(put_twice(site, scripts[i].name, &text, err));
 		buf_done(&text);
@@ -291,7 +291,7 @@ static int write_scripts(
 	buf_add_str(&text, template_local_ipxe);
 	TRY(put_twice(site, "local.ipxe", &text, err));
 	buf_done(&text);
-	site_expand(template_grub_cfg, holes, &text);
+	holes_expand(template_grub_cfg, holes, &text);
 	return site->document.serve.secure_boot
 		       ? put_twice(site, "grub/grub.cfg", &text, err)
 		       : 0;
@@ -317,7 +317,7 @@ static int write_cmdline(
 	struct buf text CLEANUP(buf_done) = BUF_INIT, image CLEANUP(buf_done) = BUF_INIT;
 	char script[PATH_MAX];
 
-	site_expand(
+	holes_expand(
 		"panic=30 promenade.role=@roles@ promenade.report=@https@/events @cmdline@",
 		holes, &text);
 	TRY(site_put(site, "serve/www/cmdline", &text, err));

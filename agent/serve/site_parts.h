@@ -5,16 +5,9 @@
 
 #include <jansson.h>
 
+#include "formats/holes.h"
 #include "kube/render/render.h"
 #include "serve/site.h"
-
-/* A hole of a template, @name@. A line with a hole whose value is NULL is left out. A list ends with name NULL. */
-struct hole {
-	const char *name, *value;
-};
-
-/* Appends a template with its holes filled. A failure is in ret->failed. */
-void site_expand(const char *template, const struct hole *holes, struct buf *ret);
 
 /* Writes a file beneath the folder, unless it is so already. Errors: errno, also for
  * bytes->failed. */

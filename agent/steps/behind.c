@@ -16,68 +16,9 @@
 #include "steps/root/kexec.h"
 #include "steps/root/root.h"
 #include "steps/root/root_parts.h"
+#include "units/units.h"
 
 #define BOOT_DIR ROOT_TARGET_DEFAULT "/boot"
-
-/* In the initramfs, when the root is mounted. klibc has neither cp nor chmod. A file system of its
- * own, because initramfs-tools mounts /run noexec. It is started twice where another script reads
- * conf.d again, as with iSCSI. */
-#define HAND_OVER                                                                        \
-	"#!/bin/sh\n"                                                                    \
-	"[ ! -d " KEXEC_BEHIND_DIR " ] || exit 0\n"                                      \
-	"mkdir -m 0700 /run/promenade\n"                                                 \
-	"mkdir -p " KEXEC_BEHIND_DIR "\n"                                                \
-	"mount -t tmpfs -o mode=0700,nosuid,nodev promenade " KEXEC_BEHIND_DIR           \
-	" || exit 0\n"                                                                   \
-	"for file in /promenade/*; do cat \"$file\" >\"" KEXEC_BEHIND_DIR                \
-	"/${file##*/}\"; done\n"                                                         \
-	"for units in " KEXEC_BEHIND_DIR " /run/systemd/system.control; do\n"            \
-	"	mkdir -p $units/multi-user.target.wants\n"                                     \
-	"	cat /promenade/promenade-behind.service >$units/promenade-behind.service\n"    \
-	"	ln -s ../promenade-behind.service $units/multi-user.target.wants/\n"           \
-	"done\n"
-
-/* /init of initramfs-tools reads this before it runs the scripts that ORDER lists. */
-#define INITRAMFS_TOOLS                                                                  \
-	"mkdir -p /scripts/init-bottom\n"                                                \
-	"echo 'sh /promenade/hand-over' >>/scripts/init-bottom/ORDER\n"
-#define DRACUT "sh /promenade/hand-over\n"
-
-/* Others wait for ExecStartPre, and before 244 systemd refuses Restart= with Type=oneshot. */
-#define UNIT                                                                                                     \
-	"[Unit]\n"                                                                                               \
-	"Description=Promenade: prepares this node\n"                                                            \
-	"Documentation=man:promenade(8)\n"                                                                       \
-	"Wants=network-online.target\n"                                                                          \
-	"After=network-online.target\n"                                                                          \
-	"Before=containerd.service docker.service cri-docker.service crio.service k3s.service kubelet.service\n" \
-	"\n"                                                                                                     \
-	"[Service]\n"                                                                                            \
-	"RemainAfterExit=yes\n"                                                                                  \
-	"TimeoutStartSec=15min\n"                                                                                \
-	"StandardOutput=journal+console\n"                                                                       \
-	"Restart=on-failure\n"                                                                                   \
-	"RestartSec=5min\n"                                                                                      \
-	"ExecStartPre=-" KEXEC_NOTE_UP "\n"                                                                      \
-	"ExecStart=/bin/sh -c :\n"
-/* That OS may have the file system of its boot loader elsewhere, not mount it at all, or mount it
- * read-only: then no other mount of it can be made for writing. */
-#define OWN_BOOT KEXEC_BEHIND_DIR "/boot"
-#define OWN_EDIT KEXEC_NOTE_EDIT KEXEC_BEHIND_DIR RECORD_KEXEC
-#define UNIT_OF_NOTE                                                                     \
-	"ExecStartPre=-/bin/sh -c 'mkdir -p " OWN_BOOT "; if mount -w UUID=%s " OWN_BOOT \
-	"; then " OWN_EDIT "; elif mount -r UUID=%s " OWN_BOOT                           \
-	" && mount -o remount,rw " OWN_BOOT "; then " OWN_EDIT                           \
-	"; mount -o remount,ro " OWN_BOOT "; fi; umount " OWN_BOOT "'\n"
-/* Only the OS can write to a firmware's mirror that this machine has started it. */
-#define UNIT_OF_HALF "ExecStartPre=-/bin/sh -c 'echo for %s >" RECORD_KEXEC "'\n"
-#define UNIT_OF_ROLE                                                                     \
-	"ExecStartPre=-/sbin/modprobe -a dmi-sysfs qemu_fw_cfg\n"                        \
-	"ExecStartPre=/bin/chmod 0700 " KEXEC_BEHIND_DIR "/promenade\n"                  \
-	"ExecStartPre=-/bin/sh -c 'chcon -t bin_t " KEXEC_BEHIND_DIR                     \
-	"/promenade 2>/dev/null'\n"                                                      \
-	"ExecStartPre=" KEXEC_BEHIND_DIR "/promenade apply %s" KEXEC_BEHIND_DIR          \
-	"/role.yaml\n"
 
 static void add_text(struct buf *ret, const char *path, const char *text)
 {
@@ -110,11 +51,13 @@ int behind_pack(const struct step_context *context, const struct fact_partition 
 	struct buf unit CLEANUP(buf_done) = BUF_INIT, agent CLEANUP(buf_done) = BUF_INIT;
 
 	cpio_add(ret, "promenade", S_IFDIR | 0700, "", 0);
-	buf_add_str(&unit, UNIT);
-	if (context->boot_is_half)
-		buf_printf(&unit, UNIT_OF_HALF, context->facts->uuid);
-	else
-		buf_printf(&unit, UNIT_OF_NOTE, boot->uuid, boot->uuid);
+	holes_expand(unit_text("promenade-behind.service"),
+		HOLES({"machine", context->boot_is_half ? context->facts->uuid : NULL},
+			{"boot", context->boot_is_half ? NULL : boot->uuid},
+			{"has_role", context->role_text ? "" : NULL},
+			{"ca_option",
+				ca_pem->len ? "--ca " KEXEC_BEHIND_DIR "/ca.pem " : ""}),
+		&unit);
 	if (context->role_text) {
 		TRY(add_injected(context->env, ret, err));
 		TRY(env_read_program(context->env, &agent, err));
@@ -124,15 +67,15 @@ int behind_pack(const struct step_context *context, const struct fact_partition 
 			context->role_len);
 		cpio_add(ret, "promenade/ca.pem", S_IFREG | 0600, buf_text(ca_pem),
 			ca_pem->len);
-		buf_printf(&unit, UNIT_OF_ROLE,
-			ca_pem->len ? "--ca " KEXEC_BEHIND_DIR "/ca.pem " : "");
 	}
 	add_text(ret, "promenade/promenade-behind.service", buf_text(&unit));
-	add_text(ret, "promenade/hand-over", HAND_OVER);
-	add_text(ret, "conf/conf.d/promenade", INITRAMFS_TOOLS);
+	add_text(ret, "promenade/hand-over", unit_text("behind-hand-over.sh"));
+	add_text(ret, "conf/conf.d/promenade", unit_text("behind-initramfs-tools.sh"));
 	/* Folders that are missing are not made, and the file is passed over. */
-	add_text(ret, "lib/dracut/hooks/pre-pivot/99-promenade.sh", DRACUT);
-	add_text(ret, "var/lib/dracut/hooks/pre-pivot/99-promenade.sh", DRACUT);
+	add_text(ret, "lib/dracut/hooks/pre-pivot/99-promenade.sh",
+		unit_text("behind-dracut.sh"));
+	add_text(ret, "var/lib/dracut/hooks/pre-pivot/99-promenade.sh",
+		unit_text("behind-dracut.sh"));
 	cpio_add(ret, "TRAILER!!!", 0, "", 0);
 	return ret->failed || unit.failed
 		       ? err_errno(err, ENOMEM, "pack the role for the initramfs")

@@ -9,7 +9,6 @@
 
 #include "base/log.h"
 #include "steps/checks.h"
-#include "steps/kube/cluster_parts.h"
 #include "steps/kube/expiry_report.h"
 #include "steps/ops.h"
 
@@ -46,8 +45,7 @@ static int report_apply(
 	unsigned int lost;
 
 	TRY(checks_look_again(context, err));
-	if (context->role->cluster.action != ROLE_CLUSTER_NONE &&
-		cluster_is_control_plane(&context->role->cluster))
+	if (role_runs_control_plane(context->role))
 		expiry_report(context->env, context->report);
 	report_finish(context->report, "prepare", REPORT_SUCCESS,
 		"the node is prepared; the installed OS takes over");

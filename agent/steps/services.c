@@ -12,23 +12,17 @@
 #include <time.h>
 
 #include "base/fs.h"
-#include "kube/backup/backup.h"
-#include "kube/running/leases.h"
-#include "kube/control/self_host.h"
 #include "kube/images/image_archive.h"
-#include "kube/control/promote.h"
-#include "kube/upgrade/settle.h"
 #include "host/systemd.h"
 #include "record/record.h"
 #include "steps/artifact_step.h"
 #include "steps/containers/engine_parts.h"
-#include "steps/kube/cluster_parts.h"
-#include "steps/kube/update_source.h"
 #include "steps/ops.h"
 #include "steps/time.h"
+#include "units/units.h"
 
-/* Beside the role's units. */
-#define OWN_SERVICES 12
+/* Beside the role's units and those of units/table.c. */
+#define OWN_SERVICES 6
 
 /* A unit and the file that it reads when it starts. */
 struct service {
@@ -81,15 +75,29 @@ static bool has_kubelet(const struct env *env)
 	       fs_exists(env->target_fd, "/etc/kubernetes/bootstrap-kubelet.conf");
 }
 
+/* A record of an upgrade that this run does not continue is left to the next boot. */
+static bool is_started(const struct step_context *context, const struct unit *unit)
+{
+	if (unit->start == UNIT_START_NEVER)
+		return false;
+	if (unit->step == STEP_KIND_VERSION)
+		return context->role->cluster.upgrades;
+	return unit->record ? fs_exists(context->env->target_fd, unit->record)
+			    : unit->is_wanted(context->role);
+}
+
 /* In the order in which they depend on each other. ret: caller services_done()s. */
 static int list_services(
 	struct step_context *context, struct services *ret, struct err *err)
 {
 	const struct env *env = context->env;
 	const struct role_node *node = &context->role->node;
+	size_t room = node->unit_count + OWN_SERVICES;
 	const char *unit;
 
-	ret->items = calloc(node->unit_count + OWN_SERVICES, sizeof(*ret->items));
+	for (const struct unit *own = unit_table; own->name; own++)
+		room++;
+	ret->items = calloc(room, sizeof(*ret->items));
 	if (!ret->items)
 		return err_errno(err, ENOMEM, "list the services");
 	add_service(ret, "systemd-modules-load.service",
@@ -107,20 +115,10 @@ static int list_services(
 		add_service(ret, unit, ret->time_config);
 		ret->items[ret->count - 1].starts_alone = true;
 	}
-	if (context->role->cluster.upgrades)
-		add_service(ret, SETTLE_UNIT, NULL);
-	if (fs_exists(env->target_fd, RECORD_PROMOTE))
-		add_service(ret, PROMOTE_UNIT, NULL);
-	if (context->role->cluster.update.present)
-		add_running(ret, UPDATE_TIMER, NULL);
-	if (fs_exists(env->target_fd, "/etc/systemd/system/" BACKUP_TIMER))
-		add_service(ret, BACKUP_TIMER, NULL);
-	if (fs_exists(env->target_fd, "/etc/systemd/system/" LEASES_TIMER))
-		add_service(ret, LEASES_TIMER, NULL);
-	if (context->role->cluster.self_hosted)
-		add_service(ret, SELF_HOST_TIMER, NULL);
-	if (context->role->cluster.virtual_address.address)
-		add_running(ret, VIRTUAL_ADDRESS_UNIT, VIRTUAL_ADDRESS_CONFIG);
+	for (const struct unit *own = unit_table; own->name; own++)
+		if (is_started(context, own))
+			(own->start == UNIT_START_ONCE ? add_service : add_running)(
+				ret, own->name, own->config);
 	if (has_kubelet(env))
 		add_running(ret, "kubelet.service", "/var/lib/kubelet/config.yaml");
 	return 0;

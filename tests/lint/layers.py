@@ -16,18 +16,19 @@ MAY = {
     "model": "base formats crypto role",
     "record": "base formats",
     "host": "base formats crypto role model record",
+    "units": "base formats role model record host",
     "net": "base formats role model record host",
     "fetch": "base formats crypto role model record host net",
     "report": "base formats role model record host net fetch",
     "check": "base formats role model record host net",
-    "kube": "base formats crypto role model record host net fetch",
-    "steps": "base formats crypto role model record host net fetch report check kube",
+    "kube": "base formats crypto role model record host units net fetch",
+    "steps": "base formats crypto role model record host units net fetch report check kube",
     "pid1": "base",
     "boot": "base formats crypto role model record host net fetch report check kube steps pid1",
     "serve": "base formats crypto role model record host net fetch report kube",
-    "command": "base formats crypto role model record host net fetch report check kube steps pid1 boot serve",
+    "command": "base formats crypto role model record host units net fetch report check kube steps pid1 boot serve",
 }
-GENERATED = {"build_info.h", "help.h", "blueprints.h", "templates.h", "records.h"}
+GENERATED = {"build_info.h", "help.h", "blueprints.h", "templates.h", "records.h", "unit_files.h"}
 # Headers of libraries: who alone may include them (prefixes of paths below agent/).
 USERS = {
     "curl/": ("fetch/fetch",),

@@ -68,8 +68,8 @@ FORMAT = find("clang-format", "clang-format-19", "clang-format-14")
 
 
 def shell_scripts():
-    """All but the files of installed systems that are tests' data."""
-    tracked = run(["git", "ls-files", ":!tests/golden"])[1].split()
+    """All but the files of installed systems that are tests' data, and the templates that units.py checks."""
+    tracked = run(["git", "ls-files", ":!tests/golden", ":!agent/units/files"])[1].split()
     scripts = []
     for path in tracked:
         if path.endswith(".sh") or path == ".ci/run":
@@ -105,6 +105,7 @@ CHECKS = {
     "sizes": lambda: run([sys.executable, "tests/lint/sizes.py"]),
     "role-keys": lambda: run([sys.executable, "agent/role/generate.py", "--check"]),
     "records": lambda: run([sys.executable, "agent/record/generate.py", "--check"]),
+    "units": lambda: run([sys.executable, "tests/lint/units.py"]),
     "texts": lambda: run([sys.executable, "tests/lint/texts.py"]),
     "python": lambda: run([sys.executable, "-m", "py_compile", *[
         f for f in run(["git", "ls-files", "*.py"])[1].split() if os.path.exists(f)]]),

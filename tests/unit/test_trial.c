@@ -18,6 +18,7 @@
 #include "base/fs.h"
 #include "steps/edit/trial.h"
 #include "unit/count_sys.h"
+#include "units/units.h"
 
 static const char *const paths[] = {
 	"/etc/netplan/50.yaml", "/etc/netplan/60.yaml", "/etc/systemd/network/a.d/b"};

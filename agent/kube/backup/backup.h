@@ -11,7 +11,6 @@
 #include "record/record.h"
 
 #define BACKUP_DIR RECORD_ETCD "/backups"
-#define BACKUP_TIMER "promenade-etcd.timer"
 
 struct backup {
 	char path[160]; /* "": there is none */

@@ -26,6 +26,7 @@
 #include "kube/upgrade/turn.h"
 #include "kube/upgrade/upgrade.h"
 #include "record/record.h"
+#include "units/units.h"
 
 #define CNI_DIR "/etc/cni/net.d"
 #define PODS_DIR "/var/lib/kubelet/pods"
@@ -35,8 +36,7 @@
 /* kubelet's unit starts only where one of the first two is, so a kill leaves nothing that runs. */
 static const char *const files[] = {JOIN_KUBELET_CONF, JOIN_BOOTSTRAP_CONF, CLIENT_ADMIN,
 	"/etc/kubernetes/super-admin.conf", "/etc/kubernetes/controller-manager.conf",
-	"/etc/kubernetes/scheduler.conf", MOVE_LINK_PATH, MOVE_UNIT_PATH,
-	CNI_DIR "/10-flannel.conflist"};
+	"/etc/kubernetes/scheduler.conf", CNI_DIR "/10-flannel.conflist"};
 
 /* They are emptied, because each may be a file system of its own. The images of the engine stay,
  * and kubelet removes containers that its next cluster does not know. `kubeadm upgrade` leaves copies
@@ -422,6 +422,7 @@ int leave_run(const struct leave *leave, struct strlist *warnings, struct err *e
 	for (size_t i = 0; i < ARRAY_LEN(files); i++)
 		TRY(fs_remove(env->sys, env->target_fd, files[i], err));
 	TRY(record_forget(env->sys, env->target_fd, RECORD_SCOPE_CLUSTER, err));
+	TRY(unit_uninstall(env, MOVE_UNIT, err));
 	TRY(remove_moved_data(env, warnings, err));
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++)
 		TRY(empty_folder(env, folders[i], warnings, err));

@@ -19,28 +19,11 @@
 #include "kube/node/join.h"
 #include "kube/upgrade/upgrade.h"
 #include "record/record.h"
+#include "units/units.h"
 
 #define SCHEME "https://"
 #define CLUSTER_INFO "/api/v1/namespaces/kube-public/configmaps/cluster-info"
 #define KUBE_SYSTEM "/api/v1/namespaces/kube-system"
-
-/* The hourly timer takes over when the unit has used up its starts. */
-static const char unit_text[] =
-	"[Unit]\n"
-	"Description=Finish moving this control plane to its new address\n"
-	"Documentation=man:promenade(8)\n"
-	"ConditionPathExists=" RECORD_MOVE "\n"
-	"After=kubelet.service\n"
-	"StartLimitIntervalSec=86400\n"
-	"StartLimitBurst=30\n"
-	"\n"
-	"[Service]\n"
-	"ExecStartPre=/bin/sleep 30\n"
-	"ExecStart=/usr/local/sbin/promenade etcd watch\n"
-	"Restart=on-failure\n"
-	"\n"
-	"[Install]\n"
-	"WantedBy=multi-user.target\n";
 
 /* Where a static pod names its own machine. An image registry, a token issuer or a webhook at the
  * same address is the operator's to change: tokens and pulled images depend on those names. */
@@ -89,14 +72,6 @@ static int write_note(const struct env *env, const struct note *note, struct err
 	if (text.failed || note->addresses.failed)
 		return err_errno(err, ENOMEM, "write '" RECORD_MOVE "'");
 	return record_write(env->sys, env->target_fd, RECORD_MOVE, &text, err);
-}
-
-static int install_unit(const struct env *env, struct err *err)
-{
-	TRY(fs_replace(env->sys, env->target_fd, MOVE_UNIT_PATH,
-		&(struct fs_content){unit_text, sizeof(unit_text) - 1, 0644}, err));
-	return fs_replace_link(
-		env->sys, env->target_fd, MOVE_LINK_PATH, "../" MOVE_UNIT, err);
 }
 
 bool move_url_is_at(const char *url, const char *address)
@@ -200,7 +175,7 @@ int move_run(const struct control_plane_config *config, const char *from, struct
 		strlist_add(&note.addresses, config->address);
 	note.interrupted = true;
 	TRY(write_note(env, &note, err));
-	TRY(install_unit(env, err));
+	TRY(unit_install(env, MOVE_UNIT, err));
 	TRY(move_pods(config, &note, err));
 	TRY(move_kubeconfigs(config, &note, err));
 	TRY(move_file(env, JOIN_KUBELET_CONFIG, &note,
@@ -213,7 +188,7 @@ int move_run(const struct control_plane_config *config, const char *from, struct
 int move_expect_restored(const struct env *env, struct err *err)
 {
 	TRY(write_note(env, &(struct note){.restored = true}, err));
-	return install_unit(env, err);
+	return unit_install(env, MOVE_UNIT, err);
 }
 
 /* etcd takes its peer URL from the flags only once, and then from its data. */
@@ -363,7 +338,6 @@ int move_finish(struct env *env, struct api *api, const char *endpoint,
 		str_has_prefix(endpoint, url_at_port(local.peer_url, "", own)))
 		TRY(add_restored_host(api, &note, err));
 	TRY(update_endpoint(api, &note, endpoint, changes, err));
-	TRY(fs_remove(env->sys, env->target_fd, MOVE_LINK_PATH, err));
-	TRY(fs_remove(env->sys, env->target_fd, MOVE_UNIT_PATH, err));
+	TRY(unit_uninstall(env, MOVE_UNIT, err));
 	return fs_remove(env->sys, env->target_fd, RECORD_MOVE, err);
 }

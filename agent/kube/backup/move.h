@@ -12,10 +12,6 @@
 
 #include "kube/control/control_plane.h"
 
-/* Runs `promenade etcd watch` after each boot until the move is finished. */
-#define MOVE_UNIT "promenade-move.service"
-#define MOVE_UNIT_PATH "/etc/systemd/system/" MOVE_UNIT
-#define MOVE_LINK_PATH "/etc/systemd/system/multi-user.target.wants/" MOVE_UNIT
 /* What `etcdutl snapshot restore` stores without --initial-advertise-peer-urls. */
 #define MOVE_DEFAULT_PEER_URL "http://localhost:2380"
 

@@ -13,37 +13,9 @@
 #include "kube/etcd/etcd.h"
 #include "kube/etcd/local_etcd.h"
 #include "record/format.h"
+#include "units/units.h"
 
-#define UNIT_PATH "/etc/systemd/system/" PROMOTE_UNIT
-#define LINK_PATH "/etc/systemd/system/multi-user.target.wants/" PROMOTE_UNIT
 #define PAUSE_MS 2000U
-
-/* Not of Type=oneshot, because systemd before 244 refuses Restart= there. A run that
- * times out is started again, at most 20 times a day. */
-static const char unit_text[] = "[Unit]\n"
-				"Description=Vote of this control plane's etcd\n"
-				"Documentation=man:promenade(8)\n"
-				"Wants=network-online.target\n"
-				"After=network-online.target kubelet.service\n"
-				"StartLimitIntervalSec=86400\n"
-				"StartLimitBurst=20\n"
-				"\n"
-				"[Service]\n"
-				"ExecStart=/usr/local/sbin/promenade promote\n"
-				"Restart=on-failure\n"
-				"RestartSec=30\n"
-				"RestartPreventExitStatus=1 2 4\n"
-				"\n"
-				"[Install]\n"
-				"WantedBy=multi-user.target\n";
-
-static int write_text(
-	const struct env *env, const char *path, const char *text, struct err *err)
-{
-	const struct fs_content content = {text, strlen(text), 0644};
-
-	return fs_replace(env->sys, env->target_fd, path, &content, err);
-}
 
 int promote_leave(
 	const struct env *env, const struct promotion *promotion, struct err *err)
@@ -55,9 +27,7 @@ int promote_leave(
 	for (size_t i = 0; i < promotion->voters->count; i++)
 		buf_printf(&text, "endpoint=%s\n", promotion->voters->items[i]);
 	TRY(record_write(env->sys, env->target_fd, RECORD_PROMOTE, &text, err));
-	TRY(write_text(env, UNIT_PATH, unit_text, err));
-	return fs_replace_link(
-		env->sys, env->target_fd, LINK_PATH, "../" PROMOTE_UNIT, err);
+	return unit_install(env, PROMOTE_UNIT, err);
 }
 
 /* The unit is removed last, so that it runs this again after a kill. The marker stays
@@ -65,14 +35,11 @@ int promote_leave(
  * would take the data for somebody else's. */
 static int clean_up(const struct env *env, struct err *err)
 {
-	static const char *const paths[] = {RECORD_PROMOTE, LINK_PATH, UNIT_PATH};
-
 	if (fs_exists(env->target_fd, RECORD_CONTROL_PLANE))
 		TRY(fs_remove(env->sys, env->target_fd,
 			claim_marker(env, RECORD_JOIN_MARKER).path, err));
-	for (size_t i = 0; i < ARRAY_LEN(paths); i++)
-		TRY(fs_remove(env->sys, env->target_fd, paths[i], err));
-	return 0;
+	TRY(fs_remove(env->sys, env->target_fd, RECORD_PROMOTE, err));
+	return unit_uninstall(env, PROMOTE_UNIT, err);
 }
 
 struct notes {

@@ -15,8 +15,6 @@
 #include "base/str.h"
 #include "host/env.h"
 
-#define PROMOTE_UNIT "promenade-promote.service"
-
 /* Who is to be promoted. Borrowed. */
 struct promotion {
 	const char *node;

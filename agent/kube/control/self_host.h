@@ -17,8 +17,6 @@
 #include "kube/api/api.h"
 #include "kube/assets/manifests.h"
 
-#define SELF_HOST_TIMER "promenade-self-host.timer"
-
 /* True when a static pod has stepped aside. Reads the target. */
 bool self_host_is_aside(const struct env *env) MUST_USE;
 

@@ -5,8 +5,6 @@
 
 #include "host/env.h"
 
-#define LEASES_TIMER "promenade-leases.timer"
-
 /* Releases the lease of the controller manager and that of the scheduler if an earlier process of
  * this machine holds it, and appends a sentence for each to changes. Blocks up to 10 s for each
  * request. Errors: those of api_get() and processes_find(). */

@@ -24,32 +24,6 @@
 /* On the Node of a control plane that may still go back: workers must not follow it yet. */
 #define ON_TRIAL "promenade/on-trial"
 
-/* Not after kubelet.service: its start may wait for ever, for the import of images. */
-static const char unit_text[] =
-	"[Unit]\n"
-	"Description=Whether the node works after its upgrade\n"
-	"Documentation=man:promenade(8)\n"
-	"ConditionPathExists=|" RECORD_UPGRADE "\n"
-	"ConditionPathExists=|" RECORD_TURN "\n"
-	"After=network.target promenade.service promenade-behind.service\n"
-	"StartLimitIntervalSec=0\n"
-	"\n"
-	"[Service]\n"
-	"ExecStart=/usr/local/sbin/promenade settle\n"
-	"Restart=on-failure\n"
-	"RestartSec=60\n"
-	"\n"
-	"[Install]\n"
-	"WantedBy=multi-user.target\n";
-
-int settle_install(const struct env *env, struct err *err)
-{
-	TRY(fs_replace(env->sys, env->target_fd, SETTLE_UNIT_PATH,
-		&(struct fs_content){unit_text, strlen(unit_text), 0644}, err));
-	return fs_replace_link(
-		env->sys, env->target_fd, SETTLE_LINK_PATH, "../" SETTLE_UNIT, err);
-}
-
 /* An administrator's client of all API servers of a control plane's cluster; the last URL is its own. */
 static int open_servers(struct env *env, struct client *client, struct err *err)
 {

@@ -16,14 +16,6 @@
 #include "kube/upgrade/upgrade.h"
 #include "role/role.h"
 
-#define SETTLE_UNIT "promenade-settle.service"
-#define SETTLE_UNIT_PATH "/etc/systemd/system/" SETTLE_UNIT
-#define SETTLE_LINK_PATH "/etc/systemd/system/multi-user.target.wants/" SETTLE_UNIT
-
-/* Writes the unit to the target and enables it. It stays there, and starts only where there is
- * something to settle. Errors: errno. */
-int settle_install(const struct env *env, struct err *err) MUST_USE;
-
 /* Waits until the node has been Ready in this boot for some seconds, with all servers of a
  * control plane. record has the versions that they must have; NULL: any. Blocks for the role's
  * cluster.timeouts.ready of time that counts, and so without a limit. Errors: E_TIMEOUT with what

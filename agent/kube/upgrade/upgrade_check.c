@@ -16,6 +16,7 @@
 #include "kube/upgrade/rules.h"
 #include "kube/upgrade/upgrade.h"
 #include "record/record.h"
+#include "units/units.h"
 
 /* The error of a server that does not answer, as a reason to wait. */
 static int not_yet(struct err *err, const char *what)

@@ -18,82 +18,12 @@
 #include "kube/node/node_object.h"
 #include "record/record.h"
 #include "steps/artifact_step.h"
+#include "steps/edit/own_units.h"
 #include "steps/ops.h"
 #include "steps/edit/unit_file.h"
 
 #define UNIT_NAME "promenade-images.service"
 #define PATH_SIZE (sizeof(RECORD_IMAGES) + 72)
-
-/* One line of RECORD_IMAGES/list: ARCHIVE DIGEST NAME. */
-static const char script_text[] =
-	"#!/bin/sh\n"
-	"# Written by promenade. Imports the images of " RECORD_IMAGES
-	"/list into containerd\n"
-	"# where they are not there yet, and pins them: kubelet's garbage collection leaves\n"
-	"# them alone (containerd, internal/cri/labels).\n"
-	"set -u\n"
-	"dir=" RECORD_IMAGES "\n"
-	"imported=\n"
-	"failed=0\n"
-	"\n"
-	"has() { # DIGEST NAME\n"
-	"	line=$(ctr --namespace k8s.io images ls \"name==$2\" | tail -n +2)\n"
-	"	case $line in\n"
-	"	'') return 1 ;;\n"
-	"	*) [ \"$1\" = - ] || case $line in *\"$1\"*) ;; *) return 1 ;; esac ;;\n"
-	"	esac\n"
-	"}\n"
-	"\n"
-	"drop() { # NAME: kubelet pulls no image that is there, however little of it\n"
-	"	case $(ctr --namespace k8s.io images check \"name==$1\" </dev/null) in\n"
-	"	*' incomplete '*false*) ctr --namespace k8s.io images rm \"$1\" </dev/null ;;\n"
-	"	esac\n"
-	"}\n"
-	"\n"
-	"while read -r archive digest name; do\n"
-	"	[ \"$digest\" != ! ] || { drop \"$name\"; continue; }\n"
-	"	case \" $imported \" in\n"
-	"	*\" $archive \"*) ;;\n"
-	"	*)\n"
-	"		if ! has \"$digest\" \"$name\"; then\n"
-	"			ctr --namespace k8s.io images import%s \"$dir/$archive\" </dev/null || {\n"
-	"				# One that cannot be unpacked keeps others out.\n"
-	"				failed=1\n"
-	"				ctr --namespace k8s.io images import --no-unpack \"$dir/$archive\" </dev/null\n"
-	"			}\n"
-	"			imported=\"$imported $archive\"\n"
-	"		fi\n"
-	"		;;\n"
-	"	esac\n"
-	"	[ $failed = 0 ] || drop \"$name\"\n"
-	"	ctr --namespace k8s.io images label \"$name\" io.cri-containerd.pinned=pinned </dev/null >/dev/null || failed=1\n"
-	"done <\"$dir/list\"\n"
-	"\n"
-	"# Those of an earlier list are left to the garbage collection, or each upgrade would fill the disk.\n"
-	"[ ! -f \"$dir/pinned\" ] || while read -r archive digest name; do\n"
-	"	cut -d ' ' -f 3 \"$dir/list\" | grep -qxF -- \"$name\" ||\n"
-	"		ctr --namespace k8s.io images label \"$name\" io.cri-containerd.pinned= </dev/null >/dev/null\n"
-	"done <\"$dir/pinned\"\n"
-	"cmp -s \"$dir/list\" \"$dir/pinned\" || cp \"$dir/list\" \"$dir/pinned\"\n"
-	"exit $failed\n";
-
-/* kubelet starts after it, also when it fails: images that could not be imported may still be
- * pulled. */
-static const char unit_text[] = "[Unit]\n"
-				"Description=Container images of the role\n"
-				"Documentation=man:promenade-role(5)\n"
-				"Requires=containerd.service\n"
-				"After=containerd.service\n"
-				"Before=kubelet.service\n"
-				"\n"
-				"[Service]\n"
-				"Type=oneshot\n"
-				"RemainAfterExit=yes\n"
-				"TimeoutStartSec=infinity\n"
-				"ExecStart=/bin/sh " RECORD_IMPORT_IMAGES "\n"
-				"\n"
-				"[Install]\n"
-				"WantedBy=multi-user.target\n";
 
 /* The archives, each digest once. */
 static void images_fetches(const struct step_context *context, struct artifact_list *ret)
@@ -189,20 +119,17 @@ static int add_archive(
 /* The unit and the script that it starts. */
 static int add_import(struct step_context *context, struct edits *edits, struct err *err)
 {
-	char text[sizeof(unit_text)], snapshotter[96] = "";
+	char *text = (char *)(uintptr_t)unit_text(UNIT_NAME), snapshotter[96] = "";
 	struct role_unit unit = {.name = (char[]){UNIT_NAME}, .content = text};
 	struct unit_set set = {
 		.env = context->env, .edits = edits, .units = &unit, .unit_count = 1};
-	struct buf script CLEANUP(buf_done) = BUF_INIT;
 
-	memcpy(text, unit_text, sizeof(unit_text));
 	/* ctr does not read containerd's configuration; overlayfs is its own default. */
 	if (context->snapshotter[0] && strcmp(context->snapshotter, "overlayfs") != 0)
 		(void)snprintf(snapshotter, sizeof(snapshotter), " --snapshotter %s",
 			context->snapshotter);
-	buf_printf(&script, script_text, snapshotter);
-	edits_add_record(edits, RECORD_IMPORT_IMAGES, &script, "imports and pins images");
-	unit_add_file(&set, UNIT_NAME, unit_text);
+	edits_add_unit(edits, "import-images.sh", HOLES({"options", snapshotter}));
+	unit_add_file(&set, UNIT_NAME, text);
 	return unit_add_enable(&set, UNIT_NAME, err);
 }
 

@@ -12,6 +12,7 @@
 #include "steps/edit/original.h"
 #include "steps/edit/unit_file.h"
 #include "steps/made.h"
+#include "units/units.h"
 
 #define RECORD RECORD_NETWORK "/trial"
 #define EARLIER RECORD_NETWORK "/earlier"

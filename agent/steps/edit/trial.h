@@ -24,8 +24,6 @@
 #include "host/env.h"
 #include "steps/edit/edit.h"
 
-#define TRIAL_UNIT "promenade-network.service"
-
 /* True for a file that a network manager reads. */
 bool trial_concerns(const char *path) MUST_USE;
 

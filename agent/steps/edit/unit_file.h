@@ -12,8 +12,8 @@
 #include "host/env.h"
 #include "role/role.h"
 #include "steps/edit/edit.h"
+#include "units/units.h"
 
-#define UNIT_DIR "/etc/systemd/system"
 #define UNIT_NAME_MAX 256 /* systemd's UNIT_NAME_MAX (basic/unit-def.h) with its NUL */
 #define UNIT_PATH_MAX 512
 

@@ -12,13 +12,13 @@
 
 #include "base/fs.h"
 #include "record/format.h"
+#include "steps/edit/own_units.h"
 #include "steps/edit/unit_file.h"
 #include "steps/install/install_parts.h"
 #include "steps/ops.h"
 #include "steps/root/proof.h"
 
 #define SEED_DIR "/var/lib/cloud/seed/nocloud"
-#define KEYS_UNIT "promenade-host-keys.service"
 #define AUTHORIZED_KEYS "/root/.ssh/authorized_keys"
 #define NO_LOGIN "os.install.sshKeys lets nobody in, because "
 /* Ends the comment of each key that the role has put there. */
@@ -49,21 +49,6 @@ static const struct {
  * data source before all lists (ds-identify, read_config). One that is made later is the operator's. */
 static const char *const seed_blockers[] = {
 	"/etc/cloud/cloud-init.disabled", "/etc/cloud/ds-identify.cfg"};
-
-/* For an OS in which neither cloud-init nor a unit of its own has made them by then. */
-static const char keys_unit[] =
-	"[Unit]\n"
-	"Description=Host keys of this machine's own\n"
-	"ConditionPathExistsGlob=!/etc/ssh/ssh_host_*_key\n"
-	"After=sshd-keygen.target sshd-keygen.service cloud-init.service cloud-init-network.service\n"
-	"Before=ssh.service sshd.service\n"
-	"\n"
-	"[Service]\n"
-	"Type=oneshot\n"
-	"ExecStart=/usr/bin/ssh-keygen -A\n"
-	"\n"
-	"[Install]\n"
-	"WantedBy=multi-user.target\n";
 
 struct sshd_setting {
 	char value[256], path[PATH_MAX];
@@ -192,11 +177,8 @@ static int identity_compute(
 	/* These belong to the OS: a role without os.install does not take them back. */
 	ret->step = NULL;
 	if (fs_exists(context->env->target_fd, "/etc/ssh/sshd_config") ||
-		fs_exists(context->env->target_fd, "/usr/sbin/sshd")) {
-		edits_add_text(ret, UNIT_DIR "/" KEYS_UNIT, keys_unit, "makes host keys");
-		edits_add_link(ret, UNIT_DIR "/multi-user.target.wants/" KEYS_UNIT,
-			"../" KEYS_UNIT, "before the SSH server starts");
-	}
+		fs_exists(context->env->target_fd, "/usr/sbin/sshd"))
+		edits_add_unit(ret, "promenade-host-keys.service", NULL);
 	if (context->role->os.install.grow_to_gib)
 		edits_add_text(ret, "/etc/growroot-disabled", "",
 			"cloud-init leaves the partition as large as it is");

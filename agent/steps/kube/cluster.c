@@ -115,12 +115,6 @@ static int check_worker(const struct join_config *config, const struct step *ste
 	return 0;
 }
 
-bool cluster_is_control_plane(const struct role_cluster *cluster)
-{
-	return cluster->action == ROLE_CLUSTER_BOOTSTRAP ||
-	       cluster->role == ROLE_NODE_CONTROL_PLANE;
-}
-
 static void cluster_places(const struct step_context *context, struct strlist *ret)
 {
 	strlist_add(ret, "/etc/kubernetes");

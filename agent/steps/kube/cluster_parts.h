@@ -8,12 +8,6 @@
 #include "kube/upgrade/upgrade.h"
 #include "steps/step.h"
 
-#define VIRTUAL_ADDRESS_UNIT "promenade-address.service"
-#define VIRTUAL_ADDRESS_CONFIG "/etc/keepalived/promenade.conf"
-
-/* True when the role makes the machine a control plane. */
-bool cluster_is_control_plane(const struct role_cluster *cluster) MUST_USE;
-
 /* True when this machine is a worker of the role's cluster already; version[size] is then
  * what cluster.version was when it joined, "" for none. Reads the target. */
 bool cluster_worker_version(

@@ -13,6 +13,7 @@
 #include "host/probe/probe.h"
 #include "kube/node/join.h"
 #include "steps/edit/exec_flags.h"
+#include "steps/edit/own_units.h"
 #include "steps/edit/unit_file.h"
 #include "steps/kube/kubelet_parts.h"
 #include "steps/made.h"
@@ -25,36 +26,6 @@
 #define LAST_DROPIN DROPIN_DIR "/zz-promenade.conf"
 /* Stands for the flags of KUBELET_FLAGS_PATH, to see whether the command gets them. */
 #define MARK "--promenade"
-
-/* kubernetes/release cmd/krel/templates/latest/kubelet/kubelet.service */
-static const char unit_text[] = "[Unit]\n"
-				"Description=kubelet: The Kubernetes Node Agent\n"
-				"Documentation=https://kubernetes.io/docs/\n"
-				"Wants=network-online.target\n"
-				"After=network-online.target\n"
-				"\n"
-				"[Service]\n"
-				"ExecStart=%s\n"
-				"Restart=always\n"
-				"StartLimitInterval=0\n"
-				"RestartSec=10\n"
-				"\n"
-				"[Install]\n"
-				"WantedBy=multi-user.target\n";
-
-/* kubernetes/release cmd/krel/templates/latest/kubeadm/10-kubeadm.conf */
-static const char dropin_text[] =
-	"# Note: This dropin only works with kubeadm and kubelet v1.11+\n"
-	"[Service]\n"
-	"Environment=\"KUBELET_KUBECONFIG_ARGS=--bootstrap-kubeconfig=/etc/kubernetes/bootstrap-kubelet.conf --kubeconfig=/etc/kubernetes/kubelet.conf\"\n"
-	"Environment=\"KUBELET_CONFIG_ARGS=--config=/var/lib/kubelet/config.yaml\"\n"
-	"# This is a file that \"kubeadm init\" and \"kubeadm join\" generates at runtime, populating the KUBELET_KUBEADM_ARGS variable dynamically\n"
-	"EnvironmentFile=-" KUBELET_FLAGS_PATH "\n"
-	"# This is a file that the user can use for overrides of the kubelet args as a last resort. Preferably, the user should use\n"
-	"# the .NodeRegistration.KubeletExtraArgs object in the configuration files instead. KUBELET_EXTRA_ARGS should be sourced from this file.\n"
-	"EnvironmentFile=-%s\n"
-	"ExecStart=\n"
-	"ExecStart=%s $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS $KUBELET_KUBEADM_ARGS $KUBELET_EXTRA_ARGS\n";
 
 /* What the OS has without this agent's files. */
 struct found {
@@ -175,6 +146,8 @@ static void add_command(struct edits *edits, const char *binary,
 	const struct found *found, const struct buf *missing)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT, why CLEANUP(buf_done) = BUF_INIT;
+	struct buf command CLEANUP(buf_done) = BUF_INIT;
+	const bool has_flags = exec_flags_find(&found->flags, MARK, NULL);
 	bool stays = found->is_kubelet ||
 		     (strstr(found->program, " -") && !strstr(found->program, "sh -"));
 
@@ -182,17 +155,17 @@ static void add_command(struct edits *edits, const char *binary,
 		stays ? "adds what kubelet lacks to the command in"
 		      : "starts kubelet in place of the command in",
 		found->flags.command_file[0] ? found->flags.command_file : found->unit);
-	buf_printf(&text, "# Written by promenade: %s.\n[Service]\n", buf_text(&why));
-	if (!exec_flags_find(&found->flags, MARK, NULL))
-		buf_add_str(&text, "EnvironmentFile=-" KUBELET_FLAGS_PATH "\n");
-	buf_add_str(&text, "ExecStart=\nExecStart=");
 	if (stays && !found->is_kubelet)
-		buf_add_str(&text, found->command);
+		buf_add_str(&command, found->command);
 	else
-		buf_printf(&text, "%.*s%s%s", (int)(found->program - found->command),
+		buf_printf(&command, "%.*s%s%s", (int)(found->program - found->command),
 			found->command, binary,
 			stays ? found->program + found->program_len : "");
-	buf_printf(&text, "%s\n", buf_text(missing));
+	text.failed = buf_add_str(&command, buf_text(missing)) < 0;
+	holes_expand(unit_text("kubelet-command.conf"),
+		HOLES({"why", buf_text(&why)}, {"command", buf_text(&command)},
+			{"flags_file", has_flags ? NULL : KUBELET_FLAGS_PATH}),
+		&text);
 	edits_add_file(edits, LAST_DROPIN, &text, 0644, buf_text(&why));
 	if (!stays)
 		strlist_printf(&edits->warnings,
@@ -217,13 +190,13 @@ static void add_exec(
 	struct step_context *context, struct edits *edits, const struct found *found)
 {
 	const char *binary = context->role->node.kubelet.binary;
-	struct buf missing CLEANUP(buf_done) = BUF_INIT,
-			   text CLEANUP(buf_done) = BUF_INIT;
+	struct buf missing CLEANUP(buf_done) = BUF_INIT;
 
 	list_missing(context->role, found, &missing);
 	if (wants_kubeadm_dropin(context->env, found)) {
-		buf_printf(&text, dropin_text, extra_args_path(context->env), binary);
-		edits_add_file(edits, KUBEADM_DROPIN, &text, 0644, "kubeadm's drop-in");
+		edits_add_unit(edits, "kubelet-kubeadm.conf",
+			HOLES({"binary", binary},
+				{"extra_args_file", extra_args_path(context->env)}));
 	} else if (missing.len || !exec_flags_find(&found->flags, MARK, NULL) ||
 		   (found->is_kubelet &&
 			   (strlen(binary) != (size_t)found->program_len ||
@@ -240,19 +213,13 @@ static void add_conditions(
 	struct step_context *context, struct edits *edits, const struct found *found)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	const char *own = has_own_kubeconfig(context->role, found)
+				  ? value_of(found, "--kubeconfig")
+				  : NULL;
 
-	buf_add_str(&text,
-		"# Written by promenade. A node without credentials has nothing to run: kubelet\n"
-		"# would exit and be restarted for ever. Either file is enough (\"|\").\n"
-		"[Unit]\n");
-	if (has_own_kubeconfig(context->role, found))
-		buf_printf(&text, "ConditionPathExists=|%s\n",
-			value_of(found, "--kubeconfig"));
-	buf_printf(&text,
-		"ConditionPathExists=|" JOIN_KUBELET_CONF "\n"
-		"ConditionPathExists=|" JOIN_BOOTSTRAP_CONF "\n"
-		"%s",
-		kubelet_engine_order(context->role->node.engine));
+	holes_expand(
+		unit_text("kubelet-conditions.conf"), HOLES({"kubeconfig", own}), &text);
+	buf_add_str(&text, kubelet_engine_order(context->role->node.engine));
 	edits_add_file(edits, OWN_DROPIN, &text, 0644,
 		"started once there are credentials, after the engine");
 }
@@ -291,17 +258,20 @@ int kubelet_unit_add(struct step_context *context, struct edits *edits,
 	char ret_config[KUBELET_PATH_MAX], struct err *err)
 {
 	struct found found CLEANUP(found_done) = {.unit = ""};
-	char text[sizeof(unit_text) + 4096];
-	const struct role_unit unit = {.name = (char[]){UNIT}, .content = text};
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct role_unit unit = {.name = (char[]){UNIT}};
 	struct unit_set set = {.env = context->env, .edits = edits, .units = &unit};
 	const char *config;
 
 	TRY(find_unit(context->env, context->role->node.kubelet.binary, &found, err));
 	if (!found.unit[0]) {
-		(void)snprintf(text, sizeof(text), unit_text,
-			context->role->node.kubelet.binary);
+		holes_expand(unit_text(UNIT),
+			HOLES({"binary", context->role->node.kubelet.binary}), &text);
+		if (text.failed)
+			return err_errno(err, ENOMEM, "write kubelet's unit");
+		unit.content = text.bytes;
 		set.unit_count = 1;
-		unit_add_file(&set, UNIT, text);
+		unit_add_file(&set, UNIT, text.bytes);
 	}
 	add_exec(context, edits, &found);
 	add_conditions(context, edits, &found);

@@ -21,12 +21,6 @@
 #include "steps/kube/cluster_parts.h"
 #include "steps/kube/pod_files.h"
 
-static bool wants_control_plane(const struct role *role)
-{
-	return role->cluster.action != ROLE_CLUSTER_NONE &&
-	       cluster_is_control_plane(&role->cluster);
-}
-
 /* True when kubelet would run an etcd member here, whoever has set it up. */
 static bool has_member(const struct env *env)
 {
@@ -148,7 +142,7 @@ int member_guard_role(struct env *env, const struct role *role, struct err *err)
 
 	if (leave_is_due(env, role))
 		return 0;
-	if (!wants_control_plane(role))
+	if (!role_runs_control_plane(role))
 		return check_demotion(env, role, err);
 	if (join_record_exists(env)) {
 		TRY(leave_check_pin(env, role, err));
@@ -185,7 +179,7 @@ int member_guard(struct step_context *context, struct err *err)
 	struct env *env = context->env;
 
 	TRY(check_inherited(context, err));
-	if (!wants_control_plane(context->role) || leave_is_due(env, context->role))
+	if (!role_runs_control_plane(context->role) || leave_is_due(env, context->role))
 		return member_guard_role(env, context->role, err);
 	/* The refused machine still enters its OS, so step cluster must first keep etcd from starting
 	 * an empty cluster there. It refuses right after that. */

@@ -25,6 +25,7 @@
 #include "steps/kube/kubelet_parts.h"
 #include "steps/kube/member_guard.h"
 #include "steps/kube/settings.h"
+#include "units/units.h"
 
 #define API_SERVER_IMAGE "/kube-apiserver:v"
 
@@ -521,7 +522,7 @@ int version_begin(
 	add_programs(&member.earlier, role, &paths);
 	if (paths.failed)
 		return err_errno(err, ENOMEM, "list what the upgrade replaces");
-	TRY(settle_install(env, err));
+	TRY(unit_install(env, SETTLE_UNIT, err));
 	TRY(self_host_restore(env, err));
 	return upgrade_begin(env, &paths, &record, err);
 }

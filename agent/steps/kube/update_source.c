@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"
@@ -10,6 +11,7 @@
 #include "crypto/secret.h"
 #include "model/template.h"
 #include "record/record.h"
+#include "steps/edit/own_units.h"
 #include "steps/edit/unit_file.h"
 #include "steps/ops.h"
 
@@ -18,15 +20,6 @@
 
 /* Tells `promenade serve` that the request is not that of a boot. */
 #define RUNNING_HEADER "X-Promenade-Running: yes"
-
-/* Status 3 may pass by itself, and the timer tries again. */
-static const char service_text[] = "[Unit]\n"
-				   "Description=Whether the role asks for a reboot\n"
-				   "Documentation=man:promenade(8)\n"
-				   "\n"
-				   "[Service]\n"
-				   "ExecStart=/usr/local/sbin/promenade update\n"
-				   "SuccessExitStatus=3\n";
 
 static void add_private(struct edits *edits, const char *path, const struct buf *text)
 {
@@ -104,28 +97,13 @@ static int add_source(
 static int timer_compute(struct step_context *context, struct edits *ret, struct err *err)
 {
 	const unsigned int seconds = 60 * context->role->cluster.update.every_minutes;
-	struct buf timer CLEANUP(buf_done) = BUF_INIT;
+	char pause[16], jitter[16];
 
-	buf_printf(&timer,
-		"[Unit]\n"
-		"Description=Asks for the role from time to time\n"
-		"Documentation=man:promenade(8)\n"
-		"\n"
-		"[Timer]\n"
-		"OnActiveSec=60\n"
-		"OnUnitInactiveSec=%u\n"
-		"RandomizedDelaySec=%u\n"
-		"AccuracySec=1\n"
-		"\n"
-		"[Install]\n"
-		"WantedBy=timers.target\n",
-		seconds * 3 / 4, seconds / 2);
+	(void)snprintf(pause, sizeof(pause), "%u", seconds * 3 / 4);
+	(void)snprintf(jitter, sizeof(jitter), "%u", seconds / 2);
 	TRY(add_source(context, ret, err));
-	edits_add_text(ret, UNIT_DIR "/promenade-update.service", service_text,
-		"asks for the role");
-	edits_add_file(ret, UNIT_DIR "/" UPDATE_TIMER, &timer, 0644, "cluster.update");
-	edits_add_link(ret, UNIT_DIR "/timers.target.wants/" UPDATE_TIMER,
-		"../" UPDATE_TIMER, "started at each boot");
+	edits_add_units(ret, context->env, context->role, STEP_KIND_TIMER,
+		HOLES({"pause", pause}, {"jitter", jitter}));
 	return 0;
 }
 

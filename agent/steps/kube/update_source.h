@@ -11,8 +11,6 @@
 #include "fetch/role_source.h"
 #include "host/env.h"
 
-#define UPDATE_TIMER "promenade-update.timer"
-
 /* Asks for the role once, as the last boot did. Caller role_text_done()s, also on failure. Blocks
  * up to a minute for each URL. Errors: E_USAGE (no boot has left a URL), those of policy_read()
  * and role_source_get(). */

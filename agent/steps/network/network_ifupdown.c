@@ -11,27 +11,13 @@
 
 #include "base/fs.h"
 #include "host/probe/probe.h"
+#include "steps/edit/own_units.h"
 #include "steps/network/network_pin.h"
 #include "steps/ops.h"
 
 #define OWN_FILE PIN_INTERFACES_DIR "/" PIN_OWN_NAME
 #define RESOLV_CONF "/etc/resolv.conf"
 #define MAPPING "/etc/network/promenade-mapping"
-
-/* It looks for stanzas when ifup runs, so that one that a person adds later counts. */
-static const char mapping_script[] =
-	"#!/bin/sh\n"
-	"# Written by promenade. ifup asks which stanza interface $1 gets. On standard\n"
-	"# input are the MAC that ours is for, and the interfaces whose own one it replaces.\n"
-	"read -r mac\n"
-	"[ \"$(cat \"/sys/class/net/$1/address\" 2>/dev/null)\" = \"$mac\" ] ||\n"
-	"\texec echo \"$1\"\n"
-	"while read -r name; do\n"
-	"\t[ \"$name\" != \"$1\" ] || exec echo promenade\n"
-	"done\n"
-	"! grep -qrs \"^[[:space:]]*iface[[:space:]][[:space:]]*$1[[:space:]]\" /etc/network ||\n"
-	"\texec echo \"$1\"\n"
-	"echo promenade\n";
 
 static bool has_program(const struct pin *pin, const char *name)
 {
@@ -72,9 +58,7 @@ int pin_ifupdown(const struct pin *pin, struct edits *edits)
 	add_mapping(pin, &text);
 	TRY(edits_add_file(edits, OWN_FILE, &text, 0644,
 		"the link, where the OS has no stanza for it"));
-	TRY(edits_add_text(
-		edits, MAPPING, mapping_script, "leads the link to that stanza"));
-	edits_find(edits, MAPPING)->mode = 0755;
+	edits_add_unit(edits, "ifupdown-mapping.sh", NULL);
 	return 0;
 }
 

@@ -20,6 +20,7 @@
 #include "steps/edit/unit_file.h"
 #include "steps/root/kexec.h"
 #include "steps/root/root.h"
+#include "units/units.h"
 
 /* The longest that a machine takes from a reboot through its firmware to the netboot. */
 #define RESTART_S 3600

@@ -28,6 +28,7 @@
 #include "steps/ops.h"
 #include "steps/root/root.h"
 #include "steps/root/selinux.h"
+#include "units/units.h"
 
 /* pid1/init.h */
 #define PIVOT_FILE "run/promenade/pivot"
@@ -263,8 +264,8 @@ static void say_left_out(const struct strlist *names)
  * /proc of its own, in which that file is not covered (node.md#kernel-command-line). */
 static int cover_for_resolved(const struct env *env, struct err *err)
 {
-	static const char text[] = "[Service]\nBindReadOnlyPaths=-/proc/cmdline\n";
-	const struct fs_content content = {text, sizeof(text) - 1, 0644};
+	const char *text = unit_text("resolved-cmdline.conf");
+	const struct fs_content content = {text, strlen(text), 0644};
 
 	return fs_replace(env->sys, env->run_fd, RESOLVED_FILE, &content, err);
 }

@@ -13,11 +13,12 @@
 #include "report/journal.h"
 #include "kube/assets/manifests.h"
 #include "kube/etcd/data_dir.h"
-#include "kube/upgrade/settle.h"
+#include "kube/assets/manifests.h"
 #include "steps/artifact_step.h"
 #include "steps/made.h"
 #include "steps/root/kexec.h"
 #include "steps/root/root.h"
+#include "units/units.h"
 
 #define RELABEL_FILE "run/systemd/relabel-extra.d/promenade.relabel"
 #define AUTORELABEL_FILE "/.autorelabel"
@@ -181,8 +182,8 @@ static int list_unlabelled(
 	if (context->role->cluster.upgrades || context->role->cluster.goes_back) {
 		IGNORE_RESULT(
 			fs_glob(context->env->target_fd, MANIFEST_DIR "/*.yaml", &paths));
-		strlist_add(&paths, SETTLE_UNIT_PATH);
-		strlist_add(&paths, SETTLE_LINK_PATH);
+		strlist_add(&paths, unit_paths(SETTLE_UNIT).file);
+		strlist_add(&paths, unit_paths(SETTLE_UNIT).link);
 		strlist_add(&paths, RECORD_UPGRADE);
 		strlist_add(&paths, RECORD_UPGRADE_COPY);
 	}

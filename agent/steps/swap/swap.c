@@ -8,21 +8,14 @@
 #include <errno.h>
 
 #include "host/probe/probe.h"
+#include "steps/edit/own_units.h"
 #include "steps/edit/unit_file.h"
 #include "steps/ops.h"
 #include "steps/swap/swap_parts.h"
 
-/* Nobody can know all that turns swap on later, and kubelet does not start with it. The
- * lines of /proc/swaps go to the journal, so that a person can find out who it was. */
-static const char kubelet_dropin[] =
-	"# Written by promenade: kubelet does not start while swap is on.\n"
-	"[Service]\n"
-	"ExecStartPre=-/bin/sh -c 'if grep ^/ /proc/swaps; then echo \"promenade: this swap was turned on after the boot, it is turned off for kubelet\"; swapoff -a; fi'\n";
-
 static int swap_compute(struct step_context *context, struct edits *ret, struct err *err)
 {
-	edits_add_text(ret, UNIT_DIR "/kubelet.service.d/20-promenade-swap.conf",
-		kubelet_dropin, "turns off what swap is on when kubelet starts");
+	edits_add_unit(ret, "kubelet-swap.conf", NULL);
 	edits_own(ret, step_swap_ops.name);
 	TRY(swap_edit_fstab(context->env, context->facts, ret, err));
 	swap_edit_sources(context->env, ret);

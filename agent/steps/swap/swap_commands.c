@@ -13,6 +13,7 @@
 #include "base/fs.h"
 #include "steps/edit/unit_file.h"
 #include "steps/swap/swap_parts.h"
+#include "units/units.h"
 
 #define SCRIPT_MAX (64U * 1024U) /* scripts are shorter; programs need not be read */
 
@@ -162,9 +163,7 @@ static void edit_services(const struct env *env, struct edits *edits)
 		}
 		(void)snprintf(
 			path, sizeof(path), UNIT_DIR "/%s.d/90-promenade.conf", name);
-		edits_add_text(edits, path,
-			"# Written by promenade: this service turns swap on, and the node runs without.\n"
-			"[Unit]\nConditionPathExists=!/\n",
+		edits_add_text(edits, path, unit_text("swap-service.conf"),
 			"it makes swap: never started");
 	}
 }

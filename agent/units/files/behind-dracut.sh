@@ -1,0 +1,1 @@
+sh /promenade/hand-over

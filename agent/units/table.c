@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: MIT */
+/* When each file of files/ is written, enabled and started. A step writes its rows in this order. */
+#include "record/record.h"
+#include "units/units.h"
+
+#define BOOT "multi-user.target"
+#define TIMERS "timers.target"
+#define KUBELET_DROPINS UNIT_DIR "/kubelet.service.d/"
+
+static bool has_updates(const struct role *role)
+{
+	return role->cluster.update.present;
+}
+
+static bool has_virtual_address(const struct role *role)
+{
+	return role->cluster.virtual_address.address;
+}
+
+/* A shorter lease expires before the timer would release it. */
+static bool has_long_leases(const struct role *role)
+{
+	return role_runs_control_plane(role) && role->cluster.leases.duration > 60;
+}
+
+const struct unit unit_table[] = {
+	/* Installed by unit_install() when their record is written. */
+	{SETTLE_UNIT, STEP_KIND_VERSION, .wanted_by = BOOT, .start = UNIT_START_ONCE},
+	{PROMOTE_UNIT, STEP_KIND_CLUSTER, .wanted_by = BOOT, .start = UNIT_START_ONCE,
+		.record = RECORD_PROMOTE},
+	{MOVE_UNIT, STEP_KIND_CLUSTER, .wanted_by = BOOT},
+
+	/* The role alone decides about these. */
+	{"promenade-update.service", STEP_KIND_TIMER, has_updates,
+		.why = "asks for the role"},
+	{"promenade-update.timer", STEP_KIND_TIMER, has_updates, "cluster.update",
+		.wanted_by = TIMERS, .start = UNIT_START_KEEP_RUNNING},
+	{"promenade-etcd.service", STEP_KIND_AGENT, role_runs_control_plane,
+		.why = "looks after etcd"},
+	{"promenade-etcd.timer", STEP_KIND_AGENT, role_runs_control_plane, "each hour",
+		.wanted_by = TIMERS, .start = UNIT_START_ONCE},
+	{"kubelet-self-host.conf", STEP_KIND_AGENT, role_is_self_hosted,
+		"the static pods come back before kubelet starts",
+		.path = KUBELET_DROPINS "30-promenade-self-host.conf"},
+	{"promenade-self-host.service", STEP_KIND_AGENT, role_is_self_hosted,
+		.why = "has them step aside and come back"},
+	{"promenade-self-host.timer", STEP_KIND_AGENT, role_is_self_hosted,
+		"twice a minute", .wanted_by = TIMERS, .start = UNIT_START_ONCE},
+	{"promenade-leases.service", STEP_KIND_AGENT, has_long_leases,
+		.why = "releases leader leases"},
+	{"promenade-leases.timer", STEP_KIND_AGENT, has_long_leases, "twice a minute",
+		.wanted_by = TIMERS, .start = UNIT_START_ONCE},
+	{"keepalived.cfg", STEP_KIND_ADDRESS, has_virtual_address,
+		"cluster.virtualAddress", .path = VIRTUAL_ADDRESS_CONFIG},
+	{"promenade-address.service", STEP_KIND_ADDRESS, has_virtual_address,
+		"runs keepalived", .wanted_by = BOOT, .start = UNIT_START_KEEP_RUNNING,
+		.config = VIRTUAL_ADDRESS_CONFIG},
+
+	/* Their step decides, by what the installed OS has. */
+	{TRIAL_UNIT, STEP_KIND_AGENT, .why = "looks after the network",
+		.wanted_by = BOOT},
+	{"promenade-host-keys.service", STEP_KIND_IDENTITY, .why = "makes host keys",
+		.wanted_by = BOOT},
+	{"import-images.sh", STEP_KIND_IMAGES, .why = "imports and pins images",
+		.path = RECORD_IMPORT_IMAGES},
+	{"kubelet-kubeadm.conf", STEP_KIND_KUBELET, .why = "kubeadm's drop-in",
+		.path = KUBELET_DROPINS "10-kubeadm.conf"},
+	{"kubelet-swap.conf", STEP_KIND_SWAP,
+		.why = "turns off what swap is on when kubelet starts",
+		.path = KUBELET_DROPINS "20-promenade-swap.conf"},
+	{"ifupdown-mapping.sh", STEP_KIND_NETWORK, .why = "leads the link to that stanza",
+		.path = "/etc/network/promenade-mapping"},
+
+	/* Enabled like the role's own units, and started after the container engine. */
+	{"promenade-images.service", .step = STEP_KIND_IMAGES},
+	{"kubelet.service", .step = STEP_KIND_KUBELET},
+
+	/* Their step computes the destination or a part of the text. */
+	{"kubelet-conditions.conf", .step = STEP_KIND_KUBELET},
+	{"kubelet-command.conf", .step = STEP_KIND_KUBELET},
+	{"swap-service.conf", .step = STEP_KIND_SWAP},
+	{"resolved-cmdline.conf", .step = STEP_KIND_PIVOT},
+	{"promenade-behind.service", .step = STEP_KIND_PIVOT},
+	{"behind-hand-over.sh", .step = STEP_KIND_PIVOT},
+	{"behind-initramfs-tools.sh", .step = STEP_KIND_PIVOT},
+	{"behind-dracut.sh", .step = STEP_KIND_PIVOT},
+	{.name = "first-boot-notice.sh"}, /* by `promenade first-boot` */
+	{.name = NULL},
+};
