@@ -54,7 +54,7 @@ include agent/sources.mk
 SOURCES := $(foreach folder,$(FOLDERS),$(SRC_$(folder):%=$(folder)/%.c))
 
 # 5 Objects: build/musl and build/host, the same rules.
-GENERATED := $(addprefix $(BUILD)/generated/,build_info.h help.h blueprints.h templates.h records.h unit_files.h)
+GENERATED := $(addprefix $(BUILD)/generated/,build_info.h help.h blueprints.h templates.h records.h unit_files.h arch.h)
 define variant
 OBJECTS_$(1) := $$(SOURCES:%.c=$(BUILD)/$(1)/%.o)
 $$(OBJECTS_$(1)): $(BUILD)/$(1)/%.o: agent/%.c $$(DEPS_STAMP_$(1)) $(BUILD)/$(1)/flags | $(GENERATED)
@@ -79,6 +79,9 @@ $(BUILD)/generated/help.h: agent/man/help.py agent/man/promenade.8 agent/man/pro
 	@mkdir -p $(@D)
 	$(Q)$(PYTHON) $^ >$@.tmp && mv $@.tmp $@
 $(BUILD)/generated/records.h: agent/record/generate.py agent/record/table.py
+	@mkdir -p $(@D)
+	$(Q)$(PYTHON) $< --header >$@.tmp && mv $@.tmp $@
+$(BUILD)/generated/arch.h: initramfs/architectures.py
 	@mkdir -p $(@D)
 	$(Q)$(PYTHON) $< --header >$@.tmp && mv $@.tmp $@
 $(BUILD)/generated/unit_files.h: agent/units/embed.py $(wildcard agent/units/files/*)

@@ -9,7 +9,7 @@
 set -eu
 
 suite=trixie
-kernel=${KERNEL_PACKAGE:-linux-image-amd64}
+kernel=${KERNEL_PACKAGE:-linux-image-$("$(dirname "$0")/architectures.py" debian)}
 firmware="firmware-bnx2 firmware-bnx2x firmware-qlogic firmware-misc-nonfree"
 shell="busybox-static"
 apt=$(dirname "$0")/../agent/deps/apt.sh

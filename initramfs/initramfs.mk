@@ -11,7 +11,6 @@ POLICY ?=
 FIRMWARE_DIR ?=
 KERNEL ?=
 MODULES ?=
-KERNEL_PACKAGE ?= linux-image-amd64
 export KERNEL_PACKAGE
 
 # Debian's packages are fetched unless the operator gives all that would come from them.

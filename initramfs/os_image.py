@@ -19,6 +19,9 @@ import tempfile
 import uuid
 import zlib
 
+sys.dont_write_bytecode = True
+from architectures import DEFAULT as ARCH  # noqa: E402
+
 MIB = 1 << 20
 # A machine needs as much memory to unpack as the window is large: 4 MiB. The number of threads does not
 # change the bytes.
@@ -240,12 +243,12 @@ def root_warnings(raw, root):
         yield f"the last partition, {root.number}, holds no OS. It is the one that grows: name the root in os.root"
         return
     if "ld-linux-aarch64.so.1" in names_in(raw, root, "/lib"):
-        yield "the OS is for arm64: take the image for amd64"
+        yield f"the OS is for arm64: take the image for {ARCH.debian}"
     if not programs & {"containerd", "dockerd"}:
         yield "the OS has neither containerd nor Docker: agent/doc/images.md#containerd"
     if "cloud-init" not in programs:
         yield "the OS has no cloud-init, so os.install.userData has no effect: use sshKeys"
-    if kernels and all(re.search(r"-(cloud-amd64|kvm)$", name) for name in kernels):
+    if kernels and all(re.search(rf"-(cloud-{ARCH.debian}|kvm)$", name) for name in kernels):
         yield "the OS's kernel has drivers for virtual machines only: agent/doc/images.md#drivers"
 
 

@@ -15,8 +15,9 @@ sys.dont_write_bytecode = True  # dpkg would not remove it from the package's fo
 import contents  # noqa: E402
 import newc  # noqa: E402
 import policy  # noqa: E402
+from architectures import DEFAULT as ARCH  # noqa: E402
 
-STUB = Path("/usr/lib/systemd/boot/efi/linuxx64.efi.stub")
+STUB = Path(f"/usr/lib/systemd/boot/efi/linux{ARCH.efi}.efi.stub")
 CMDLINE_MAX = 2047  # COMMAND_LINE_SIZE of x86, which the kernel cuts without a word
 SECTION = struct.Struct("<8sIIII12xI")  # name, size and address in memory, size and offset in the file, flags
 READ_ONLY_DATA = 0x40000040

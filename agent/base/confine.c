@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/audit.h>
 #include <linux/capability.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
@@ -14,13 +13,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#if defined(__x86_64__)
-#define ARCH_NR AUDIT_ARCH_X86_64
-#elif defined(__aarch64__)
-#define ARCH_NR AUDIT_ARCH_AARCH64
-#else
-#error "the seccomp filter knows x86_64 and aarch64"
-#endif
+#include "arch.h"
 
 /* Calls of the x32 ABI have this bit (asm/unistd.h __X32_SYSCALL_BIT). */
 #define X32_BIT 0x40000000U
@@ -50,7 +43,7 @@ static unsigned short build_filter(
 	unsigned short n = 0;
 
 	emit(code, &n, LOAD(offsetof(struct seccomp_data, arch)));
-	emit(code, &n, JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARCH_NR, 1, 0));
+	emit(code, &n, JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARCH_AUDIT, 1, 0));
 	emit(code, &n, RETURN(SECCOMP_RET_KILL_PROCESS));
 	emit(code, &n, LOAD(offsetof(struct seccomp_data, nr)));
 	emit(code, &n, JUMP(BPF_JMP | BPF_JGE | BPF_K, X32_BIT, 0, 1));

@@ -22,12 +22,13 @@ HERE = Path(__file__).resolve().parent
 TOP = HERE.parent.parent
 sys.path.append(str(TOP / "initramfs"))
 import newc  # noqa: E402
+from architectures import DEFAULT as ARCH  # noqa: E402
 
 TIME = int(os.environ.get("SOURCE_DATE_EPOCH", "0"))
 DOC = "usr/share/doc/promenade"
 # Files of the tree -> their folder. The pages keep their places, so that the links between them work.
 COPIED = {
-    **{f"initramfs/{name}.py": "usr/lib/promenade" for name in ("os_image", "uki", "policy", "contents", "newc")},
+    **{f"initramfs/{name}.py": "usr/lib/promenade" for name in ("os_image", "uki", "policy", "contents", "newc", "architectures")},
     "ipxe/*": "usr/share/promenade/ipxe",
     "agent/*.schema.json": "usr/share/promenade",
     "README.md": DOC,
@@ -129,13 +130,13 @@ def completion(shell):
 def write_deb(parts, files, out):
     pins = re.findall(r"^([a-z]\S*) (\S+) ", text_of(TOP / "agent/deps/pins"), re.M)
     sources = sorted({*pins, ("linux", parts.kernel_version)})
-    control = fill(text_of(HERE / "control"), version=parts.build_version, maintainer=parts.maintainer,
+    control = fill(text_of(HERE / "control"), arch=ARCH.debian, version=parts.build_version, maintainer=parts.maintainer,
                    size=sum(len(data) // 1024 + 1 for _, data in files.values()),
                    sources=", ".join(f"{name} (= {version})" for name, version in sources))
     sums = "".join(f"{hashlib.new('md5', data).hexdigest()}  {path}\n" for path, (_, data) in sorted(files.items()))
     files = {**files, "DEBIAN/control": (0o644, control.encode()), "DEBIAN/md5sums": (0o644, sums.encode()),
              "DEBIAN/postinst": (0o755, (HERE / "postinst").read_bytes())}
-    deb = out / f"promenade_{parts.version}_amd64.deb"
+    deb = out / f"promenade_{parts.version}_{ARCH.debian}.deb"
     with tempfile.TemporaryDirectory(prefix="deb-") as scratch:
         root = Path(scratch)
         for path, (_, data) in files.items():
@@ -215,7 +216,7 @@ def write_release(parts, files, options):
     shutil.rmtree(out, ignore_errors=True)
     out.mkdir()
     write_deb(parts, files, out)
-    write_tar(out / f"{name}-amd64.tar.gz", name, side_by_side(files))
+    write_tar(out / f"{name}-{ARCH.debian}.tar.gz", name, side_by_side(files))
     write_tar(out / f"{name}-source.tar.gz", f"{name}-source", source_files(parts))
     for path in (HERE / "NOTES.md", *kernel_source):
         shutil.copyfile(path, out / path.name)

@@ -15,8 +15,12 @@ the generated pages do. The first paragraph of a map's text says what the map is
 keys in it.
 
 What more than one key decides is in role_check.c for the agent and in rules.py for editors."""
+import pathlib
+import runpy
+
 from values import *  # pylint: disable=wildcard-import,unused-wildcard-import
 
+ARCH = runpy.run_path(str(pathlib.Path(__file__).resolve().parents[2] / "initramfs/architectures.py"))["DEFAULT"]
 SERIAL = number(1, 2**53 - 1)  # what every reader of JSON holds exactly
 
 # BY_MAKE: the key is left out. It gives the same as the default, but for machines that ran before.
@@ -631,7 +635,7 @@ SERVE = [
     Key("serve.sources.kubernetes", URL_HTTPS.default("https://dl.k8s.io/release"), "kubernetes_url", """
         Has `v`*VERSION*`/bin/linux/amd64/kubelet`."""),
     Key("serve.sources.cni", URL_HTTPS.default(
-        "https://github.com/containernetworking/plugins/releases/download/v1.8.0/cni-plugins-linux-amd64-v1.8.0.tgz"),
+        f"https://github.com/containernetworking/plugins/releases/download/v1.8.0/cni-plugins-linux-{ARCH.go}-v1.8.0.tgz"),
         "cni_url", "The archive of the CNI plugins."),
 ]
 

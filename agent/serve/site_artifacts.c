@@ -14,6 +14,7 @@
 #include <sys/fsuid.h>
 #include <unistd.h>
 
+#include "arch.h"
 #include "base/fs.h"
 #include "base/proc.h"
 #include "crypto/verify.h"
@@ -184,9 +185,10 @@ static int pull_image(const struct artifact *artifact, const char *path, struct 
 	(void)snprintf(from, sizeof(from), "docker://%s", artifact->source);
 	(void)snprintf(to, sizeof(to), "oci-archive:%s:%s", path, artifact->source);
 	return run(artifact->site,
-		(const char *[]){program, "--override-os=linux", "--override-arch=amd64",
-			"--tmpdir", folder, "copy", "--quiet", "--remove-signatures",
-			from, to, ca ? "--src-cert-dir" : NULL, folder, NULL},
+		(const char *[]){program, "--override-os=linux",
+			("--override-arch=" ARCH_GO), "--tmpdir", folder, "copy",
+			"--quiet", "--remove-signatures", from, to,
+			ca ? "--src-cert-dir" : NULL, folder, NULL},
 		false, err);
 }
 
@@ -423,7 +425,7 @@ static int describe(struct artifact *artifact, enum site_artifact kind, const ch
 		make_name(artifact->family, "kubelet-");
 		make_name(artifact->name, "kubelet-v%s", document->version);
 		(void)snprintf(artifact->source, PATH_MAX,
-			"%s%sv%s/bin/linux/amd64/kubelet", base,
+			"%s%sv%s/bin/linux/" ARCH_GO "/kubelet", base,
 			str_has_suffix(base, "/") ? "" : "/", document->version);
 		break;
 	case SITE_CNI:

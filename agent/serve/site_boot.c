@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "arch.h"
 #include "base/fs.h"
 #include "formats/boot_menu.h"
 #include "kube/render/render.h"
@@ -27,10 +28,14 @@ static const struct loader {
 	{"undionly.kpxe", "ipxe",
 		{"/usr/lib/ipxe/undionly.kpxe", "/usr/share/ipxe/undionly.kpxe"}, false},
 	{"ipxe.efi", "ipxe",
-		{"/usr/lib/ipxe/ipxe.efi", "/usr/share/ipxe/ipxe-x86_64.efi"}, false},
-	{"shimx64.efi", "shim-signed", {"/usr/lib/shim/shimx64.efi.signed"}, true},
-	{"grubx64.efi", "grub-efi-amd64-signed",
-		{"/usr/lib/grub/x86_64-efi-signed/grubnetx64.efi.signed"}, true},
+		{"/usr/lib/ipxe/ipxe.efi", "/usr/share/ipxe/ipxe-" ARCH_MACHINE ".efi"},
+		false},
+	{"shim" ARCH_EFI ".efi", "shim-signed",
+		{"/usr/lib/shim/shim" ARCH_EFI ".efi.signed"}, true},
+	{"grub" ARCH_EFI ".efi", "grub-efi-" ARCH_DEBIAN "-signed",
+		{"/usr/lib/grub/" ARCH_MACHINE "-efi-signed/grubnet" ARCH_EFI
+		 ".efi.signed"},
+		true},
 };
 
 /* The values of the holes that are more than one word of the document. */
@@ -105,7 +110,11 @@ static void warn_of_old_grub(const struct site *site, const struct buf *loader)
 	if (!site->document.serve.range &&
 		memmem(buf_text(loader), loader->len, mark, strlen(mark)))
 		screen_say_once(site->screen,
-			"warning: grubx64.efi is the GRUB of Debian 12, at whose prompt UEFI machines stop beside a site's DHCP server: put Debian 13's shimx64.efi.signed and grubnetx64.efi.signed into '%s/loaders', as shimx64.efi and grubx64.efi",
+			"warning: grub" ARCH_EFI
+			".efi is the GRUB of Debian 12, at whose prompt UEFI machines stop beside a site's DHCP server: put Debian 13's shim" ARCH_EFI
+			".efi.signed and grubnet" ARCH_EFI
+			".efi.signed into '%s/loaders', as shim" ARCH_EFI
+			".efi and grub" ARCH_EFI ".efi",
 			site->folder);
 }
 
@@ -337,7 +346,7 @@ static int write_cmdline(
 static int write_texts(struct site *site, const struct texts *texts, struct err *err)
 {
 	const struct cluster_serve *serve = &site->document.serve;
-	const char *uefi = serve->secure_boot ? "shimx64.efi" : "ipxe.efi";
+	const char *uefi = serve->secure_boot ? "shim" ARCH_EFI ".efi" : "ipxe.efi";
 	const struct hole holes[] = {{"folder", site->served_folder},
 		{"link", site->link.name}, {"host", site->host},
 		{"listen", serve->listen ? serve->listen : site->host},
@@ -348,7 +357,7 @@ static int write_texts(struct site *site, const struct texts *texts, struct err 
 		{"range", texts->range}, {"router", serve->router},
 		{"dns", texts->dns.len ? texts->dns.bytes : NULL},
 		{"relayed", texts->relayed.bytes}, {"reserved", texts->reserved.bytes},
-		{"uefi", uefi},
+		{"uefi", uefi}, {"pxe", ARCH_PXE},
 		{"http_boot", fs_exists(site->fd, "serve/www/promenade.efi")
 				      ? "promenade.efi"
 				      : uefi},

@@ -28,7 +28,7 @@ MAY = {
     "serve": "base formats crypto role model record host net fetch report kube",
     "command": "base formats crypto role model record host units net fetch report check kube steps pid1 boot serve",
 }
-GENERATED = {"build_info.h", "help.h", "blueprints.h", "templates.h", "records.h", "unit_files.h"}
+GENERATED = {"build_info.h", "help.h", "blueprints.h", "templates.h", "records.h", "unit_files.h", "arch.h"}
 # Headers of libraries: who alone may include them (prefixes of paths below agent/).
 USERS = {
     "curl/": ("fetch/fetch",),

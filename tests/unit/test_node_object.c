@@ -74,7 +74,6 @@ static struct node_object machine(const char *uuid)
 	return (struct node_object){.name = "cp1",
 		.machine_uuid = uuid,
 		.address = "192.0.2.10",
-		.arch = "x86_64",
 		.labels = &no_labels,
 		.taints = &no_taints,
 		.now = 1795365982};

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "arch.h"
 #include "base/fs.h"
 #include "fetch/artifact/artifact_place.h"
 
@@ -14,7 +15,7 @@ static int open_plugins(int fd)
 {
 	/* In the archives of Calico, containerd with CNI, nerdctl-full, and k3s. */
 	static const char *const folders[] = {
-		"bin/cni/amd64", "opt/cni/bin", "libexec/cni", "bin"};
+		("bin/cni/" ARCH_GO), "opt/cni/bin", "libexec/cni", "bin"};
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 	int below = -1, rc;
 
@@ -43,9 +44,9 @@ static int move_plugin(const struct sys_ops *sys, int from, int to, const char *
 	TRY(fs_stat(from, name, false, &st));
 	if (S_ISDIR(st.st_mode) || !(st.st_mode & 0111) ||
 		!str_copy(plugin, sizeof(plugin), name))
-		return 0;                   /* a licence */
-	if (str_has_suffix(name, "-amd64")) /* flannel's */
-		plugin[len - strlen("-amd64")] = '\0';
+		return 0;                      /* a licence */
+	if (str_has_suffix(name, "-" ARCH_GO)) /* flannel's */
+		plugin[len - strlen("-" ARCH_GO)] = '\0';
 	if (sys->renameat2(from, name, to, plugin, 0) < 0)
 		return -errno;
 	TRY(fs_stat(to, plugin, false, &st));

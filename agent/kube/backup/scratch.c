@@ -12,12 +12,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "arch.h"
 #include "base/fs.h"
 #include "base/fs_copy.h"
 #include "formats/json.h"
 #include "kube/control/bootstrap.h"
 #include "kube/etcd/etcd_json.h"
-#include "kube/node/node_object.h"
 #include "record/record.h"
 
 #define PROGRAMS RECORD_ETCD "/programs"
@@ -81,7 +81,7 @@ static int find_program(const struct scratch *scratch, const char *dir, const ch
 	const struct image_program wanted = {.image = scratch->image,
 		.program = name,
 		.path = path,
-		.goarch = node_object_goarch(scratch->facts->arch)};
+		.goarch = ARCH_GO};
 	const char *artifact = bootstrap_artifact(scratch->role, name);
 	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
 	int running CLEANUP(fd_close) = -1;

@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "arch.h"
 #include "base/fs.h"
 #include "kube/control/bootstrap_parts.h"
 #include "kube/images/image_archive.h"
 #include "kube/images/image_program.h"
-#include "kube/node/node_object.h"
 #include "record/record.h"
 
 static const char *image_of(const struct bootstrap *bootstrap, enum component component)
@@ -72,7 +72,7 @@ int bootstrap_find_program(struct bootstrap *bootstrap, enum component component
 	const struct image_program wanted = {.image = image_of(bootstrap, component),
 		.program = name,
 		.path = path,
-		.goarch = node_object_goarch(bootstrap->node.config->facts->arch)};
+		.goarch = ARCH_GO};
 	int rc;
 
 	(void)snprintf(path, BOOTSTRAP_PATH_SIZE, RECORD_BOOTSTRAP_WORK "/%s", name);

@@ -238,7 +238,6 @@ static struct node_object object_of(const struct control_plane *node)
 	return (struct node_object){.name = node->params.node_name,
 		.machine_uuid = config->facts->uuid,
 		.address = node->params.advertise_address,
-		.arch = config->facts->arch,
 		.labels = &config->role->node.kubelet.labels,
 		.taints = &config->role->node.kubelet.taints,
 		.cri_socket = kubelet_config_socket(&config->local, node->params.minor),

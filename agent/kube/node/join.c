@@ -109,7 +109,6 @@ static struct node_object node_of(const struct join *join)
 	return (struct node_object){.name = role->name,
 		.machine_uuid = join->config.facts->uuid,
 		.address = join->config.address,
-		.arch = join->config.facts->arch,
 		.labels = &role->node.kubelet.labels,
 		.taints = &role->node.kubelet.taints,
 		.cri_socket = kubelet_config_socket(&join->config.local, join->minor),

@@ -7,6 +7,7 @@
 #include <strings.h>
 #include <time.h>
 
+#include "arch.h"
 #include "formats/json.h"
 
 #define NODES_PATH "/api/v1/nodes"
@@ -116,22 +117,11 @@ int node_object_check_owner(
 	return refuse_name(status, node, err);
 }
 
-const char *node_object_goarch(const char *machine)
-{
-	static const char *const names[][2] = {{"x86_64", "amd64"}, {"aarch64", "arm64"},
-		{"armv7l", "arm"}, {"i686", "386"}};
-
-	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		if (strcmp(names[i][0], machine) == 0)
-			return names[i][1];
-	return machine;
-}
-
 /* The labels that kubelet itself would set (pkg/kubelet/kubelet_node_status.go), and the
  * role's. */
 static json_t *make_labels(const struct node_object *node)
 {
-	const char *arch = node_object_goarch(node->arch);
+	const char *arch = ARCH_GO;
 	json_t *labels CLEANUP(json_done) = json_pack("{s:s, s:s, s:s, s:s, s:s}",
 		"beta.kubernetes.io/arch", arch, "beta.kubernetes.io/os", "linux",
 		"kubernetes.io/arch", arch, "kubernetes.io/hostname", node->name,

@@ -17,16 +17,11 @@ struct node_object {
 	const char *name;
 	const char *machine_uuid; /* DMI; "" unknown */
 	const char *address;      /* node IP; "" unknown */
-	const char *arch;         /* uname -m */
 	const struct role_map *labels;
 	const struct strlist *taints; /* KEY[=VALUE]:EFFECT */
 	const char *cri_socket;       /* kubelet_config_socket() */
 	int64_t now;                  /* seconds since the epoch */
 };
-
-/* GOARCH for a machine of uname -m: kubernetes.io/arch and platforms of images have it.
- * Static storage, or machine itself where both names are the same. */
-const char *node_object_goarch(const char *machine) MUST_USE;
 
 /* 0 when no other machine uses the name: there is no such Node, it is not Ready, or it
  * is this machine's, by the system UUID or, where that is unknown, by address. Errors:

@@ -11,11 +11,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arch.h"
 #include "base/fs.h"
 #include "fetch/unpack/unpack_member.h"
 #include "kube/images/image_archive.h"
 #include "kube/images/image_program.h"
-#include "kube/node/node_object.h"
 #include "record/record.h"
 #include "steps/artifact_step.h"
 #include "steps/edit/own_units.h"
@@ -74,7 +74,7 @@ static int list_images(struct listing *listing, int fd, const char *url, const c
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 	struct strlist members CLEANUP(strlist_done) = STRLIST_INIT;
-	const char *arch = node_object_goarch(listing->context->facts->arch);
+	const char *arch = ARCH_GO;
 
 	TRY(unpack_names(fd, url, &members, err));
 	TRY(image_archive_names(fd, url, &names, listing->warnings, err));

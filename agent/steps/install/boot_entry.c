@@ -10,6 +10,7 @@
 #include <strings.h>
 #include <sys/mount.h>
 
+#include "arch.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "host/firmware.h"
@@ -22,8 +23,8 @@
 #define REMOVABLE_DIR "/EFI/BOOT/"
 
 /* shim comes first, because Secure Boot starts nothing else. */
-static const char *const loaders[] = {"/EFI/*/shimx64.efi", "/EFI/*/shim.efi",
-	"/EFI/*/grubx64.efi", "/EFI/systemd/systemd-bootx64.efi"};
+static const char *const loaders[] = {"/EFI/*/shim" ARCH_EFI ".efi", "/EFI/*/shim.efi",
+	"/EFI/*/grub" ARCH_EFI ".efi", "/EFI/systemd/systemd-boot" ARCH_EFI ".efi"};
 
 /* The path of the boot loader on the partition that is mounted at top; "" when it has none. */
 static void find_loader(const struct env *env, const char *top, char ret[128])
@@ -39,7 +40,7 @@ static void find_loader(const struct env *env, const char *top, char ret[128])
 			fs_exists(fd, paths.items[i]) &&
 			str_copy(ret, 128, paths.items[i]))
 			return;
-	(void)str_copy(ret, 128, REMOVABLE_DIR "BOOTX64.EFI");
+	(void)str_copy(ret, 128, REMOVABLE_DIR ARCH_EFI_FALLBACK);
 	if (!fs_exists(fd, ret))
 		ret[0] = '\0';
 }

@@ -18,6 +18,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "arch.h"
 #include "base/fs.h"
 #include "host/probe/block.h"
 #include "host/volume/volume.h"
@@ -37,8 +38,7 @@
 enum { HEAD = 0, SPARE = GPT_HEAD_BYTES, ZEROS = 2 * GPT_HEAD_BYTES };
 #define MEMORY_BYTES (ZEROS + CLEAR_BYTES)
 
-/* The Discoverable Partitions Specification: the roots of x86-64 and of arm64. */
-#define TYPE_OF_ROOT "4f68bce3-e8cd-4db1-96e7-fbcaf984b709"
+/* The Discoverable Partitions Specification: the root of arm64, which is not supported. */
 #define TYPE_OF_ARM_ROOT "b921b045-1df0-41c3-af44-4c6f280d3fae"
 
 static uint64_t least(uint64_t a, uint64_t b)
@@ -378,7 +378,7 @@ static enum use find_use(int fd, uint64_t start_bytes, const struct fact_partiti
 static uint64_t weigh_root(const struct gpt_partition *entry,
 	const struct fact_partition *part, enum use use)
 {
-	if (strcmp(entry->type, TYPE_OF_ROOT) == 0)
+	if (strcmp(entry->type, ARCH_ROOT_TYPE) == 0)
 		return UINT64_MAX;
 	if (strcasestr(part->label, "root"))
 		return UINT64_MAX - 1;
@@ -417,7 +417,7 @@ static int read_layout(
 		if (strcmp(entry.type, TYPE_OF_ARM_ROOT) == 0)
 			ret->is_for_arm = true;
 		if (!is_plain && !member && part.type[0] &&
-			strcmp(entry.type, TYPE_OF_ROOT) == 0)
+			strcmp(entry.type, ARCH_ROOT_TYPE) == 0)
 			member = "another kind of file system";
 		if (!is_plain && !member)
 			continue;
@@ -440,7 +440,7 @@ static int read_layout(
 		return err_errno(err, -rc, "read the image's partitions");
 	if (ret->is_for_arm && best < UINT64_MAX)
 		return err_set(err, E_INSTALL,
-			"the image is for arm64; take an image for x86-64");
+			"the image is for arm64; take an image for " ARCH_NAME);
 	return has_plain || ret->has_lvm
 		       ? 0
 		       : err_set(err, E_INSTALL,

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "arch.h"
 #include "base/fs.h"
 #include "fetch/artifact/artifact.h"
 #include "host/probe/probe.h"
@@ -14,7 +15,6 @@
 #include "kube/control/bootstrap.h"
 #include "kube/etcd/aside.h"
 #include "kube/node/join.h"
-#include "kube/node/node_object.h"
 #include "record/record.h"
 #include "steps/edit/original.h"
 #include "steps/kube/kubelet_parts.h"
@@ -297,8 +297,8 @@ static int kubelet_apply(
 {
 	const struct role_kubelet *kubelet = &context->role->node.kubelet;
 	char folder[4096], fresh[4096];
-	const struct image_program wanted = {kubelet->image, "kubelet", fresh,
-		node_object_goarch(context->facts->arch), .stays = true};
+	const struct image_program wanted = {
+		kubelet->image, "kubelet", fresh, ARCH_GO, .stays = true};
 	struct env *env = context->env;
 	struct buf stamp CLEANUP(buf_done) = BUF_INIT;
 	int rc = lacks_program(context, err);

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "arch.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "host/machine_key.h"
@@ -38,14 +39,6 @@
 	"run/systemd/system.control/systemd-resolved.service.d/promenade.conf"
 #define DISKSTAT_FILE "run/promenade/disk-writes"
 
-#if defined(__x86_64__)
-#define MACHINE EM_X86_64
-#elif defined(__aarch64__)
-#define MACHINE EM_AARCH64
-#else
-#error "add this architecture's ELF machine (elf.h)"
-#endif
-
 /* init may be a script; an ELF file must be for this machine. */
 static int check_elf(int fd, const char *path, struct err *err)
 {
@@ -54,7 +47,7 @@ static int check_elf(int fd, const char *path, struct err *err)
 	if (read(fd, &header, sizeof(header)) != (ssize_t)sizeof(header) ||
 		memcmp(header.e_ident, ELFMAG, SELFMAG) != 0)
 		return 0;
-	if (header.e_ident[EI_CLASS] == ELFCLASS64 && header.e_machine == MACHINE)
+	if (header.e_ident[EI_CLASS] == ELFCLASS64 && header.e_machine == ARCH_ELF)
 		return 0;
 	return err_set(err, E_ROOT,
 		"init '%s' of the installed OS is for another architecture (ELF machine %u), so that this may be another machine's disk: correct os.root of the role",
