@@ -25,12 +25,12 @@ SRC_host/probe := \
 	block block_id block_volume probe probe_instance probe_layout probe_network probe_nic probe_target \
 	probe_unclaimed probe_unit
 SRC_host/volume := \
-	btrfs dm lvm md multipath volume
+	btrfs dm lvm md multipath volume volume_release
 SRC_units := \
 	table units
 SRC_net := \
 	address address_owner clock config dhcp dhcp_client dhcp_options net net_choose net_links net_made \
-	net_wait net_words netlink nlmsg packet resolve sntp
+	net_state net_wait net_words netlink nlmsg packet resolve sntp
 SRC_net/ipv6 := \
 	dhcp6 net_ipv6 slaac
 SRC_net/wire := \
@@ -96,7 +96,7 @@ SRC_steps/network := \
 	network network_ifupdown network_map network_map_adopt network_map_aside network_map_write network_os \
 	network_os_address network_os_ifupdown network_os_link network_os_netplan
 SRC_steps/root := \
-	kexec kexec_installed kexec_note pivot proof root root_devices root_fsck root_gpt root_mounts \
+	kexec kexec_installed kexec_note pivot proof root root_devices root_entry root_fsck root_gpt root_mounts \
 	root_prepared root_rival root_spec root_target root_units root_visible root_visit selinux
 SRC_steps/swap := \
 	swap swap_commands swap_fstab swap_sources

@@ -433,3 +433,12 @@ bool storage_list_members(const struct facts *facts, char *text, size_t size)
 		}
 	return len > 0;
 }
+
+bool storage_may_assemble(const struct facts *facts,
+	const struct fact_partition *partition, const char *type)
+{
+	const struct fact_disk *disk = storage_disk_of(facts, partition);
+
+	return strcmp(partition->type, type) == 0 && disk && !storage_is_lv(disk) &&
+	       storage_member_of(facts, partition) == partition;
+}

@@ -89,4 +89,9 @@ int storage_check_devices(const struct facts *facts,
  * (/dev/sdb)", with "..." for those that size (at least 16) has no room for. False when there is none. */
 bool storage_list_members(const struct facts *facts, char *text, size_t size) MUST_USE;
 
+/* True for a member of this libblkid TYPE that may be assembled: its disk as a whole is no
+ * member, and it is on no logical volume: what is there is the disk of a virtual machine. */
+bool storage_may_assemble(const struct facts *facts,
+	const struct fact_partition *partition, const char *type) MUST_USE;
+
 #endif

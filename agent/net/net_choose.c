@@ -104,16 +104,6 @@ static bool is_due(
 	       now_ms - link->ipv6_since_ms >= net->request.ra_ms;
 }
 
-enum net_proof net_link_proof(const struct net_link *link)
-{
-	enum net_proof best = NET_PROOF_UNASKED;
-
-	for (size_t i = 0; i < NET_WAY_COUNT; i++)
-		if (link->tried[i].proof > best)
-			best = link->tried[i].proof;
-	return best;
-}
-
 /* How a configuration ranks; 0: it has no business here, because another one of its link
  * leads to a role server. */
 static unsigned int rank_of(const struct net *net, const struct net_choice *choice)

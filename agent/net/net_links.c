@@ -160,23 +160,6 @@ int net_links_refresh(struct net *net, uint64_t now_ms, struct err *err)
 	return 0;
 }
 
-bool net_links_others_due(struct net *net, uint64_t now_ms)
-{
-	const struct net_link *boot = net->boot;
-
-	if (!*net->boot_name || net->doubted)
-		return true;
-	if (now_ms - net->started_ms < net->request.grace_ms)
-		return false;
-	return !boot || boot->client.state < DHCP_STATE_BOUND;
-}
-
-struct dhcp_client *net_link_client(const struct net *net, struct net_link *link)
-{
-	return link == net->chosen && net->way == NET_WAY_SPARE ? &link->spare
-								: &link->client;
-}
-
 /* Whether the second lease of a link was tried, and has led no further than the first. */
 static bool is_spare_useless(const struct net *net, struct net_link *link)
 {

@@ -256,7 +256,7 @@ bool lvm_assemble(struct env *env, struct facts *facts)
 		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
 			struct fact_partition *part = &facts->disks[d].partitions[p];
 
-			if (volume_is_member(facts, part, "LVM2_member") &&
+			if (storage_may_assemble(facts, part, "LVM2_member") &&
 				add_member(env, facts, part, &copies) < 0)
 				return false;
 		}

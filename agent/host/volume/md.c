@@ -171,7 +171,7 @@ static size_t find_members(struct env *env, struct facts *facts, const char *uui
 			struct fact_partition *part = &facts->disks[d].partitions[p];
 
 			if (strcmp(part->uuid, uuid) != 0 ||
-				!volume_is_member(facts, part, "linux_raid_member") ||
+				!storage_may_assemble(facts, part, "linux_raid_member") ||
 				storage_is_repeated(facts, part))
 				continue;
 			if (count == RAID_MEMBERS_MAX)
@@ -237,25 +237,6 @@ bool md_assemble(struct env *env, struct facts *facts)
 		}
 	free(members);
 	return changed;
-}
-
-size_t md_release(struct env *env)
-{
-	size_t left = 0;
-	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
-	char path[300];
-
-	IGNORE_RESULT(fs_list(env->run_fd, "sys/block", &names));
-	for (size_t i = 0; i < names.count; i++) {
-		int fd CLEANUP(fd_close) = -1;
-
-		(void)snprintf(path, sizeof(path), "dev/%s", names.items[i]);
-		if (str_has_prefix(names.items[i], "md"))
-			fd = fs_open(env->run_fd, path, O_RDONLY);
-		if (fd >= 0)
-			left += env->sys->ioctl(fd, (unsigned long)STOP_ARRAY, NULL) < 0;
-	}
-	return left;
 }
 
 void md_name_arrays(struct facts *facts)

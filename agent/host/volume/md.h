@@ -20,10 +20,6 @@ bool md_has_remnant(int fd, uint64_t size_bytes) MUST_USE;
 /* Where the data of its array begins on a member, in bytes; 0 also where that is not known. */
 uint64_t md_data_at(int fd, uint64_t size_bytes) MUST_USE;
 
-/* Stops the arrays that nobody uses: the next OS starts them under the names that its
- * mdadm.conf gives. Returns how many are left. */
-size_t md_release(struct env *env);
-
 /* Fills in name and id of the arrays among the disks of facts, from what their members say. */
 void md_name_arrays(struct facts *facts);
 

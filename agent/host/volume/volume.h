@@ -22,11 +22,6 @@
  * `why`. Blocks on the reads of members. */
 bool volume_assemble(struct env *env, struct facts *facts) MUST_USE;
 
-/* True for a member of this libblkid TYPE that may be assembled: its disk as a whole is no
- * member, and it is on no logical volume: what is there is the disk of a virtual machine. */
-bool volume_is_member(const struct facts *facts, const struct fact_partition *partition,
-	const char *type) MUST_USE;
-
 /* Before the machine is handed over: removes the volumes that nobody uses, so that the next OS
  * makes them itself, and tells its udev that the others are ready. What fails is logged. */
 void volume_release(struct env *env);

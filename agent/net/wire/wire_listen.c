@@ -205,11 +205,6 @@ int wires_new(struct net *net, struct err *err)
 	return 0;
 }
 
-const struct wire *wires_of(const struct net *net, const struct net_link *link)
-{
-	return &net->wires[link - net->links];
-}
-
 /* Starts the child where it is wanted and does not run. */
 static void keep_listening(struct net *net, uint64_t now_ms)
 {

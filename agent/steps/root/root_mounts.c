@@ -15,33 +15,10 @@
 #include "steps/root/root.h"
 #include "steps/root/root_parts.h"
 
-static const char *const local_types[] = {
-	"ext4", "ext3", "ext2", "xfs", "btrfs", "vfat", "auto"};
-
-static bool is_local_type(const char *type)
-{
-	for (size_t i = 0; i < ARRAY_LEN(local_types); i++)
-		if (strcmp(local_types[i], type) == 0)
-			return true;
-	return false;
-}
-
-static bool is_device_spec(const char *spec)
-{
-	return str_has_prefix(spec, "UUID=") || str_has_prefix(spec, "LABEL=") ||
-	       str_has_prefix(spec, "PARTUUID=") || str_has_prefix(spec, "PARTLABEL=") ||
-	       str_has_prefix(spec, "/dev/");
-}
-
 /* What the installed OS mounts from a disk. */
 static bool is_wanted(const struct fstab_entry *entry)
 {
-	return fstab_is_mounted_by_os(entry) && is_device_spec(entry->spec);
-}
-
-static bool is_bind(const struct fstab_entry *entry)
-{
-	return fstab_has_option(entry, "bind") || fstab_has_option(entry, "rbind");
+	return fstab_is_mounted_by_os(entry) && root_is_device_spec(entry->spec);
 }
 
 /* The mount that a path of the target is on; links may lead to another than its name says. */
@@ -137,94 +114,19 @@ static int mount_partition(struct root_run *run, const struct fstab_entry *entry
 	return show_subdirectory(run->env, entry, err);
 }
 
-static int refuse_no_disk(const struct facts *facts, struct err *err)
-{
-	struct buf unclaimed CLEANUP(buf_done) = BUF_INIT;
-
-	/* Without memory the message says less. */
-	IGNORE_RESULT(facts_add_unclaimed(facts, "storage", &unclaimed));
-	return err_set(err, E_ROOT, "no disk has it%s%s", unclaimed.len ? "; " : "",
-		buf_text(&unclaimed));
-}
-
-/* The kernel takes two paths for two disks: each would have its own cache and journal of one file system.
- * A btrfs is known by its UUID, on whichever device. */
-static int check_other_paths(const struct env *env, const struct facts *facts,
-	const struct fact_partition *partition, struct err *err)
-{
-	for (size_t d = 0; d < facts->disk_count && !partition->devices; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *other =
-				&facts->disks[d].partitions[p];
-			int fd CLEANUP(fd_close) = -1;
-
-			if (other != partition &&
-				storage_is_same(facts, other, partition))
-				fd = fs_open(env->run_fd, other->path, O_RDONLY | O_EXCL);
-			if (fd == -EBUSY)
-				return err_set(err, E_ROOT,
-					"%s is a second path to %s, which is mounted; two mounts would destroy the file system: name it by one path in os.root and fstab, or bind it",
-					partition->path, other->path);
-		}
-	return 0;
-}
-
-/* Finds the partition that an entry mounts, if the agent can mount it. */
-static int find_partition(const struct env *env, const struct facts *facts,
-	const struct fstab_entry *entry, const struct fact_partition **ret,
-	struct err *err)
-{
-	const struct fact_partition *partition = NULL;
-
-	if (!is_device_spec(entry->spec) || !is_local_type(entry->type))
-		return err_set(err, E_ROOT,
-			"its type '%s' is not one of ext2-4, xfs, btrfs, vfat",
-			entry->type);
-	TRY(root_resolve_spec(facts, entry->spec, &partition, err));
-	if (!partition)
-		return refuse_no_disk(facts, err);
-	if (!is_local_type(partition->type))
-		return err_set(err, E_ROOT,
-			"file system '%s' is not one of ext2-4, xfs, btrfs, vfat",
-			partition->type);
-	TRY(check_other_paths(env, facts, partition, err));
-	*ret = partition;
-	return 0;
-}
-
 static int find_and_mount(
 	struct root_run *run, const struct fstab_entry *entry, struct err *err)
 {
 	const struct fact_partition *partition;
 
-	if (is_bind(entry))
+	if (root_is_bind(entry))
 		return mount_directory(run, entry, err);
-	TRY(find_partition(run->env, run->facts, entry, &partition, err));
+	TRY(root_find_partition(run->env, run->facts, entry, &partition, err));
 	if (run->fsck && root_needs_check(run->env, partition)) {
 		TRY(root_kit_copy(run->env, err));
 		TRY(root_check_filesystem(run->env, partition, err));
 	}
 	return mount_partition(run, entry, partition, err);
-}
-
-void root_say_origin(const struct fstab_entry *entry, char *text, size_t size)
-{
-	if (entry->origin)
-		(void)snprintf(text, size, "'%s'", entry->origin);
-	else
-		(void)snprintf(text, size, "fstab line %u", entry->line);
-}
-
-void root_say_why_not(const struct env *env, const struct facts *facts,
-	const struct fstab_entry *entry, struct err *ret)
-{
-	const struct fact_partition *partition;
-
-	if (is_bind(entry))
-		IGNORE_RESULT(
-			err_set(ret, E_ROOT, "'%s' is no directory here", entry->spec));
-	else if (find_partition(env, facts, entry, &partition, ret) == 0)
-		IGNORE_RESULT(err_set(ret, E_ROOT, "%s did not mount", partition->path));
 }
 
 /* What the pivot reads: the new init, and the kernel for kexec; and what systemd reads when it
@@ -273,7 +175,7 @@ static int mount_needed(struct mounting *mounting, const struct fstab_entry *ent
 	(void)str_copy(above, sizeof(above), entry->file);
 	(void)fs_go_up(above);
 	strlist_add(&paths, above);
-	if (is_bind(entry))
+	if (root_is_bind(entry))
 		strlist_add(&paths, entry->spec);
 	fstab_option_values(entry, "x-systemd.requires-mounts-for=", &paths);
 	if (paths.failed)
@@ -298,7 +200,7 @@ static int try_entry(struct mounting *mounting, size_t i)
 	TRY(mount_needed(mounting, entry));
 	mounting->depth--;
 	if (find_and_mount(mounting->run, entry, &why) == 0 ||
-		!is_device_spec(entry->spec))
+		!root_is_device_spec(entry->spec))
 		return 0;
 	root_say_origin(entry, origin, sizeof(origin));
 	return strlist_printf(

@@ -143,4 +143,15 @@ int root_kit_copy(struct env *env, struct err *err) MUST_USE;
 /* Removes the copy. */
 void root_kit_remove(struct env *env);
 
+/* True if the first field of an fstab entry names a block device. */
+bool root_is_device_spec(const char *spec) MUST_USE;
+
+/* True for a bind mount. */
+bool root_is_bind(const struct fstab_entry *entry) MUST_USE;
+
+/* Finds the partition that an entry mounts, if the agent can mount it. Errors: E_ROOT. */
+int root_find_partition(const struct env *env, const struct facts *facts,
+	const struct fstab_entry *entry, const struct fact_partition **ret,
+	struct err *err) MUST_USE;
+
 #endif
