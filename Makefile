@@ -90,7 +90,7 @@ $(BUILD)/generated/unit_files.h: agent/units/embed.py $(wildcard agent/units/fil
 # What kube/assets/blueprint.c expands, as arrays.
 $(BUILD)/generated/blueprints.h: agent/kube/assets/blueprints/embed.py $(wildcard agent/kube/assets/blueprints/*.yaml)
 	$(Q)$(PYTHON) $^ >$@.tmp && mv $@.tmp $@
-$(BUILD)/generated/templates.h: agent/kube/assets/blueprints/embed.py $(wildcard agent/serve/templates/*) \
+$(BUILD)/generated/templates.h: agent/kube/assets/blueprints/embed.py $(wildcard agent/site/templates/*) \
 		ipxe/autoexec.ipxe ipxe/boot.ipxe ipxe/host-default.ipxe ipxe/local.ipxe
 	$(Q)$(PYTHON) $^ >$@.tmp && mv $@.tmp $@
 

@@ -11,7 +11,7 @@ SRC_crypto := \
 	pem_bundle secret sha256_x86 verify
 SRC_role := \
 	cluster_document cluster_review role role_address role_check role_decode role_keys role_mistake \
-	role_network role_scalar role_slip role_tree role_value role_value_k8s
+	role_network role_scalar role_slip role_tree role_value role_value_k8s yaml yaml_write
 SRC_model := \
 	cmdline cmdline_network cmdline_os facts facts_text install lvm nic_ids plan plan_root raid storage \
 	template
@@ -54,69 +54,84 @@ SRC_kube/api := \
 	api api_kind api_status call client delivery discovery sealed shared_config token
 SRC_kube/assets := \
 	blueprint host_path kubelet_config kubelet_config_merge manifests objects params params_role settings \
-	settings_apply settings_files settings_flagz yaml yaml_write
-SRC_kube/backup := \
-	backup encryption leave members move networks reclaim recover recover_check scratch space tend wal
-SRC_kube/control := \
-	bootstrap bootstrap_conditions bootstrap_objects bootstrap_program bootstrap_record bootstrap_servers \
-	control_plane control_plane_adopt control_plane_files control_plane_join control_plane_join_etcd \
-	control_plane_join_keys control_plane_join_settings control_plane_renew join_record promote self_host \
-	survivors temporary temporary_child
+	settings_apply settings_files settings_flagz
 SRC_kube/etcd := \
-	aside at_rest claim data_dir etcd etcd_files etcd_json etcd_lock etcd_member local_etcd member_pod
+	data_dir etcd etcd_files etcd_json etcd_lock etcd_member
 SRC_kube/images := \
 	image_archive image_program
-SRC_kube/node := \
-	join node_csr node_object
 SRC_kube/pki := \
 	authorities identity kubeadm_certs kubeconfig kubeconfig_read pki pki_examine pki_expiry pki_external \
 	pki_stored pki_wanted
-SRC_kube/render := \
-	cluster_record expiry render render_credential render_files render_review render_role render_write seal
-SRC_kube/running := \
-	leases processes restart rotation
-SRC_kube/upgrade := \
-	drain merge rules settle turn upgrade upgrade_check upgrade_objects
 SRC_steps := \
-	agent artifact_step artifacts behind blobs checks cni files hostname leftovers made modules panic \
-	report_step run services state step steps sysctl time units
+	artifact_step artifacts behind blobs checks cni expiry_report files hostname leftovers made modules \
+	panic report_step run services state step sysctl time units
 SRC_steps/containers := \
 	engine engine_containerd engine_containerd_files engine_docker engine_docker_driver engine_docker_keep \
 	engine_overlay engine_package images
 SRC_steps/edit := \
 	edit exec_flags original own_units store trial unit_file
 SRC_steps/install := \
-	boot_entry grow install_disk install_ready install_step install_stream own_identity
+	boot_entry grow install_disk install_step install_stream own_identity
 SRC_steps/kernel := \
 	module_blocks sysctl_files
-SRC_steps/kube := \
-	cluster cluster_control_plane expiry_report kubelet kubelet_unit leave_step member_address member_guard \
-	member_version node_ip pod_files settings update_source upgrade_steps virtual_address
 SRC_steps/network := \
 	network network_ifupdown network_map network_map_adopt network_map_aside network_map_write network_os \
-	network_os_address network_os_ifupdown network_os_link network_os_netplan
+	network_os_address network_os_ifupdown network_os_link network_os_netplan network_watch node_ip uplink
 SRC_steps/root := \
 	kexec kexec_installed kexec_note pivot proof root root_devices root_entry root_fsck root_gpt root_mounts \
 	root_prepared root_rival root_spec root_target root_units root_visible root_visit selinux
 SRC_steps/swap := \
 	swap swap_commands swap_fstab swap_sources
+SRC_member/bootstrap := \
+	bootstrap bootstrap_conditions bootstrap_objects bootstrap_program bootstrap_record bootstrap_servers
+SRC_member/control := \
+	control_plane control_plane_adopt control_plane_files control_plane_join control_plane_join_etcd \
+	control_plane_join_keys control_plane_join_settings control_plane_renew join_record promote survivors \
+	temporary temporary_child
+SRC_member/data := \
+	aside at_rest claim local_etcd member_pod
+SRC_member/etcd := \
+	backup encryption members networks recover recover_check scratch space tend wal
+SRC_member/identity := \
+	leave move reclaim
+SRC_member/kubelet := \
+	kubelet kubelet_unit
+SRC_member/running := \
+	leases processes restart rotation self_host
+SRC_member/steps := \
+	agent cluster cluster_control_plane install_ready leave_step member_address member_guard pod_files \
+	settings steps virtual_address
+SRC_member/upgrade := \
+	drain member_version merge rules settle turn update_source upgrade upgrade_check upgrade_objects \
+	upgrade_steps
+SRC_member/worker := \
+	join node_csr node_object
 SRC_pid1 := \
 	console init rescue switch_root
 SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network boot_options \
 	boot_role
-SRC_serve := \
-	ask ask_explain certificates nodes page pxe rack rack_view screen seal_follow servers site \
-	site_artifacts site_boot site_link site_roles site_trust watch
+SRC_site/ask := \
+	ask ask_explain pxe
+SRC_site/rack := \
+	rack rack_view
+SRC_site/render := \
+	cluster_record expiry render render_credential render_files render_review render_role render_write
+SRC_site/seal := \
+	seal seal_follow
+SRC_site/serve := \
+	certificates nodes page screen servers site site_artifacts site_boot site_link site_roles site_trust \
+	watch
 SRC_command := \
 	command_certificates command_check command_etcd command_first_boot command_leases command_network \
 	command_node command_parts command_promote command_render command_role command_seal command_self_host \
-	command_serve command_settle command_status command_update first_boot_notice main node service uplink
+	command_serve command_settle command_status command_update first_boot_notice main node service
 FOLDERS := \
 	base formats crypto role model record host host/module host/probe host/volume units net net/ipv6 \
 	net/wire fetch fetch/artifact fetch/unpack report check check/log check/nic kube/api kube/assets \
-	kube/backup kube/control kube/etcd kube/images kube/node kube/pki kube/render kube/running kube/upgrade \
-	steps steps/containers steps/edit steps/install steps/kernel steps/kube steps/network steps/root \
-	steps/swap pid1 boot serve command
+	kube/etcd kube/images kube/pki steps steps/containers steps/edit steps/install steps/kernel \
+	steps/network steps/root steps/swap member/bootstrap member/control member/data member/etcd \
+	member/identity member/kubelet member/running member/steps member/upgrade member/worker pid1 boot \
+	site/ask site/rack site/render site/seal site/serve command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.
-OPERATOR := kube/render/% serve/% command/command_render.o command/command_seal.o command/command_serve.o
+OPERATOR := site/% command/command_render.o command/command_seal.o command/command_serve.o

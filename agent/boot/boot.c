@@ -10,18 +10,19 @@
 #include "boot/boot_fallback.h"
 #include "boot/boot_install.h"
 #include "build_info.h"
-#include "pid1/console.h"
 #include "host/probe/probe.h"
-#include "pid1/init.h"
+#include "member/steps/steps.h"
+#include "member/upgrade/member_version.h"
 #include "model/plan.h"
 #include "model/storage.h"
-#include "steps/behind.h"
-#include "steps/checks.h"
-#include "steps/run.h"
-#include "steps/panic.h"
+#include "pid1/console.h"
+#include "pid1/init.h"
 #include "report/syslog.h"
 #include "report/wait_news.h"
-#include "steps/kube/member_version.h"
+#include "steps/behind.h"
+#include "steps/checks.h"
+#include "steps/panic.h"
+#include "steps/run.h"
 
 /* How often the progress of a download is shown. */
 #define PROGRESS_EVERY_MS 2000U
@@ -350,7 +351,8 @@ static int run_stages(struct boot *boot, struct run *run, struct err *err)
 static int prepare(struct boot *boot, struct err *err)
 {
 	struct progress progress = {.network = &boot->network, .report = boot->report};
-	struct step_context context = {.env = &boot->env,
+	struct step_context context = {.steps = &all_steps,
+		.env = &boot->env,
 		.fetch = boot->client.fetch,
 		.posts = &boot->client.config,
 		.report = boot->report,

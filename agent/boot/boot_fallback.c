@@ -13,11 +13,12 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "boot/boot_hold.h"
-#include "report/phone_home.h"
+#include "crypto/secret.h"
 #include "host/probe/probe.h"
+#include "member/steps/steps.h"
 #include "model/plan.h"
 #include "model/storage.h"
-#include "crypto/secret.h"
+#include "report/phone_home.h"
 #include "steps/behind.h"
 #include "steps/run.h"
 
@@ -173,7 +174,8 @@ static int run_entry(
 	const struct fact_partition *root =
 		find_partition(&machine->facts, machine->prepared.device);
 	struct plan plan;
-	struct step_context context = {.env = machine->env,
+	struct step_context context = {.steps = &all_steps,
+		.env = machine->env,
 		.report = asked->report,
 		.facts = &machine->facts,
 		.role = &asked->role,
@@ -195,7 +197,8 @@ int boot_enter_behind(
 	const struct role bare = {.name = NULL}; /* os.cmdline is for another kernel */
 	struct buf archive CLEANUP(secret_done) = BUF_INIT;
 	struct plan plan = {.count = 1, .pivot = ROLE_PIVOT_KEXEC, .complete = true};
-	struct step_context context = {.env = machine->env,
+	struct step_context context = {.steps = &all_steps,
+		.env = machine->env,
 		.report = asked->report,
 		.facts = &machine->facts,
 		.role = &bare,

@@ -8,12 +8,12 @@
 #include "command/command.h"
 #include "command/command_parts.h"
 #include "command/service.h"
-#include "kube/control/control_plane_join.h"
-#include "kube/running/rotation.h"
-#include "kube/etcd/claim.h"
 #include "kube/pki/pki_expiry.h"
+#include "member/control/control_plane_join.h"
+#include "member/data/claim.h"
+#include "member/running/rotation.h"
 #include "record/record.h"
-#include "steps/kube/expiry_report.h"
+#include "steps/expiry_report.h"
 
 static int rotate(struct service *service, bool is_forced, struct strlist *changes,
 	struct strlist *warnings, struct err *err)

@@ -8,13 +8,13 @@
 #include <string.h>
 
 #include "command/command_parts.h"
-#include "kube/backup/backup.h"
-#include "kube/backup/encryption.h"
-#include "kube/backup/members.h"
-#include "kube/backup/move.h"
-#include "kube/backup/space.h"
-#include "kube/backup/tend.h"
 #include "kube/etcd/etcd_member.h"
+#include "member/etcd/backup.h"
+#include "member/etcd/encryption.h"
+#include "member/etcd/members.h"
+#include "member/etcd/space.h"
+#include "member/etcd/tend.h"
+#include "member/identity/move.h"
 
 #define MIB(bytes) ((unsigned int)(((bytes) + (1U << 20) - 1) >> 20))
 /* The timer runs about once an hour: a backup is made at the run that is nearest to its time. */

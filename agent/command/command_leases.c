@@ -2,7 +2,7 @@
 /* `promenade release-leases`, which promenade-leases.timer runs. */
 #include "command/command.h"
 #include "command/command_parts.h"
-#include "kube/running/leases.h"
+#include "member/running/leases.h"
 
 int command_release_leases(const struct options *options)
 {

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* `promenade promote`: run by the unit that a joined control plane has (kube/control/promote.h).
+/* `promenade promote`: run by the unit that a joined control plane has (member/control/promote.h).
  */
 #include <stdio.h>
 
-#include "kube/control/promote.h"
 #include "command/command.h"
 #include "command/command_parts.h"
 #include "host/env.h"
+#include "member/control/promote.h"
 
 static void print_progress(const char *what)
 {

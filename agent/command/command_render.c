@@ -10,12 +10,12 @@
 #include <unistd.h>
 
 #include "base/fs.h"
-#include "kube/render/render.h"
-#include "crypto/secret.h"
 #include "command/command.h"
 #include "command/command_parts.h"
+#include "crypto/secret.h"
 #include "record/format.h"
 #include "role/cluster_review.h"
+#include "site/render/render.h"
 
 #define KEY_BYTES_MAX (64U * 1024U)
 

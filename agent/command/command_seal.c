@@ -14,7 +14,7 @@
 #include "command/command_parts.h"
 #include "host/machine_key.h"
 #include "record/format.h"
-#include "serve/seal_follow.h"
+#include "site/seal/seal_follow.h"
 
 static void folders_done(struct seal_folders *folders)
 {

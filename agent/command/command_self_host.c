@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* `promenade self-host`, run by a timer and before kubelet starts (kube/control/self_host.h), and
+/* `promenade self-host`, run by a timer and before kubelet starts (member/running/self_host.h), and
  * `promenade ready`, run by keepalived. */
 #include <string.h>
 
 #include "base/log.h"
 #include "command/command_parts.h"
 #include "command/service.h"
-#include "kube/control/self_host.h"
+#include "member/running/self_host.h"
 
 static int prepare(
 	struct service *service, const struct options *options UNUSED, struct err *err)

@@ -15,8 +15,8 @@
 #include "crypto/secret.h"
 #include "record/record.h"
 #include "role/cluster_review.h"
-#include "serve/page.h"
-#include "serve/watch.h"
+#include "site/serve/page.h"
+#include "site/serve/watch.h"
 
 #define KEY_BYTES_MAX (64U * 1024U)
 

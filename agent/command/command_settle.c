@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* `promenade settle`: run by a unit after the boot of an upgrade (kube/upgrade/settle.h). */
+/* `promenade settle`: run by a unit after the boot of an upgrade (member/upgrade/settle.h). */
 #include <string.h>
 
 #include "base/fs.h"
 #include "command/command_update.h"
 #include "command/service.h"
-#include "kube/upgrade/settle.h"
+#include "member/upgrade/member_version.h"
+#include "member/upgrade/settle.h"
 #include "record/record.h"
-#include "steps/kube/member_version.h"
 
 /* The files are put back here, because the next boot may not be a netboot. Where /usr is
  * read-only, only a netboot can do it. The boot in which the upgrade has failed ends with a

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * `promenade update`: run by a timer. It asks for the role, and where that needs a boot it takes a
- * turn (kube/upgrade/turn.h), drains the node and reboots. The boot applies the role, and
+ * turn (member/upgrade/turn.h), drains the node and reboots. The boot applies the role, and
  * `promenade settle` ends the turn by update_settle().
  */
 #include "command/command_update.h"
@@ -17,13 +17,13 @@
 #include "base/log.h"
 #include "command/command_etcd.h"
 #include "host/probe/probe.h"
-#include "kube/backup/leave.h"
-#include "kube/upgrade/drain.h"
-#include "kube/upgrade/settle.h"
-#include "kube/upgrade/turn.h"
+#include "member/identity/leave.h"
+#include "member/upgrade/drain.h"
+#include "member/upgrade/member_version.h"
+#include "member/upgrade/settle.h"
+#include "member/upgrade/turn.h"
+#include "member/upgrade/update_source.h"
 #include "record/record.h"
-#include "steps/kube/member_version.h"
-#include "steps/kube/update_source.h"
 #include "units/units.h"
 
 /* What was last told in this boot. */

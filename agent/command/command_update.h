@@ -4,7 +4,7 @@
 #define PROMENADE_COMMAND_COMMAND_UPDATE_H
 
 #include "command/service.h"
-#include "kube/upgrade/upgrade.h"
+#include "member/upgrade/upgrade.h"
 
 /* Where an earlier boot has taken a turn: waits for the node, uncordons it, gives the turn back
  * unless the machine went back, and tells how it has ended. record has been judged. Blocks as

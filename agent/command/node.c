@@ -8,13 +8,14 @@
 #include "base/log.h"
 #include "check/source.h"
 #include "command/command_parts.h"
+#include "host/probe/probe.h"
+#include "member/steps/steps.h"
+#include "member/upgrade/member_version.h"
 #include "report/journal.h"
 #include "report/phone_home.h"
 #include "report/wait_news.h"
-#include "host/probe/probe.h"
 #include "steps/root/selinux.h"
 #include "steps/run.h"
-#include "steps/kube/member_version.h"
 
 /* How long the last events may take, as after a success (steps/report_step.c). */
 #define DRAIN_MS 10000U
@@ -63,7 +64,8 @@ int node_check_role(const struct node *node, struct err *err)
 
 static void fill_context(struct node *node)
 {
-	node->context = (struct step_context){.env = &node->env,
+	node->context = (struct step_context){.steps = &all_steps,
+		.env = &node->env,
 		.fetch = node->http.fetch,
 		.posts = &node->http.config,
 		.checks = &node->checks,

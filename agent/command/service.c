@@ -9,10 +9,10 @@
 #include "command/command_parts.h"
 #include "host/probe/probe.h"
 #include "host/systemd.h"
+#include "member/steps/settings.h"
+#include "member/upgrade/member_version.h"
 #include "record/format.h"
 #include "steps/edit/trial.h"
-#include "steps/kube/member_version.h"
-#include "steps/kube/settings.h"
 
 #define DRAIN_MS 10000U
 

@@ -34,7 +34,7 @@ struct install_choice {
 	const struct fact_disk *disk; /* one of the facts */
 	enum install_action action;
 	unsigned int generation; /* that the disk has; 0: none of this machine's */
-	/* KEEP of another mainboard's disk: steps/kube/member_guard.h decides before any write. */
+	/* KEEP of another mainboard's disk: member/steps/member_guard.h decides before any write. */
 	bool is_inherited;
 	char inherited_hash[INSTALL_HASH_SIZE]; /* that would give it up */
 	char hash[INSTALL_HASH_SIZE]; /* of the list of what is on it; "" for KEEP */

@@ -653,7 +653,7 @@ CLUSTER = [
         Further API servers, which are tried in turn. Default, for control planes: the others that have an
         `advertiseAddress`."""),
     Member("", "struct role_cluster shared", "what all machines have in section cluster of their roles"),
-    # kube/render/render_role.c copies these keys to each role.
+    # site/render/render_role.c copies these keys to each role.
     *(LikeRole(key, f"shared.{key}", f"cluster.{key}")
       for key in ("networking", "images", "archives", "manifests", "addons", "keys", "timeouts", "update")),
     *(LikeRole(key, f"shared.{key}", f"cluster.{key}") for key in ("backup", "recover")),

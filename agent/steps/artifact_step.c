@@ -21,7 +21,8 @@ void artifact_list_add(struct artifact_list *list, const struct artifact *artifa
 int artifact_list_plan(const struct step_context *context, struct artifact_list *ret)
 {
 	for (size_t i = 0; i < context->plan->count; i++) {
-		const struct step_ops *ops = step_ops_of(context->plan->steps[i].kind);
+		const struct step_ops *ops =
+			context->steps->ops[context->plan->steps[i].kind];
 
 		if (ops->fetches)
 			ops->fetches(context, ret);
@@ -40,7 +41,7 @@ void artifact_list_done(struct artifact_list *list)
 static int list_step(const struct step_context *context, const struct step *step,
 	struct artifact_list *ret, struct err *err)
 {
-	step_ops_of(step->kind)->fetches(context, ret);
+	context->steps->ops[step->kind]->fetches(context, ret);
 	return ret->paths.failed ? err_errno(err, ENOMEM, "list the downloads") : 0;
 }
 
@@ -164,7 +165,7 @@ static void show(void *context, uint64_t done, uint64_t total)
 int artifact_step_apply(
 	struct step_context *context, const struct step *step, struct err *err)
 {
-	const char *name = step_ops_of(step->kind)->name;
+	const char *name = context->steps->ops[step->kind]->name;
 	struct artifact_list list CLEANUP(artifact_list_done) = ARTIFACT_LIST_INIT;
 	struct shown shown = {.context = context, .what = name};
 	struct fetch_progress progress = {.update = show, .context = &shown};

@@ -76,8 +76,9 @@ static int files_check(struct step_context *context, const struct step *step UNU
 	for (size_t i = 0; i < context->plan->count && ret->changes.count; i++) {
 		enum step_kind kind = context->plan->steps[i].kind;
 
-		if (kind != STEP_KIND_FILES && step_ops_of(kind)->compute)
-			TRY(check_other(context, step_ops_of(kind), &ret->edits, err));
+		if (kind != STEP_KIND_FILES && context->steps->ops[kind]->compute)
+			TRY(check_other(
+				context, context->steps->ops[kind], &ret->edits, err));
 	}
 	return 0;
 }

@@ -13,8 +13,7 @@
 
 #include "base/fs.h"
 #include "formats/url.h"
-#include "steps/kube/settings.h"
-#include "steps/kube/kubelet_parts.h"
+#include "steps/network/node_ip.h"
 #include "steps/ops.h"
 
 #define HOSTS "/etc/hosts"

@@ -16,13 +16,12 @@
 #include "base/log.h"
 #include "crypto/verify.h"
 #include "fetch/artifact/artifact.h"
-#include "kube/node/join.h"
+#include "kube/api/client.h"
 #include "record/record.h"
 #include "steps/artifact_step.h"
 #include "steps/containers/engine_parts.h"
 #include "steps/edit/original.h"
 #include "steps/edit/trial.h"
-#include "steps/kube/pod_files.h"
 #include "steps/made.h"
 #include "steps/ops.h"
 
@@ -63,7 +62,8 @@ static int list_wanted(struct step_context *context, struct strlist *ret, struct
 	if (context->role->node.kubelet.image)
 		strlist_add(ret, context->role->node.kubelet.binary);
 	for (size_t i = 0; i < context->plan->count; i++) {
-		const struct step_ops *ops = step_ops_of(context->plan->steps[i].kind);
+		const struct step_ops *ops =
+			context->steps->ops[context->plan->steps[i].kind];
 		struct edits edits CLEANUP(edits_done) = EDITS_INIT;
 
 		if (ops->compute && !ops->path)
@@ -86,7 +86,8 @@ static bool has_step(const struct step_context *context, const char *name)
 	const char *engine = engine_name(context->role->node.engine);
 
 	for (size_t i = 0; i < context->plan->count; i++)
-		if (strcmp(step_ops_of(context->plan->steps[i].kind)->name, name) == 0)
+		if (strcmp(context->steps->ops[context->plan->steps[i].kind]->name,
+			    name) == 0)
 			return true;
 	return engine && strcmp(engine, name) == 0;
 }
@@ -119,8 +120,8 @@ static bool is_wanted(const struct step_context *context, const struct strlist *
 	if (is_original(context->env, thing->path))
 		return false;
 	return has_step(context, thing->step) ||
-	       (strcmp(thing->step, step_kubelet_ops.name) == 0 &&
-		       fs_exists(context->env->target_fd, JOIN_KUBELET_CONF));
+	       (strcmp(thing->step, step_kind_name(STEP_KIND_KUBELET)) == 0 &&
+		       fs_exists(context->env->target_fd, CLIENT_NODE));
 }
 
 /* Where the thing is that the record has by path, and its digest. A file was written through
@@ -140,9 +141,10 @@ static int look_at(struct env *env, const struct made *made, const char *path,
 
 /* Finds out what becomes of a thing that the role does not ask for, and does it. 1: it stays on
  * record, because it is in use. */
-static int take_back(struct env *env, const struct made *made,
+static int take_back(const struct step_context *context, const struct made *made,
 	const struct made_thing *thing, struct leftovers *ret, struct err *err)
 {
+	struct env *env = context->env;
 	struct original at;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char hex[65];
@@ -157,7 +159,7 @@ static int take_back(struct env *env, const struct made *made,
 	rc = look_at(env, made, thing->path, &at, hex, err);
 	if (rc < 0 && rc != -ENOENT)
 		return rc;
-	user = rc == 0 ? pod_files_find_user(env, thing->path) : NULL;
+	user = rc == 0 ? context->steps->find_user(env, thing->path) : NULL;
 	if (user) {
 		strlist_printf(&ret->kept,
 			"the role no longer names '%s', which stays: the static pod of %s uses it",
@@ -225,7 +227,7 @@ static int find_leftovers(
 
 	TRY(made_read(context->env, &made, err));
 	TRY(verify_sha256_of(context->role_text, context->role_len, role, err));
-	/* The version that a machine keeps beside its role (steps/kube/member_version.h)
+	/* The version that a machine keeps beside its role (member/upgrade/member_version.h)
 	 * goes when it has the role's, which is the same text then. */
 	if (context->role->cluster.kept[0])
 		role[0] = '-';
@@ -238,7 +240,7 @@ static int find_leftovers(
 		const struct made_thing *thing = next_thing(context->env, &made, &i);
 		int rc = is_wanted(context, &wanted, thing)
 				 ? 1
-				 : take_back(context->env, &made, thing, ret, err);
+				 : take_back(context, &made, thing, ret, err);
 
 		/* It stays on record, so that the next role tries again. */
 		if (rc == -EROFS)
@@ -283,7 +285,8 @@ static int leftovers_check(struct step_context *context, const struct step *step
 static int apply_others(struct step_context *context, struct err *err)
 {
 	for (size_t i = 0; i < context->plan->count; i++) {
-		const struct step_ops *ops = step_ops_of(context->plan->steps[i].kind);
+		const struct step_ops *ops =
+			context->steps->ops[context->plan->steps[i].kind];
 		struct edits edits CLEANUP(edits_done) = EDITS_INIT;
 
 		if (!ops->compute || ops->path)

@@ -9,7 +9,7 @@
 
 #include "base/log.h"
 #include "steps/checks.h"
-#include "steps/kube/expiry_report.h"
+#include "steps/expiry_report.h"
 #include "steps/ops.h"
 
 /* How long the boot waits for events to be delivered (servers.md#events). */

@@ -8,7 +8,6 @@
 #include "base/log.h"
 #include "record/format.h"
 #include "steps/edit/trial.h"
-#include "steps/kube/member_guard.h"
 #include "steps/root/root.h"
 
 /* A refusal that waits until all gates have spoken. */
@@ -81,13 +80,14 @@ static void finish_step(struct run *run, const char *name,
 
 /* The index of the first step that may write, in a plan that applies a role to the installed OS.
  * Any other plan has none, so that a refused machine can still enter its OS. */
-static size_t first_writer(const struct plan *plan)
+static size_t first_writer(const struct step_context *context)
 {
+	const struct plan *plan = context->plan;
 	size_t first = plan->count;
 
 	for (size_t i = 0; i < plan->count; i++) {
 		if (first == plan->count &&
-			step_ops_of(plan->steps[i].kind)->writes_target)
+			context->steps->ops[plan->steps[i].kind]->writes_target)
 			first = i;
 		if (plan->steps[i].kind == STEP_KIND_STATE)
 			return first;
@@ -101,7 +101,7 @@ static void stamp_disk(const struct step_context *context)
 	const struct env *env = context->env;
 	struct err why = ERR_INIT;
 
-	if (first_writer(context->plan) < context->plan->count &&
+	if (first_writer(context) < context->plan->count &&
 		record_stamp(env->sys, env->target_fd, RECORD_FORMAT, &why) < 0)
 		log_event(LOG_LEVEL_WARN, "state", "warn", "%s, ignoring", why.text);
 }
@@ -109,7 +109,7 @@ static void stamp_disk(const struct step_context *context)
 static int do_step(struct run *run, const struct step *step, struct step_report *report,
 	struct err *err)
 {
-	const struct step_ops *ops = step_ops_of(step->kind);
+	const struct step_ops *ops = run->context->steps->ops[step->kind];
 	uint64_t started = run->context->env->now_ms();
 	char text[80];
 	int rc = make_writable(run, ops, err);
@@ -168,7 +168,7 @@ static int act(struct run *run, const struct step *step, struct step_report *rep
 	}
 	IGNORE_RESULT(err_set(
 		err, report->code ? report->code : E_CHECK, "%s", report->reason));
-	if (!is_gate(step_ops_of(step->kind)))
+	if (!is_gate(run->context->steps->ops[step->kind]))
 		return err->code;
 	run->gate_refused = true;
 	tell_end(run, REPORT_FAIL, name, "refused", report->reason);
@@ -187,7 +187,7 @@ static int act(struct run *run, const struct step *step, struct step_report *rep
  */
 static bool keeps_old(struct run *run, const struct step *step, const struct err *err)
 {
-	const struct step_ops *ops = step_ops_of(step->kind);
+	const struct step_ops *ops = run->context->steps->ops[step->kind];
 	struct err why = ERR_INIT;
 
 	if (!run->keep_old || !ops->may_keep_old ||
@@ -226,7 +226,7 @@ static int guard_member(struct run *run, struct err *err)
 {
 	const char *name = step_kind_name(STEP_KIND_CLUSTER);
 
-	if (member_guard(run->context, err) == 0)
+	if (run->context->steps->guard(run->context, err) == 0)
 		return 0;
 	tell_end(run, REPORT_FAIL, name, "failed", err->text);
 	return err_wrap(err, "%s", name);
@@ -236,13 +236,13 @@ int run_plan(struct run *run, size_t from, struct err *err)
 {
 	const struct plan *plan = run->context->plan;
 	struct verdict verdict = {.refused = false};
-	const size_t writer = first_writer(plan);
+	const size_t writer = first_writer(run->context);
 
 	for (size_t i = from; i < plan->count; i++) {
 		const struct step *step = &plan->steps[i];
 		int rc;
 
-		if (verdict.refused && !is_gate(step_ops_of(step->kind)))
+		if (verdict.refused && !is_gate(run->context->steps->ops[step->kind]))
 			break;
 		if (i == (writer > from ? writer : from) && writer < plan->count)
 			TRY(guard_member(run, err));
@@ -296,7 +296,7 @@ static int preview_step(const char *name, int rc, const struct err *why,
 int run_preview(
 	struct step_context *context, struct buf *ret, size_t *ret_todo, struct err *err)
 {
-	const size_t writer = first_writer(context->plan);
+	const size_t writer = first_writer(context);
 	bool refused = false;
 	size_t todo = 0;
 
@@ -307,7 +307,7 @@ int run_preview(
 		int rc;
 
 		/* The refusal takes the place of step cluster, at the point where a run would end. */
-		if (i == writer && member_guard(context, &why) < 0) {
+		if (i == writer && context->steps->guard(context, &why) < 0) {
 			struct step_report refusal = {.state = STEP_DONE};
 
 			refused = true;

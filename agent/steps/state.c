@@ -9,11 +9,10 @@
 #include "base/fs.h"
 #include "record/record.h"
 #include "steps/ops.h"
-#include "steps/kube/member_version.h"
 #include "steps/root/proof.h"
 
 /* Keeps the role that the machine has its Kubernetes version from while the accepted role
- * asks for another version, or has one on trial (steps/kube/member_version.h). It is added first, because the
+ * asks for another version, or has one on trial (member/upgrade/member_version.h). It is added first, because the
  * accepted role takes its place. */
 static int add_role_of_version(
 	struct step_context *context, struct edits *edits, struct err *err)

@@ -34,7 +34,7 @@ void step_report_done(struct step_report *report)
 static int list_places(struct step_context *context, const struct step *step,
 	const struct edits *edits, struct strlist *ret)
 {
-	const struct step_ops *ops = step_ops_of(step->kind);
+	const struct step_ops *ops = context->steps->ops[step->kind];
 	struct artifact_list list CLEANUP(artifact_list_done) = ARTIFACT_LIST_INIT;
 
 	TRY(edits_paths(edits, ret));
@@ -71,7 +71,7 @@ static int check_places(struct step_context *context, const struct step *step,
 static int compare_step(struct step_context *context, const struct step *step,
 	struct step_report *ret, struct err *err)
 {
-	const struct step_ops *ops = step_ops_of(step->kind);
+	const struct step_ops *ops = context->steps->ops[step->kind];
 
 	TRY(check_places(context, step, ret, err));
 	if (ops->fetches)
@@ -108,7 +108,7 @@ int step_compute(struct step_context *context, const struct step_ops *ops,
 int step_check(struct step_context *context, const struct step *step,
 	struct step_report *ret, struct err *err)
 {
-	const struct step_ops *ops = step_ops_of(step->kind);
+	const struct step_ops *ops = context->steps->ops[step->kind];
 
 	TRY(step_compute(context, ops, &ret->edits, err));
 	return compare_step(context, step, ret, err);
@@ -117,7 +117,7 @@ int step_check(struct step_context *context, const struct step *step,
 int step_apply(struct step_context *context, const struct step *step,
 	struct step_report *report, struct err *err)
 {
-	const struct step_ops *ops = step_ops_of(step->kind);
+	const struct step_ops *ops = context->steps->ops[step->kind];
 	struct strlist places CLEANUP(strlist_done) = STRLIST_INIT;
 
 	if (list_places(context, step, &report->edits, &places) < 0)

@@ -39,6 +39,7 @@ struct artifact_list; /* steps/artifact_step.h */
 
 /* What the steps share during one run; owned by the engine. */
 struct step_context {
+	const struct step_table *steps;
 	struct env *env;
 	struct fetch *fetch;   /* HTTP client with the policy's trust; NULL: no network */
 	struct report *report; /* NULL: nobody is told */
@@ -98,8 +99,17 @@ struct step_ops {
 		struct step_context *context, const struct step *step, struct err *err);
 };
 
-/* The operations of a kind; never NULL. Static storage. */
-const struct step_ops *step_ops_of(enum step_kind kind) MUST_USE;
+/* The steps, and what the engine asks of the layer that knows the machine's cluster (member/steps/steps.h). */
+struct step_table {
+	const struct step_ops *const *ops; /* by enum step_kind */
+	/* Runs before the first step writes. */
+	int (*guard)(struct step_context *context, struct err *err);
+	/* Runs before step install writes to a disk. */
+	int (*check_install)(
+		struct step_context *context, bool has_data, struct err *err);
+	/* The static pod that uses a file, or NULL. */
+	const char *(*find_user)(const struct env *env, const char *path);
+};
 
 /* Fills ret anew with what the files of the step shall be, but for what would be in vain
  * (steps/edit/store.h). Reads only. Errors: the step's. */

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "crypto/certificate.h"
-#include "kube/node/node_csr.h"
+#include "member/worker/node_csr.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 

@@ -18,8 +18,9 @@
 #include "host/mount.h"
 #include "host/policy.h"
 #include "host/probe/probe.h"
-#include "kube/control/join_record.h"
-#include "kube/render/seal.h"
+#include "member/control/join_record.h"
+#include "site/seal/seal.h"
+#include "member/steps/steps.h"
 #include "steps/made.h"
 #include "steps/ops.h"
 #include "steps/root/selinux.h"
@@ -277,7 +278,8 @@ static void run_row(struct env *env, size_t row)
 			.prefix_len = 24,
 			.gateway = "192.0.2.1",
 			.client_id = "01525400123456"}};
-	struct step_context context = {.env = env, .facts = &facts, .role = &role};
+	struct step_context context = {
+		.steps = &all_steps, .env = env, .facts = &facts, .role = &role};
 	struct err err = ERR_INIT;
 
 	if (rows[row].run) {

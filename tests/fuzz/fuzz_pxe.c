@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "serve/pxe.h"
+#include "site/ask/pxe.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 

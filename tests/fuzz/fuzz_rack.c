@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "formats/json.h"
-#include "serve/rack_view.h"
+#include "site/rack/rack_view.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 

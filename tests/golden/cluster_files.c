@@ -15,7 +15,7 @@
 #include "kube/assets/kubelet_config.h"
 #include "kube/assets/manifests.h"
 #include "kube/assets/objects.h"
-#include "kube/assets/yaml.h"
+#include "role/yaml.h"
 
 #define TEXT(name, member)                                                               \
 	{                                                                                \

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * What serve/rack.c makes of a boot server's log, for rack.py: `rack_lines DOCUMENT <LOG` prints the line of each
+ * What site/rack/rack.c makes of a boot server's log, for rack.py: `rack_lines DOCUMENT <LOG` prints the line of each
  * request's machine, then those of all machines ten minutes later. '!' marks one that needs a person.
  * Then come the page's data and the metrics, a second after the last request.
  *
@@ -15,8 +15,8 @@
 
 #include "base/fs.h"
 #include "formats/json.h"
-#include "serve/nodes.h"
-#include "serve/rack_view.h"
+#include "site/serve/nodes.h"
+#include "site/rack/rack_view.h"
 
 static void print(const struct rack_machine *machine, int64_t now)
 {

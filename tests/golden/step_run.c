@@ -13,9 +13,10 @@
 
 #include "base/fs.h"
 #include "host/env.h"
+#include "member/steps/steps.h"
 #include "model/plan.h"
 #include "steps/step.h"
-#include "steps/kube/member_version.h"
+#include "member/upgrade/member_version.h"
 
 static int refused(const char *name, int code, const char *text)
 {
@@ -31,7 +32,7 @@ static void print_warnings(const char *name, const struct step_report *report)
 
 static int run_step(struct step_context *context, const struct step *step)
 {
-	const char *name = step_ops_of(step->kind)->name;
+	const char *name = context->steps->ops[step->kind]->name;
 	struct step_report report CLEANUP(step_report_done) = {.state = STEP_DONE};
 	struct err err = ERR_INIT;
 
@@ -127,8 +128,11 @@ int main(int argc, char **argv)
 	struct plan plan = {.count = 0};
 	struct err err = ERR_INIT;
 	struct env env;
-	struct step_context context = {
-		.env = &env, .facts = &facts, .role = &role, .plan = &plan};
+	struct step_context context = {.steps = &all_steps,
+		.env = &env,
+		.facts = &facts,
+		.role = &role,
+		.plan = &plan};
 	int status = 0;
 
 	if (argc < 6 || !load_env(&env, argv[1], argv[2]) ||

@@ -16,6 +16,7 @@
 #include "fetch/unpack/unpack_ring.h"
 #include "host/probe/block.h"
 #include "host/probe/probe.h"
+#include "member/steps/steps.h"
 #include "steps/step.h"
 
 static int run(struct step_context *context, struct err *err)
@@ -43,8 +44,11 @@ static int install(char **argv, struct err *err)
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	struct role_mistakes mistakes = {.count = 0};
 	struct plan plan;
-	struct step_context context = {
-		.env = &env, .facts = &facts, .role = &role, .plan = &plan};
+	struct step_context context = {.steps = &all_steps,
+		.env = &env,
+		.facts = &facts,
+		.role = &role,
+		.plan = &plan};
 
 	TRY(env_init(&env, err));
 	TRY(fs_read(env.run_fd, argv[2], ROLE_BYTES_MAX, &text, err));

@@ -21,12 +21,13 @@ MAY = {
     "fetch": "base formats crypto role model record host net",
     "report": "base formats role model record host net fetch",
     "check": "base formats role model record host net",
-    "kube": "base formats crypto role model record host units net fetch",
+    "kube": "base formats crypto role model record host net fetch",
     "steps": "base formats crypto role model record host units net fetch report check kube",
+    "member": "base formats crypto role model record host units net fetch report kube steps",
     "pid1": "base",
-    "boot": "base formats crypto role model record host net fetch report check kube steps pid1",
-    "serve": "base formats crypto role model record host net fetch report kube",
-    "command": "base formats crypto role model record host units net fetch report check kube steps pid1 boot serve",
+    "boot": "base formats crypto role model record host net fetch report check kube steps member pid1",
+    "site": "base formats crypto role model record host net fetch report kube",
+    "command": "base formats crypto role model record host units net fetch report check kube steps member pid1 boot site",
 }
 GENERATED = {"build_info.h", "help.h", "blueprints.h", "templates.h", "records.h", "unit_files.h", "arch.h"}
 # Headers of libraries: who alone may include them (prefixes of paths below agent/).
@@ -40,7 +41,8 @@ USERS = {
     "psa/": ("crypto/", "kube/pki/kubeadm_certs"),
     "libkmod.h": ("host/module/",),
     "blkid/": ("host/probe/block",),
-    "jansson.h": ("formats/", "crypto/jws", "check/", "kube/", "report/", "serve/", "steps/containers/engine", "steps/network/network_map",
+    "jansson.h": ("formats/", "crypto/jws", "check/", "kube/", "report/", "site/", "member/", "role/yaml",
+                  "steps/containers/engine", "steps/network/network_map",
                   "host/probe/probe_instance"),
 }
 # What pure folders may not touch: descriptors, clock, environment (sys/mount.h is there for its flags).

@@ -3,7 +3,7 @@
  * secretbox values from a real API server. */
 #include "temp_root.h"
 
-#include "kube/etcd/at_rest.h"
+#include "member/data/at_rest.h"
 #include "crypto/base64.h"
 
 #define KEY_32 "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="

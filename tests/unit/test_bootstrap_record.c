@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* kube/control/bootstrap_record: each state that a disk can be in, and what may be done then. */
+/* member/bootstrap/bootstrap_record: each state that a disk can be in, and what may be done then. */
 #include "temp_root.h"
 
 #include <sys/stat.h>
 
-#include "kube/control/bootstrap_record.h"
-#include "kube/control/join_record.h"
+#include "member/bootstrap/bootstrap_record.h"
+#include "member/control/join_record.h"
 #include "record/record.h"
 
 #define PIN "sha256:abcd"

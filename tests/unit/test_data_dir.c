@@ -4,10 +4,10 @@
 
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
-#include "kube/assets/yaml.h"
-#include "kube/backup/wal.h"
-#include "kube/etcd/aside.h"
-#include "kube/upgrade/upgrade.h"
+#include "role/yaml.h"
+#include "member/etcd/wal.h"
+#include "member/data/aside.h"
+#include "member/upgrade/upgrade.h"
 
 #define POD_PATH "etc/kubernetes/manifests/etcd.yaml"
 #define POD(container, mounts, volumes)                                                  \

@@ -20,6 +20,7 @@
 
 #include "base/fs.h"
 #include "base/proc.h"
+#include "member/steps/steps.h"
 #include "steps/step.h"
 #include "unit/own_mounts.h"
 
@@ -100,8 +101,10 @@ static int set_up(void **state)
 	w->role.node.engine = ROLE_ENGINE_CONTAINERD;
 	w->role.node.snapshotter = overlayfs;
 	w->role.node.systemd_cgroup = true;
-	w->context = (struct step_context){
-		.env = &w->env, .facts = &w->facts, .role = &w->role};
+	w->context = (struct step_context){.steps = &all_steps,
+		.env = &w->env,
+		.facts = &w->facts,
+		.role = &w->role};
 	mounts_made = 0;
 	mount_errno = 0;
 	*state = w;

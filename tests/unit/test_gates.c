@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "member/steps/steps.h"
 #include "steps/checks.h"
 #include "steps/ops.h"
 
@@ -95,7 +96,8 @@ static int set_up(void **state)
 	w->facts.clock_unix = 1800000000;
 	w->role.node.engine = ROLE_ENGINE_CONTAINERD;
 	w->role.checks.boot = ROLE_NIC_BY_MAKE;
-	w->context = (struct step_context){.env = &w->env,
+	w->context = (struct step_context){.steps = &all_steps,
+		.env = &w->env,
 		.checks = &w->checks,
 		.facts = &w->facts,
 		.role = &w->role};

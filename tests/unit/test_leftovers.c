@@ -13,6 +13,7 @@
 
 #include "fetch/artifact/artifact_place.h"
 #include "fetch/artifact/artifact_stamp.h"
+#include "member/steps/steps.h"
 #include "steps/made.h"
 #include "steps/step.h"
 #include "unit/count_sys.h"
@@ -61,7 +62,8 @@ static int apply(struct env *env, const char *text, struct err *err)
 	struct facts facts = {.kernel = ""};
 	struct role role = {0};
 	const struct plan *plan = text == before ? &before_plan : &after_plan;
-	struct step_context context = {.env = env,
+	struct step_context context = {.steps = &all_steps,
+		.env = env,
 		.facts = &facts,
 		.role = &role,
 		.plan = plan,

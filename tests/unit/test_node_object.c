@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "formats/json.h"
-#include "kube/node/node_object.h"
+#include "member/worker/node_object.h"
 
 #define UUID "4C4C4544-0042-3510-8052-B4C04F4A3132"
 #define CONDITION(status)                                                                \

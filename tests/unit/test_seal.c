@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* kube/render/seal: requests in the access logs of web servers, and what is released. */
+/* site/seal/seal: requests in the access logs of web servers, and what is released. */
 #include "temp_root.h"
 
 #include <sys/stat.h>
 
 #include "host/machine_key.h"
-#include "kube/render/seal.h"
+#include "site/seal/seal.h"
 
 #define KEY                                                                              \
 	"04fe8c19ce0905191ebc298a9245792531f26f0cece2460639e8bc39cb7f706a82"             \

@@ -12,8 +12,8 @@
 
 #include "formats/json.h"
 #include "kube/assets/settings.h"
-#include "kube/assets/yaml.h"
-#include "kube/upgrade/merge.h"
+#include "role/yaml.h"
+#include "member/upgrade/merge.h"
 
 #define POD(container, volumes)                                                          \
 	"spec: {containers: [{" container "}], volumes: [" volumes "]}"

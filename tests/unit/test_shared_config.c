@@ -10,7 +10,7 @@
 
 #include "formats/json.h"
 #include "kube/api/shared_config.h"
-#include "kube/assets/yaml.h"
+#include "role/yaml.h"
 
 /* As kubeadm 1.37 uploads it, shortened. */
 static const char config_text[] =

@@ -10,6 +10,7 @@
 
 #include <string.h>
 
+#include "member/steps/steps.h"
 #include "steps/step.h"
 #include "unit/temp_root.h"
 
@@ -23,7 +24,8 @@ static void other_writer(void **state)
 	struct role role = {.name = name};
 	struct facts facts = {.kernel = ""};
 	struct temp_root root;
-	struct step_context context = {.env = &root.env, .facts = &facts, .role = &role};
+	struct step_context context = {
+		.steps = &all_steps, .env = &root.env, .facts = &facts, .role = &role};
 	struct err err = ERR_INIT;
 
 	(void)state;

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "member/steps/steps.h"
 #include "steps/step.h"
 
 static struct strlist swapped_off;
@@ -65,8 +66,10 @@ static int set_up(void **state)
 		"Filename Type Size Used Priority\n/dev/zram0 partition 8 0 100\n"
 		"/a\\040b file 9 0 -2\n");
 	w->env.target_fd = fs_open(w->env.run_fd, "target", O_RDONLY | O_DIRECTORY);
-	w->context = (struct step_context){
-		.env = &w->env, .facts = &w->facts, .role = &w->role};
+	w->context = (struct step_context){.steps = &all_steps,
+		.env = &w->env,
+		.facts = &w->facts,
+		.role = &w->role};
 	w->step.kind = STEP_KIND_SWAP;
 	swapoff_errno = 0;
 	*state = w;

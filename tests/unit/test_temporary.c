@@ -2,7 +2,7 @@
 /* What a message quotes of the log of a program that a bootstrap runs. */
 #include "temp_root.h"
 
-#include "kube/control/temporary.c"
+#include "member/control/temporary.c"
 
 static void quotes_no_secret(void **state UNUSED)
 {

@@ -10,11 +10,11 @@
 #include <cmocka.h>
 
 #include "formats/json.h"
-#include "kube/assets/yaml.h"
+#include "role/yaml.h"
 #include "kube/etcd/etcd_files.h"
-#include "kube/upgrade/merge.h"
-#include "kube/upgrade/rules.h"
-#include "kube/upgrade/upgrade.h"
+#include "member/upgrade/merge.h"
+#include "member/upgrade/rules.h"
+#include "member/upgrade/upgrade.h"
 
 #define WORKER(from_, to_, oldest, newest)                                               \
 	.from = from_, .to = to_, .api = {oldest, newest}

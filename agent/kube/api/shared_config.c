@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "formats/json.h"
-#include "kube/assets/yaml.h"
+#include "role/yaml.h"
 
 #define NAMES_MAX 64U
 #define NAME_CHARACTERS                                                                  \

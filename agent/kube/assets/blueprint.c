@@ -10,7 +10,7 @@
 #include "base/str.h"
 #include "blueprints.h"
 #include "formats/json.h"
-#include "kube/assets/yaml.h"
+#include "role/yaml.h"
 
 /* Generated from the files of kube/assets/blueprints/ (blueprints/embed.py). */
 static const struct {

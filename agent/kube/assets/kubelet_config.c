@@ -7,7 +7,7 @@
 
 #include "formats/json.h"
 #include "kube/assets/blueprint.h"
-#include "kube/assets/yaml.h"
+#include "role/yaml.h"
 
 #define OLDEST_VERSION "1.20.0"
 #define INSTANCE_MINOR 34U /* the first with an instance-config.yaml */

@@ -11,7 +11,7 @@
 #include "base/log.h"
 #include "formats/json.h"
 #include "kube/assets/kubelet_config.h"
-#include "kube/assets/yaml.h"
+#include "role/yaml.h"
 
 /* What the role or the engine says (role.md#node). The rest are defaults of kubeadm. */
 static bool is_of_role(const char *key)

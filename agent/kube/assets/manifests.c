@@ -10,7 +10,7 @@
 #include "formats/json.h"
 #include "kube/assets/blueprint.h"
 #include "kube/assets/host_path.h"
-#include "kube/assets/yaml.h"
+#include "role/yaml.h"
 
 static const char *const names[COMPONENT_COUNT] = {
 	[COMPONENT_ETCD] = "etcd",

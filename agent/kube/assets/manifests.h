@@ -30,7 +30,7 @@ const char *component_name(enum component component) MUST_USE;
 #define MANIFEST_PATH_SIZE 64
 
 /* Writes the path of a static pod's file to ret, and returns ret. is_aside: the one under which
- * kubelet ignores it (kube/control/self_host.h). */
+ * kubelet ignores it (member/running/self_host.h). */
 const char *manifest_path(
 	enum component component, bool is_aside, char ret[MANIFEST_PATH_SIZE]);
 

@@ -9,8 +9,8 @@
 #include "formats/json.h"
 #include "kube/assets/blueprint.h"
 #include "kube/assets/kubelet_config.h"
-#include "kube/assets/yaml.h"
 #include "kube/pki/kubeconfig.h"
+#include "role/yaml.h"
 
 /* An upgrade by kubeadm replaces a configuration whose hash shows that nobody has edited
  * it (cmd/kubeadm/app/componentconfigs/checksums.go). */

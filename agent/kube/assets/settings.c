@@ -229,7 +229,7 @@ static int add_mount(struct settings *settings, json_t *mount, json_t *volume,
 		json_pack("{s:O, s:O}", "mount", mount, "volume", volume), source);
 }
 
-/* HOST_IP is added by kube/control/self_host.c for --advertise-address. */
+/* HOST_IP is added by member/running/self_host.c for --advertise-address. */
 static int add_env(struct settings *settings, const json_t *list,
 	const struct settings_source *source)
 {

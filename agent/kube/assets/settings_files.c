@@ -9,7 +9,7 @@
 #include "formats/json.h"
 #include "kube/assets/host_path.h"
 #include "kube/assets/settings.h"
-#include "kube/assets/yaml.h"
+#include "role/yaml.h"
 
 #define SOCKET_SCHEME "unix://"
 #define DEPTH_MAX 3U /* AdmissionConfiguration, a plugin's file, its kubeconfig */

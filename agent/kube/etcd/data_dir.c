@@ -7,7 +7,6 @@
 
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
-#include "kube/etcd/aside.h"
 #include "record/record.h"
 
 static struct etcd_paths paths_at(const char *data, const char *unknown)
@@ -125,4 +124,9 @@ int etcd_paths_check(const struct env *env, struct err *err)
 				 "/etcd.yaml': %s. Edit the pod so that --data-dir names one directory on a hostPath volume that holds all of the data",
 				 aside_is_parked(env) ? RECORD_PARKED : "", unknown)
 		       : 0;
+}
+
+bool aside_is_parked(const struct env *env)
+{
+	return fs_exists(env->target_fd, RECORD_PARKED MANIFEST_DIR "/etcd.yaml");
 }

@@ -49,4 +49,7 @@ int etcd_pod_set_data(json_t *pod, const char *data) MUST_USE;
 /* As host_path_flag(), but "" when there is none. */
 const char *etcd_pod_flag(const json_t *pod, const char *name) MUST_USE;
 
+/* True while etcd's static pod is parked. */
+bool aside_is_parked(const struct env *env) MUST_USE;
+
 #endif

@@ -5,8 +5,8 @@
 #include "crypto/base64.h"
 #include "crypto/secret.h"
 #include "formats/json.h"
-#include "kube/assets/yaml.h"
 #include "kube/pki/kubeconfig.h"
+#include "role/yaml.h"
 
 /* The map `inner` of the entry of a list that has this name; "": of the first entry. */
 static const json_t *find_entry(const json_t *list, const char *name, const char *inner)

@@ -49,7 +49,7 @@ static void images_fetches(const struct step_context *context, struct artifact_l
 
 /* True when an earlier archive has an image of this name, which then counts: the role's own
  * archives come before those of the version that the machine keeps
- * (steps/kube/member_version.h). name begins with a space. */
+ * (member/upgrade/member_version.h). name begins with a space. */
 static bool is_listed(const struct buf *text, const char *name)
 {
 	size_t len = strlen(name);

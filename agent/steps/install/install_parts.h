@@ -60,16 +60,6 @@ void install_disk_done(struct install_disk *disk);
 int install_stream(struct step_context *context, struct install_disk *disk,
 	struct err *err) MUST_USE;
 
-/* Succeeds when the servers have all else that the role names. Where data is at stake each file is
- * read to its end, and the secrets and the cluster are asked for, too. Blocks. Errors: those of
- * fetch_streams() and delivery_get(); E_ROLE; E_INSTALL. */
-int install_check_ready(
-	struct step_context *context, bool has_data, struct err *err) MUST_USE;
-
-/* Succeeds when the role's cluster is ready for a join, or not there for a bootstrap, and its secrets
- * are at hand. Blocks. Errors: those of delivery_get() and join_check_version(); E_INSTALL. */
-int install_check_cluster(struct step_context *context, struct err *err) MUST_USE;
-
 /* For the steps that are done once on each OS that was installed. This is their check: it asks for
  * apply until install_record() has been called. Reads only, and does not fail. */
 int install_check_once(struct step_context *context, const struct step *step,

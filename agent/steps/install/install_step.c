@@ -70,7 +70,7 @@ static int install_apply(
 	bool has_data = choice->action == INSTALL_DESTROY;
 	bool is_first = strcmp(choice->disk->content, FACT_CONTENT_BLANK) == 0;
 
-	if (install_check_ready(context, has_data, err) < 0 ||
+	if (context->steps->check_install(context, has_data, err) < 0 ||
 		(!is_first && pass_image(context, true, err) < 0))
 		return err_wrap(err, "nothing was written");
 	return pass_image(context, false, err);

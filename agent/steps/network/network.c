@@ -13,7 +13,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "formats/json.h"
-#include "kube/assets/yaml.h"
+#include "role/yaml.h"
 #include "steps/network/network_map.h"
 #include "steps/network/network_pin.h"
 #include "steps/ops.h"

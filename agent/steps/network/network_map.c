@@ -11,9 +11,9 @@
 #include "base/fs.h"
 #include "formats/json.h"
 #include "host/nic_name.h"
-#include "kube/assets/yaml.h"
 #include "net/address.h"
 #include "role/role_tree.h"
+#include "role/yaml.h"
 #include "steps/network/network_pin.h"
 
 const char *const map_kinds[MAP_KIND_COUNT] = {"ethernets", "bonds", "bridges", "vlans"};

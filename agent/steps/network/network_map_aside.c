@@ -16,7 +16,7 @@
 #include "fetch/artifact/artifact.h"
 #include "formats/json.h"
 #include "host/nic_name.h"
-#include "kube/assets/yaml.h"
+#include "role/yaml.h"
 #include "steps/edit/original.h"
 #include "steps/network/network_map.h"
 #include "steps/network/network_pin.h"

@@ -145,7 +145,7 @@ static int add_edited_paths(
 {
 	for (size_t i = 0; i < context->plan->count; i++) {
 		const struct step *step = &context->plan->steps[i];
-		const struct step_ops *ops = step_ops_of(step->kind);
+		const struct step_ops *ops = context->steps->ops[step->kind];
 		struct edits edits CLEANUP(edits_done) = EDITS_INIT;
 
 		if (ops->compute)

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """The blueprints as C arrays: embed.py FILE.yaml... >blueprints.h. Comments stay out, which halves
 them; lines of a block scalar that begin with '#' would too, so that there may be none. Other files, the
-templates of agent/serve, are taken as they are and end with a NUL."""
+templates of agent/site, are taken as they are and end with a NUL."""
 import os
 import re
 import sys

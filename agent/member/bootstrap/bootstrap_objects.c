@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: MIT */
+/* Creating the objects of a new cluster: its own, and those of the role's manifests. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/fs.h"
+#include "fetch/artifact/artifact.h"
+#include "formats/json.h"
+#include "kube/assets/objects.h"
+#include "member/bootstrap/bootstrap_parts.h"
+#include "record/record.h"
+#include "role/yaml.h"
+
+#define MANIFESTS_DIR RECORD_BOOTSTRAP_WORK "/manifests"
+#define MANIFEST_BYTES_MAX (16U * 1024U * 1024U)
+#define FURTHER_PATH_SIZE (sizeof(MANIFESTS_DIR) + 72)
+
+/* Other manifests may need these, whatever their order in the role. */
+static bool comes_first(const json_t *object)
+{
+	const char *kind = json_text_at(object, "kind");
+
+	return strcmp(kind, "Namespace") == 0 ||
+	       strcmp(kind, "CustomResourceDefinition") == 0;
+}
+
+static void further_path(const struct role_archive *from, char path[FURTHER_PATH_SIZE])
+{
+	(void)snprintf(
+		path, FURTHER_PATH_SIZE, MANIFESTS_DIR "/%s.yaml", from->source.sha256);
+}
+
+struct manifest_file {
+	char path[FURTHER_PATH_SIZE];
+};
+
+/* Fetches the role's manifests, each bound to the role by its SHA-256. */
+static int fetch_manifests(struct bootstrap *bootstrap, struct err *err)
+{
+	const struct control_plane_config *config = bootstrap->node.config;
+	const struct role_cluster *cluster = &config->role->cluster;
+	size_t count = cluster->manifest_count;
+	struct artifact *artifacts = calloc(count, sizeof(*artifacts));
+	struct manifest_file *files = calloc(count, sizeof(*files));
+	int rc;
+
+	for (size_t i = 0; artifacts && files && i < count; i++) {
+		further_path(&cluster->manifests[i], files[i].path);
+		artifacts[i] = (struct artifact){.kind = ARTIFACT_FILE,
+			.url = cluster->manifests[i].source.url,
+			.sha256 = cluster->manifests[i].source.sha256,
+			.path = files[i].path,
+			.mode = 0600};
+	}
+	rc = artifacts && files ? artifacts_apply(config->env, config->fetch, artifacts,
+					  count, NULL, err)
+				: err_errno(err, ENOMEM, "get the manifests");
+	free(files);
+	free(artifacts);
+	return rc;
+}
+
+static int read_manifest(const struct env *env, const struct role_archive *from,
+	json_t *objects, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	json_t *found CLEANUP(json_done) = NULL;
+	char path[FURTHER_PATH_SIZE];
+
+	further_path(from, path);
+	TRY(fs_read(env->target_fd, path, MANIFEST_BYTES_MAX, &text, err));
+	TRY(yaml_read_all(buf_text(&text), text.len, from->source.url, &found, err));
+	if (json_array_extend(objects, found) < 0)
+		return err_errno(err, ENOMEM, "read '%s'", from->source.url);
+	return 0;
+}
+
+static int add_manifests(struct bootstrap *bootstrap, json_t *objects, struct err *err)
+{
+	const struct role_cluster *cluster = &bootstrap->node.config->role->cluster;
+	json_t *all CLEANUP(json_done) = json_array();
+	json_t *object;
+	size_t i;
+
+	if (cluster->manifest_count)
+		TRY(fetch_manifests(bootstrap, err));
+	for (i = 0; i < cluster->manifest_count; i++)
+		TRY(read_manifest(
+			bootstrap->node.config->env, &cluster->manifests[i], all, err));
+	for (int late = 0; late < 2; late++) {
+		json_array_foreach(all, i, object)
+		{
+			if (comes_first(object) == !late &&
+				json_array_append(objects, object) < 0)
+				return err_errno(err, ENOMEM, "order the manifests");
+		}
+	}
+	return 0;
+}
+
+/* A ConfigMap that tells people who made the cluster, and when. */
+static int add_origin(struct bootstrap *bootstrap, json_t *objects, struct err *err)
+{
+	const struct claim *claim = &bootstrap->claim;
+	time_t now = (time_t)bootstrap->node.config->now;
+	struct tm utc;
+	char stamp[32] = "";
+
+	if (gmtime_r(&now, &utc))
+		(void)strftime(stamp, sizeof(stamp), "%Y-%m-%dT%H:%M:%SZ", &utc);
+	if (json_array_append_new(objects,
+		    json_pack(
+			    "{s:s, s:s, s:{s:s, s:s}, s:{s:s, s:s, s:s, s:s, s:s, s:s}}",
+			    "apiVersion", "v1", "kind", "ConfigMap", "metadata", "name",
+			    "promenade-bootstrap", "namespace", "kube-system", "data",
+			    "machine", claim->machine, "node", claim->node, "time", stamp,
+			    "version", bootstrap->node.params.version, "etcdImage",
+			    bootstrap->node.params.images.etcd, "apiServerImage",
+			    bootstrap->node.params.images.api_server)) < 0)
+		return err_errno(err, ENOMEM, "make the objects of the cluster");
+	return 0;
+}
+
+static int make_objects(struct bootstrap *bootstrap, json_t **ret, struct err *err)
+{
+	json_t *objects CLEANUP(json_done) = NULL;
+
+	TRY(objects_make(&bootstrap->node.params,
+		bootstrap->node.authorities.ca.certificate_pem.bytes, &objects, err));
+	TRY(add_origin(bootstrap, objects, err));
+	TRY(add_manifests(bootstrap, objects, err));
+	*ret = json_incref(objects);
+	return 0;
+}
+
+/* Compares data of ConfigMaps only: the server encodes the base64 of a Secret anew and
+ * drops empty values, and "data" of a custom kind may mean anything. */
+static bool has_data(const json_t *object, const json_t *found)
+{
+	const json_t *data = json_object_get(object, "data");
+
+	return strcmp(json_text_at(object, "kind"), "ConfigMap") != 0 ||
+	       json_object_size(data) == 0 ||
+	       json_equal(data, json_object_get(found, "data"));
+}
+
+static int check_object(struct api *api, const json_t *object, struct err *err)
+{
+	struct buf path CLEANUP(buf_done) = BUF_INIT;
+	json_t *found CLEANUP(json_done) = NULL;
+
+	TRY(api_object_path(api, object, &path, err));
+	TRY(api_get(api, buf_text(&path), &found, err));
+	TRY(api_expect_kind(found, json_text_at(object, "kind"), buf_text(&path), err));
+	if (!has_data(object, found))
+		return err_set(err, E_VERIFY, "its data is not what was applied");
+	return 0;
+}
+
+/* 0 when the cluster has the object, with the data that was sent. */
+static int read_back(struct api *api, const json_t *object, struct err *err)
+{
+	const char *name = json_text_at(json_object_get(object, "metadata"), "name");
+
+	if (check_object(api, object, err) == 0)
+		return 0;
+	return err_wrap(
+		err, "read back %.60s '%.100s'", json_text_at(object, "kind"), name);
+}
+
+int bootstrap_apply_objects(struct bootstrap *bootstrap, struct err *err)
+{
+	struct api *api = bootstrap->api_client;
+	json_t *objects CLEANUP(json_done) = NULL;
+	json_t *object;
+	size_t i;
+
+	TRY(make_objects(bootstrap, &objects, err));
+	json_array_foreach(objects, i, object)
+	{
+		TRY(api_apply(api, object, err));
+	}
+	TRY(control_plane_register(&bootstrap->node, api, err));
+	json_array_foreach(objects, i, object)
+	{
+		if (strcmp(json_text_at(object, "kind"), "List") != 0)
+			TRY(read_back(api, object, err));
+	}
+	return 0;
+}

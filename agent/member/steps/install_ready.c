@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: MIT */
+/* What can be known before a disk is written about whether the role will end well. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "crypto/secret.h"
+#include "crypto/verify.h"
+#include "fetch/artifact/artifact_place.h"
+#include "kube/api/api.h"
+#include "kube/api/delivery.h"
+#include "kube/api/discovery.h"
+#include "kube/assets/params.h"
+#include "member/bootstrap/bootstrap.h"
+#include "member/control/control_plane.h"
+#include "member/steps/steps.h"
+#include "member/worker/join.h"
+#include "steps/artifact_step.h"
+#include "steps/install/install_parts.h"
+
+#define SECRET_BYTES_MAX (256U * 1024U)
+#define LOOK_MS 10000U
+
+/* A download of which nothing is kept. */
+struct probe {
+	struct fetch_stream stream;
+	const char *sha256; /* NULL: its first bytes are enough */
+	struct verify_sha256 *sha;
+};
+
+static int take_bytes(void *context, const void *bytes, size_t len, struct err *err)
+{
+	struct probe *probe = context;
+
+	if (!probe->sha256)
+		return err_set(err, ECANCELED, "the server has the file");
+	if (!probe->sha)
+		TRY(verify_sha256_new(&probe->sha, err));
+	verify_sha256_update(probe->sha, bytes, len);
+	return 0;
+}
+
+static int check_digest(void *context, struct err *err)
+{
+	struct probe *probe = context;
+	char hex[65];
+
+	TRY(take_bytes(probe, "", 0, err)); /* of an empty file */
+	TRY(verify_sha256_finish(probe->sha, hex, err));
+	verify_sha256_free(&probe->sha);
+	return fetch_check_digest(&probe->stream, hex, probe->sha256, err);
+}
+
+/* By GET, because the signature in the URL of an object store is not valid for HEAD. */
+static int check_file(struct fetch *fetch, const struct artifact *artifact, bool has_data,
+	struct err *err)
+{
+	struct probe probe = {.sha256 = has_data ? artifact->sha256 : NULL,
+		.stream = {.urls = artifact->url,
+			.name = artifact->path,
+			.limit = ARTIFACT_BYTES_MAX,
+			.write = take_bytes,
+			.finish = check_digest,
+			.context = &probe}};
+	int rc = fetch_streams(fetch, &probe.stream, 1, NULL, err);
+
+	verify_sha256_free(&probe.sha);
+	return rc == -ECANCELED ? 0 : rc;
+}
+
+/* The plan has no steps for the OS yet, so all steps are asked. */
+static int check_files(struct step_context *context, bool has_data, struct err *err)
+{
+	struct artifact_list list CLEANUP(artifact_list_done) = ARTIFACT_LIST_INIT;
+
+	for (enum step_kind kind = 0; kind < STEP_KIND_COUNT; kind++)
+		if (context->steps->ops[kind]->fetches)
+			context->steps->ops[kind]->fetches(context, &list);
+	if (list.paths.failed)
+		return err_errno(err, ENOMEM, "list the downloads");
+	for (size_t i = 0; i < list.count; i++)
+		if (list.items[i].url)
+			TRY(check_file(context->fetch, &list.items[i], has_data, err));
+	return 0;
+}
+
+/* The role's cluster and how it is reached. */
+struct cluster {
+	struct step_context *context;
+	const struct role_cluster *role;
+	struct strlist endpoints;
+	struct buf ca; /* that the credential has brought */
+};
+
+static void cluster_done(struct cluster *cluster)
+{
+	strlist_done(&cluster->endpoints);
+	buf_done(&cluster->ca);
+}
+
+typedef int secret_check(
+	struct cluster *cluster, const struct buf *secret, struct err *err);
+
+static int check_certificate(
+	struct cluster *cluster, const struct buf *secret, struct err *err)
+{
+	const struct identity_wanted wanted = {
+		cluster->context->role->name, &cluster->role->ca_cert_hashes, time(NULL)};
+	struct identity identity CLEANUP(identity_done) = IDENTITY_INIT;
+
+	TRY(identity_parse(secret, "the credential", &identity, err));
+	buf_add(&cluster->ca, identity.ca.bytes, identity.ca.len);
+	return identity_check(&identity, &wanted, "the credential", err);
+}
+
+static int check_authorities(
+	struct cluster *cluster, const struct buf *secret, struct err *err)
+{
+	struct authorities found CLEANUP(authorities_done) = {0};
+	const struct buf *ca = &found.ca.certificate_pem;
+
+	TRY(control_plane_read_keys(secret, "its server", time(NULL), &found, err));
+	buf_add(&cluster->ca, ca->bytes, ca->len);
+	return certificate_pin_check(
+		&(struct certificate_text){ca->bytes, ca->len, "the credential's CA"},
+		&cluster->role->ca_cert_hashes, err);
+}
+
+/* A cluster signs its cluster-info with each token that it still takes. */
+static int check_token(struct cluster *cluster, const struct buf *secret, struct err *err)
+{
+	struct call_config call = api_config(cluster->role, &cluster->endpoints, NULL);
+	struct buf ca CLEANUP(buf_done) = BUF_INIT;
+	struct jws_token token;
+	int rc = jws_token_parse(secret->bytes, secret->len, &token, err);
+
+	if (rc == 0)
+		rc = discovery_ca(cluster->context->env, &call, &token,
+			&cluster->role->ca_cert_hashes, &ca, err);
+	explicit_bzero(&token, sizeof(token));
+	return rc;
+}
+
+static int reserve_secret(struct cluster *cluster, const char *what, const char *url,
+	secret_check *check, struct err *err)
+{
+	const struct step_context *context = cluster->context;
+	const struct delivery delivery = {.env = context->env,
+		.fetch = context->fetch,
+		.what = what,
+		.url = url,
+		.role = context->role,
+		.max = SECRET_BYTES_MAX,
+		.timeout_s = context->role->cluster.timeouts.api};
+	struct buf secret CLEANUP(secret_done) = BUF_INIT;
+	char from[512];
+
+	TRY(delivery_get(&delivery, &secret, from, sizeof(from), err));
+	if (check)
+		TRY(check(cluster, &secret, err));
+	return delivery_reserve(&delivery, &secret, err);
+}
+
+/* Such a machine needs neither a running cluster nor its old disk. */
+static bool restores_upload(const struct role *role)
+{
+	const struct role_recover *recover = &role->cluster.recover;
+
+	return recover->url && strcmp(recover->on, role->name) == 0;
+}
+
+/*
+ * An API server is not ready while etcd lacks its quorum, which the old OS of a control plane may be
+ * needed for. A worker also takes one that answers nobody without a credential. The server is verified
+ * where the CA is known by now; else its answer can only hold back what the role asks for.
+ */
+static int check_servers(const struct cluster *cluster, struct err *err)
+{
+	const struct fetch_config config = {.trust = FETCH_TRUST_CLUSTER,
+		.ca_pem = cluster->ca.bytes,
+		.ca_len = cluster->ca.len,
+		.unverified = !cluster->ca.len,
+		.user_agent = "promenade",
+		.limits = FETCH_LIMITS_DEFAULT};
+	const bool joins = cluster->role->action == ROLE_CLUSTER_JOIN;
+	struct fetch *fetch CLEANUP(fetch_free) = NULL;
+	char url[FETCH_HOST_SIZE + 32];
+	const struct fetch_request request = {
+		.url = url, .limit = 65536, .stay = true, .max_ms = LOOK_MS};
+
+	TRY(fetch_new(cluster->context->env, &config, &fetch, err));
+	for (size_t i = 0; i < cluster->endpoints.count; i++) {
+		struct fetch_answer answer = {.status = 0};
+		int rc;
+
+		(void)snprintf(
+			url, sizeof(url), "%s/readyz", cluster->endpoints.items[i]);
+		rc = fetch_small(fetch, &request, &answer, err);
+		buf_done(&answer.body);
+		if (!joins && answer.status)
+			return err_set(err, E_INSTALL,
+				"this machine could make no cluster, because one answers at '%s'; give this machine a role with 'action: join'",
+				cluster->endpoints.items[i]);
+		if (rc == 0 || (rc == -E_HTTP && cluster->role->role == ROLE_NODE_WORKER))
+			return 0;
+	}
+	return joins && !restores_upload(cluster->context->role)
+		       ? err_wrap(err, "the cluster is not ready without this machine")
+		       : 0;
+}
+
+int install_check_cluster(struct step_context *context, struct err *err)
+{
+	const struct role_cluster *role = &context->role->cluster;
+	struct cluster cluster CLEANUP(cluster_done) = {.context = context, .role = role};
+
+	TRY(api_endpoints(role, &cluster.endpoints, err));
+	/* Other machines of the new cluster may still serve the one that this machine leaves. */
+	if (!role->leaves || role->action == ROLE_CLUSTER_JOIN)
+		TRY(check_servers(&cluster, err));
+	TRY(join_check_version(context->env, context->role, err));
+	if (role->certificate_key_url)
+		TRY(reserve_secret(&cluster, "certificateKey", role->certificate_key_url,
+			NULL, err));
+	if (role->token_url)
+		return reserve_secret(
+			&cluster, "token", role->token_url, check_token, err);
+	TRY(reserve_secret(&cluster, "credential", role->credential_url,
+		role->role == ROLE_NODE_WORKER ? check_certificate : check_authorities,
+		err));
+	/* The server that has answered may be of the cluster that the machine leaves. */
+	return role->leaves ? check_servers(&cluster, err) : 0;
+}
+
+int install_check_ready(struct step_context *context, bool has_data, struct err *err)
+{
+	const struct role *role = context->role;
+
+	if (context->facts->lease.kind[0] && role->node.pin_address &&
+		!role->network.present)
+		return err_set(err, E_ROLE,
+			"this machine has booted over a %s, which the new OS would lack; describe it in 'network' of the role, or set node.pinAddress: false if the image configures it",
+			context->facts->lease.kind);
+	TRY(params_check_role(role, err));
+	TRY(bootstrap_check_role(role, err));
+	TRY(check_files(context, has_data, err));
+	return has_data && role->cluster.action != ROLE_CLUSTER_NONE
+		       ? install_check_cluster(context, err)
+		       : 0;
+}

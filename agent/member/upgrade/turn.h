@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * Whose turn it is to reboot (operating-a-cluster.md#updates). The lock is a ConfigMap with a key
+ * for each machine that has a turn, or a FleetLock server. No turn expires: a machine that does
+ * not come back stops the others.
+ *
+ * A note on the machine is written before the turn is asked for, and outlasts it. So after a kill
+ * at any instant the machine knows that it may have something to give back.
+ */
+#ifndef PROMENADE_MEMBER_UPGRADE_TURN_H
+#define PROMENADE_MEMBER_UPGRADE_TURN_H
+
+#include <stdbool.h>
+
+#include "base/compiler.h"
+#include "base/err.h"
+#include "fetch/fetch.h"
+#include "host/env.h"
+#include "kube/api/client.h"
+#include "role/role.h"
+
+enum turn_state {
+	TURN_NONE,
+	TURN_BEGUN,   /* it may have the turn, and the node may be cordoned */
+	TURN_REBOOTS, /* it has the turn, and the next boot shall apply the role */
+	TURN_KEPT,    /* it went back from that role, and keeps the turn */
+	TURN_MISSED   /* the boot did not apply that role; the turn is given back */
+};
+
+struct turn_note {
+	enum turn_state state;
+	char role[65],
+		before[65]; /* upgrade_digest() of the new and of the accepted role */
+	char boot[40];      /* the ID of the boot that has written it */
+	char fleet_lock[2049], group[256]; /* where the turn is from; "": the cluster */
+};
+
+/* Begins as all zero but for the first three, which are borrowed. Stays where it is. */
+struct turn {
+	struct env *env;
+	const struct role *role;         /* the accepted one */
+	const struct fetch_config *http; /* whom a FleetLock server is trusted by */
+	struct client client;            /* the node's */
+	struct turn_note note;
+};
+
+/* Reads the note; without one its state is TURN_NONE. Errors: errno. */
+int turn_read(const struct env *env, struct turn_note *ret, struct err *err) MUST_USE;
+
+/* Writes the note durably with this state; TURN_NONE removes it. Errors: errno. */
+int turn_write(struct turn *turn, enum turn_state state, struct err *err) MUST_USE;
+
+/* True when the note was written before this boot. */
+bool turn_has_rebooted(const struct turn *turn) MUST_USE;
+
+/* Reads the note and the node's certificate; connects to nothing yet. Caller turn_done()s, also on
+ * failure. Errors: those of client_open(). */
+int turn_open(struct turn *turn, struct err *err) MUST_USE;
+
+/* Wipes and frees. */
+void turn_done(struct turn *turn);
+
+/* On a control plane, makes the cluster's lock and the nodes' right to it where they are missing.
+ * Blocks for a few calls. Errors: those of client_open() and api_apply(). */
+int turn_make_lock(struct turn *turn, struct err *err) MUST_USE;
+
+/* Asks once for the turn, for the role next, whose digests the caller has put into the note. A
+ * worker does not ask while the cluster is older than next. Succeeds also where the machine has
+ * the turn. Blocks for a few calls. After a failure call turn_end(). Errors: E_NOT_YET with who
+ * comes first; those of api_patch() and fetch_small(). */
+int turn_take(struct turn *turn, const struct role *next, struct err *err) MUST_USE;
+
+/* After turn_take(): asks the cluster's lock again, where a person may have paused the turns or
+ * removed the machine's key. Blocks for two calls. Errors: E_NOT_YET; those of api_patch(). */
+int turn_confirm(struct turn *turn, const struct role *next, struct err *err) MUST_USE;
+
+/* Uncordons the node, gives the turn back unless state is TURN_KEPT, and writes the note with that
+ * state. May be repeated. Blocks for a few calls. Errors: those of api_patch() and fetch_small();
+ * the note stays then. */
+int turn_end(struct turn *turn, enum turn_state state, struct err *err) MUST_USE;
+
+/* Ends a turn that the cluster knows of and the machine does not: its note was lost with its disk,
+ * or etcd was restored from a snapshot of that time. Blocks for a few calls. Says nothing of a
+ * failure, for the next update tries again. */
+void turn_drop_lost(struct turn *turn);
+
+/* Succeeds when etcd can do without this machine: on a worker; else where all members vote and are
+ * healthy, and are one, or three and more. Blocks up to 20 s and the calls. Errors: E_NOT_YET,
+ * E_UNSUPPORTED (two members), those of local_etcd_open() and etcd_wait_healthy(). */
+int turn_check_etcd(struct turn *turn, struct err *err) MUST_USE;
+
+#endif

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * What the machines are doing, as the log of the boot server tells it (templates/nginx-site.conf). Anybody on the
+ * boot network can add to that log, so this is for people to read, and it decides nothing. Pure.
+ */
+#ifndef PROMENADE_SITE_RACK_RACK_H
+#define PROMENADE_SITE_RACK_RACK_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+#include "base/compiler.h"
+#include "base/str.h"
+#include "formats/timeline.h"
+#include "role/cluster_document.h"
+#include "site/render/expiry.h"
+
+/* In the order in which a machine asks for its role by them. */
+enum rack_key { RACK_UUID, RACK_MAC, RACK_SERIAL, RACK_KEYS };
+
+enum rack_state { RACK_UNSEEN, RACK_WORKING, RACK_WAITING, RACK_HELD, RACK_PREPARED };
+
+#define RACK_ID_SIZE 256
+#define RACK_TEXT_SIZE 512
+/* A machine that waits is heard each minute (base/wait.c), but a kernel may take several to find its network. */
+#define RACK_SILENT_S 300
+
+/* All texts of a machine are as str_show() makes them, but for its ids. */
+struct rack_nic {
+	char name[40], model[48], firmware[64];
+	char codes[64]; /* of the checks that warn or fail */
+};
+
+struct rack_machine {
+	char name[64];                     /* "": it is in no document */
+	enum rack_key key;                 /* which of its ids the document has */
+	char ids[RACK_KEYS][RACK_ID_SIZE]; /* "" where unknown */
+	char address[46], product[128];
+	enum rack_state state;
+	char text[RACK_TEXT_SIZE]; /* what it did last */
+	/* While it waits or is held. */
+	char code[24]; /* of capitals, digits, '_' and '-' */
+	char remedy[256], evidence[1024];
+	int percent;          /* of the download or the installation that runs, else 0 */
+	char warning[400];    /* the last one of this boot */
+	bool has_new_warning; /* whoever has shown it clears this */
+	/* Seconds since the epoch, or 0: its last request, the beginning of its state, its next try. */
+	int64_t heard, since, retry;
+	int64_t held_since; /* its first failure in this boot */
+	/* The code and the step of its last failure, until a try gets past that step. */
+	char failure[24], failed_step[24];
+	int64_t kubelet_since; /* its OS has first said that it waits for kubelet */
+	int64_t code_since;    /* it has first asked in vain for the cluster's keys */
+	bool lacks_role, lacks_code;
+	bool has_fallen_back; /* it goes on without what its role asks for; warning says why */
+	/* RACK_WAITING or RACK_HELD while `promenade update` or `settle` of its OS says so, and why. */
+	enum rack_state update;
+	char update_text[RACK_TEXT_SIZE];
+	char node[48]; /* what the cluster says, such as "Ready"; "": nothing */
+	int64_t node_since;
+	int64_t node_heartbeat; /* when its kubelet last reported to the cluster, or 0 */
+	struct expiry expiry;   /* of its certificate that expires first */
+	struct timeline timeline; /* of its last boot */
+	struct rack_nic nics[24];
+	size_t nic_count;
+};
+
+/* DHCP requests in a row, of a machine that may not be known by its MAC address yet. */
+struct rack_asker {
+	char mac[18];
+	char address[46]; /* from which iPXE has then asked, or "" */
+	double first_s, last_s;
+};
+
+/* Those of the document in its order, then at most 256 that have asked for a role and are in none. */
+struct rack {
+	struct rack_machine *machines;
+	size_t count, named_count;
+	struct expiry
+		expiries[EXPIRY_FILES]; /* of the site directory; set by the caller */
+	struct rack_asker askers[1024]; /* the oldest gives way */
+};
+
+/* The first key that match has; *ret_value is its value. */
+enum rack_key rack_key_of(
+	const struct role_match *match, const char **ret_value) MUST_USE;
+
+/* "uuid", "mac" or "serial". */
+const char *rack_key_name(enum rack_key key) MUST_USE;
+
+/* Makes the rack that of this document. What is known of a machine stays where its match does. Errors: -ENOMEM. */
+int rack_set_document(
+	struct rack *rack, const struct cluster_document *document) MUST_USE;
+
+/* Takes one line of the log: a request to nginx, or {"time": SECONDS, "dhcp": MAC}. Returns its machine, good until the next change, or NULL. */
+struct rack_machine *rack_take(struct rack *rack, const json_t *request);
+
+/* The machine of this name, or NULL. */
+struct rack_machine *rack_find(const struct rack *rack, const char *name) MUST_USE;
+
+/* True when what the cluster says of the machine counts, and not its own last words. */
+bool rack_goes_by_cluster(const struct rack_machine *machine, int64_t now) MUST_USE;
+
+/* Writes what a person is told of a machine into text[size]. awaited: the machine without whose address there is no
+ * role yet, or NULL. Returns true when the machine needs a person. */
+bool rack_describe(const struct rack_machine *machine, const char *awaited, int64_t now,
+	char *text, size_t size);
+
+/* Frees; takes a zeroed one. */
+void rack_done(struct rack *rack);
+
+#endif

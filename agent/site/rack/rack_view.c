@@ -1,0 +1,466 @@
+/* SPDX-License-Identifier: MIT */
+#include "site/rack/rack_view.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "formats/json.h"
+#include "formats/json_text.h"
+
+/* A healthy kubelet starts only when the container images are imported. */
+#define KUBELET_PATIENCE_S 60
+
+/* In the order in which they matter to a person. */
+static const char *const states[] = {
+	"held", "silent", "waiting", "unseen", "working", "ready"};
+
+/* Where a machine is. One with a code has a cause, which it may share with others. */
+struct verdict {
+	const char *state, *code, *remedy;
+	char text[RACK_TEXT_SIZE + 64];
+	int64_t since;
+};
+
+static void judge_silent(const struct rack_machine *machine, struct verdict *ret)
+{
+	const struct timeline *boot = &machine->timeline;
+	const char *stage = boot->count ? boot->stages[boot->count - 1].name : "unknown";
+
+	*ret = (struct verdict){"silent", "SILENT",
+		strcmp(stage, "kernel") == 0
+			? "Look at its console: the netboot image may lack the driver of its network card, or the switch port may need a VLAN or LACP."
+			: "Look at its console, its power and its cable.",
+		.since = machine->heard};
+	(void)snprintf(ret->text, sizeof(ret->text),
+		"Nothing was heard after the stage '%s'", stage);
+}
+
+/* A new node takes a while to become Ready. */
+static void judge_by_cluster(
+	const struct rack_machine *machine, bool is_silent, struct verdict *ret)
+{
+	const bool is_unknown = str_has_prefix(machine->node, "unknown");
+
+	(void)str_copy(ret->text, sizeof(ret->text), machine->node);
+	ret->since = machine->node_since ? machine->node_since : machine->since;
+	if (strcmp(machine->node, "Ready") == 0) {
+		ret->state = "ready";
+	} else if (is_silent || is_unknown) {
+		ret->state = "held";
+		ret->code = is_unknown ? "NO-API" : "NOT-READY";
+		ret->remedy =
+			is_unknown
+				? "Look at the control planes, and at the way to them from the boot server."
+				: "'kubectl describe node NAME' says why.";
+	}
+}
+
+/* A kubelet with another port for its health looks to its OS like one that is down. */
+static bool lacks_kubelet(const struct rack_machine *machine, int64_t now)
+{
+	return machine->state == RACK_PREPARED && machine->kubelet_since &&
+	       now - machine->kubelet_since >= KUBELET_PATIENCE_S &&
+	       strcmp(machine->node, "Ready") != 0;
+}
+
+static void judge(const struct rack_machine *machine, const struct rack_scene *scene,
+	struct verdict *ret)
+{
+	const bool is_silent = scene->now - machine->heard > RACK_SILENT_S;
+
+	*ret = (struct verdict){"working", "", "", .since = machine->since};
+	/* The cluster may well call it Ready. */
+	if (machine->state == RACK_PREPARED && machine->has_fallen_back) {
+		*ret = (struct verdict){"held", machine->failure,
+			"Its OS runs, but not as its role says. Correct the cause, and boot it from the network again.",
+			.since = machine->since};
+		(void)str_copy(ret->text, sizeof(ret->text), machine->warning);
+		return;
+	}
+	/* The cluster's word counts where the node is down: that machine says no more. */
+	if (machine->state == RACK_PREPARED && machine->update != RACK_UNSEEN &&
+		(!is_silent || !machine->node[0] ||
+			str_has_prefix(machine->node, "Ready"))) {
+		*ret = (struct verdict){machine->update == RACK_HELD ? "held" : "waiting",
+			"UPDATE",
+			"Its OS runs. See 'journalctl -u promenade-update -u promenade-settle' on the machine.",
+			.since = machine->since};
+		(void)str_copy(ret->text, sizeof(ret->text), machine->update_text);
+		return;
+	}
+	if (scene->version && !is_silent && lacks_kubelet(machine, scene->now)) {
+		*ret = (struct verdict){"waiting", "KUBELET",
+			"If that lasts, read 'journalctl -u kubelet' on the machine.",
+			"Its OS runs, and waits for kubelet", machine->kubelet_since};
+		return;
+	}
+	if (rack_goes_by_cluster(machine, scene->now)) {
+		judge_by_cluster(machine, is_silent, ret);
+		return;
+	}
+	(void)str_copy(ret->text, sizeof(ret->text), machine->text);
+	if (machine->state == RACK_UNSEEN) {
+		*ret = (struct verdict){"unseen", "UNSEEN",
+			"Switch it on, with the network first in its boot order. If it is on, run 'promenade serve --ask', and compare its match.",
+			"Never seen", 0};
+	} else if (machine->state == RACK_PREPARED && !scene->version) {
+		ret->state = "ready";
+	} else if (is_silent && machine->state == RACK_PREPARED) {
+		*ret = (struct verdict){"silent", "NO-NODE",
+			"In the site's folder run 'kubectl --kubeconfig admin.conf get nodes' as root. If that works and lacks the machine, read 'journalctl -u kubelet' on the machine.",
+			"Prepared, but the cluster has not named it as a node",
+			machine->heard};
+	} else if (is_silent) {
+		judge_silent(machine, ret);
+	} else if (machine->lacks_code) {
+		*ret = (struct verdict){"held", "RELEASE",
+			"Read the code on its own console, and type it here. Never type one that you read on this page.",
+			"Asks for the cluster's keys", machine->code_since};
+	} else if (machine->lacks_role && scene->awaited &&
+		   strcmp(scene->awaited, machine->name) != 0) {
+		*ret = (struct verdict){"waiting", "FIRST", "Switch that machine on.",
+			.since = machine->since};
+		(void)snprintf(ret->text, sizeof(ret->text),
+			"Waits for %s, which makes the cluster", scene->awaited);
+	} else if (machine->state == RACK_HELD || machine->state == RACK_WAITING) {
+		ret->state = machine->state == RACK_HELD ? "held" : "waiting";
+		ret->code = machine->code[0]              ? machine->code
+			    : machine->state == RACK_HELD ? "FAILED"
+							  : "WAIT";
+		ret->remedy = machine->remedy;
+	}
+}
+
+/* "db" is in "/sealed/db.pem", and not in "dbus". */
+static bool has_name(const char *word, size_t len, const char *name)
+{
+	const char *at = memmem(word, len, name, strlen(name));
+
+	return at && (at == word || !isalpha((unsigned char)at[-1])) &&
+	       !isalpha((unsigned char)at[strlen(name)]);
+}
+
+/* Machines have one cause when their first clauses are the same but for the words that differ from one
+ * to the next: names, addresses, devices, counts and times, which have digits. */
+static void name_cause(const struct rack_machine *machine, const struct verdict *verdict,
+	struct buf *ret)
+{
+	const char *word = verdict->text, *end = word + strcspn(word, ";");
+
+	buf_printf(ret, "%s %s", verdict->state, verdict->code);
+	for (size_t len; word < end; word += len + 1) {
+		len = strcspn(word, " ;");
+		if (strcspn(word, "0123456789") >= len &&
+			!has_name(word, len, machine->name))
+			buf_printf(ret, " %.*s", (int)len, word);
+	}
+}
+
+/* The group of that key, which is made of fresh if it is missing. Takes fresh over. */
+static json_t *join_group(
+	json_t *groups, const struct buf *key, json_t *fresh, const char *name)
+{
+	json_t *group = json_object_get(groups, buf_text(key)), *names;
+	const char *last;
+
+	if (!group && json_object_set(groups, buf_text(key), fresh) == 0)
+		group = fresh;
+	json_decref(fresh);
+	names = json_object_get(group, "machines");
+	last = json_string_value(json_array_get(names, json_array_size(names) - 1));
+	if (name && !(last && strcmp(last, name) == 0))
+		(void)json_array_append_new(names, json_string(name));
+	return group;
+}
+
+static void add_one(json_t *object, const char *key)
+{
+	json_t *number = json_object_get(object, key);
+
+	(void)json_integer_set(number, json_integer_value(number) + 1);
+}
+
+static void add_cause(
+	json_t *causes, const struct rack_machine *machine, const struct verdict *verdict)
+{
+	struct buf key CLEANUP(buf_done) = BUF_INIT;
+	json_t *cause, *since;
+
+	name_cause(machine, verdict, &key);
+	cause = join_group(causes, &key,
+		json_pack("{s:s, s:s, s:o, s:o, s:I, s:[]}", "state", verdict->state,
+			"code", verdict->code, "text", json_text(verdict->text), "remedy",
+			json_text(verdict->remedy), "since", (json_int_t)verdict->since,
+			"machines"),
+		machine->name);
+	since = json_object_get(cause, "since");
+	if (verdict->since < json_integer_value(since))
+		(void)json_integer_set(since, verdict->since);
+}
+
+/* A group's machines are those in which a card of it is not healthy. */
+static void add_nics(json_t *groups, const struct rack_machine *machine)
+{
+	for (size_t i = 0; i < machine->nic_count; i++) {
+		const struct rack_nic *nic = &machine->nics[i];
+		struct buf key CLEANUP(buf_done) = BUF_INIT;
+		json_t *group;
+
+		buf_printf(&key, "%s\n%s", nic->model, nic->firmware);
+		group = join_group(groups, &key,
+			json_pack("{s:s, s:s, s:i, s:i, s:{}, s:[]}", "model", nic->model,
+				"firmware", nic->firmware, "count", 0, "unhealthy", 0,
+				"codes", "machines"),
+			nic->codes[0] ? machine->name : NULL);
+		add_one(group, "count");
+		if (!nic->codes[0])
+			continue;
+		add_one(group, "unhealthy");
+		(void)json_object_set_new(
+			json_object_get(group, "codes"), nic->codes, json_true());
+	}
+}
+
+/* [name, begin, end] of each stage, in seconds since the first. A stage that goes on ends where the
+ * machine was last heard, so that the view does not change while nothing happens. */
+static json_t *view_timeline(
+	const struct rack_machine *machine, const struct verdict *verdict)
+{
+	struct timeline boot = machine->timeline;
+	const double first_s = boot.stages[0].from_s,
+		     ready_s = (double)machine->node_since;
+	json_t *stages = json_array();
+
+	if (boot.count && strcmp(verdict->state, "ready") == 0 && ready_s > boot.end_s &&
+		ready_s < boot.end_s + 3600) {
+		timeline_enter(&boot, "until Ready", boot.end_s);
+		timeline_enter(&boot, NULL, ready_s);
+	}
+	for (size_t i = 0; i < boot.count; i++)
+		(void)json_array_append_new(stages,
+			json_pack("[s, f, f]", boot.stages[i].name,
+				(double)(int64_t)((boot.stages[i].from_s - first_s) *
+						  10) /
+					10,
+				(double)(int64_t)((timeline_end_of(&boot, i) - first_s) *
+						  10) /
+					10));
+	return stages;
+}
+
+static json_t *text_if_any(const char *text)
+{
+	return *text ? json_text(text) : NULL;
+}
+
+static json_t *number_if_any(int64_t number)
+{
+	return number > 0 ? json_integer(number) : NULL;
+}
+
+/* The code for promenade_held, or "". It outlasts the tries, and the moment in which a failure has no code yet. */
+static const char *find_alert(
+	const struct rack_machine *machine, const struct verdict *verdict)
+{
+	if (strcmp(verdict->state, "silent") == 0 ||
+		(strcmp(verdict->state, "held") == 0 &&
+			strcmp(verdict->code, "FAILED") != 0))
+		return verdict->code;
+	return strcmp(verdict->state, "ready") == 0 ? "" : machine->failure;
+}
+
+static json_t *view_machine(
+	const struct rack_machine *machine, const struct verdict *verdict)
+{
+	const bool is_own = strcmp(verdict->text, machine->text) == 0;
+	json_t *nics = json_array();
+
+	for (size_t i = 0; i < machine->nic_count; i++)
+		(void)json_array_append_new(
+			nics, json_pack("[s, s, s, s]", machine->nics[i].name,
+				      machine->nics[i].model, machine->nics[i].firmware,
+				      machine->nics[i].codes));
+	return json_pack(
+		"{s:s, s:s, s:o, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o, s:o}",
+		"name", machine->name, "state", verdict->state, "text",
+		json_text(verdict->text), "code", text_if_any(verdict->code), "alert",
+		text_if_any(find_alert(machine, verdict)), "remedy",
+		text_if_any(verdict->remedy), "last",
+		text_if_any(is_own ? "" : machine->text), "evidence",
+		text_if_any(is_own ? machine->evidence : ""), "warning",
+		text_if_any(machine->warning), "since", number_if_any(verdict->since),
+		"heard", number_if_any(machine->heard), "retry",
+		number_if_any(is_own ? machine->retry : 0), "percent",
+		number_if_any(is_own ? machine->percent : 0), "product",
+		text_if_any(machine->product), "address", text_if_any(machine->address),
+		"mac", text_if_any(machine->ids[RACK_MAC]), "serial",
+		text_if_any(machine->ids[RACK_SERIAL]), "uuid",
+		text_if_any(machine->ids[RACK_UUID]), "nics", nics, "timeline",
+		view_timeline(machine, verdict));
+}
+
+/* A person copies this into the document, so that the machine's own words stand in a comment alone. */
+static void add_stranger(json_t *lines, const struct rack_machine *machine)
+{
+	const char *mac = machine->ids[RACK_MAC];
+	struct buf line CLEANUP(buf_done) = BUF_INIT;
+
+	if (strlen(mac) != 17 || mac[strspn(mac, "0123456789abcdefABCDEF:")])
+		return;
+	buf_printf(&line,
+		"  - {name: node-%.2s%.2s%.2s, match: {mac: \"%s\"}}  # %s%s%s%s%s",
+		mac + 9, mac + 12, mac + 15, mac, machine->address,
+		machine->product[0] ? ", " : "", machine->product,
+		machine->ids[RACK_SERIAL][0] ? ", serial " : "",
+		machine->ids[RACK_SERIAL]);
+	(void)json_array_append_new(lines, json_text(buf_text(&line)));
+}
+
+/* The list is sorted by expiry, and so begins with the earliest. */
+static void add_expiry(
+	json_t *list, const struct expiry *expiry, const char *machine, int64_t now)
+{
+	char text[EXPIRY_TEXT_SIZE];
+	size_t at = json_array_size(list);
+
+	if (!expiry->expires)
+		return;
+	while (at && json_integer_value(json_object_get(
+			     json_array_get(list, at - 1), "expires")) > expiry->expires)
+		at--;
+	(void)json_array_insert_new(list, at,
+		json_pack("{s:s, s:o*, s:I, s:b, s:b, s:s}", "name", expiry->name,
+			"machine", text_if_any(machine), "expires",
+			(json_int_t)expiry->expires, "ca", expiry->is_ca, "warning",
+			expiry_is_near(expiry, now), "text",
+			expiry_describe(expiry, machine, now, text)));
+}
+
+static void add_expiries(json_t *view, const struct rack *rack, int64_t now)
+{
+	json_t *list CLEANUP(json_done) = json_array();
+
+	for (size_t i = 0; i < EXPIRY_FILES; i++)
+		add_expiry(list, &rack->expiries[i], "", now);
+	for (size_t i = 0; i < rack->named_count; i++)
+		add_expiry(list, &rack->machines[i].expiry, rack->machines[i].name, now);
+	if (json_array_size(list))
+		(void)json_object_set(view, "certificates", list);
+}
+
+/* With state only those that have it. */
+static void append_groups(json_t *list, json_t *groups, const char *state)
+{
+	const char *key;
+	json_t *group;
+
+	json_object_foreach(groups, key,
+		group) if (!state || strcmp(json_text_at(group, "state"), state) ==
+					     0)(void) json_array_append(list, group);
+}
+
+json_t *rack_view(const struct rack *rack, const struct rack_scene *scene)
+{
+	json_t *causes CLEANUP(json_done) = json_object(),
+		       *nics CLEANUP(json_done) = json_object();
+	json_t *view = json_pack("{s:o, s:s*, s:I, s:{}, s:[], s:[], s:[], s:[]}", "name",
+		json_text(scene->name), "version", scene->version, "now",
+		(json_int_t)scene->now, "counts", "causes", "nics", "strangers",
+		"machines");
+	json_t *counts = json_object_get(view, "counts");
+
+	for (size_t i = 0; i < ARRAY_LEN(states); i++)
+		(void)json_object_set_new(counts, states[i], json_integer(0));
+	for (size_t i = 0; i < rack->named_count; i++) {
+		const struct rack_machine *machine = &rack->machines[i];
+		struct verdict verdict;
+
+		judge(machine, scene, &verdict);
+		add_one(counts, verdict.state);
+		if (*verdict.code)
+			add_cause(causes, machine, &verdict);
+		add_nics(nics, machine);
+		(void)json_array_append_new(json_object_get(view, "machines"),
+			view_machine(machine, &verdict));
+	}
+	for (size_t i = rack->named_count; i < rack->count; i++)
+		add_stranger(json_object_get(view, "strangers"), &rack->machines[i]);
+	for (size_t i = 0; i < ARRAY_LEN(states); i++)
+		append_groups(json_object_get(view, "causes"), causes, states[i]);
+	append_groups(json_object_get(view, "nics"), nics, NULL);
+	add_expiries(view, rack, scene->now);
+	return view;
+}
+
+static void add_family(struct buf *ret, const char *name, const char *help)
+{
+	buf_printf(ret, "# HELP promenade_%s %s\n# TYPE promenade_%s gauge\n", name, help,
+		name);
+}
+
+static void add_expiry_metrics(const json_t *certificates, struct buf *ret)
+{
+	size_t warnings = 0;
+
+	if (!certificates)
+		return;
+	add_family(ret, "certificate_expiry_timestamp_seconds",
+		"When a certificate of the site, or the earliest one of a control plane, expires.");
+	for (size_t i = 0; i < json_array_size(certificates); i++) {
+		const json_t *one = json_array_get(certificates, i);
+
+		buf_printf(ret,
+			"promenade_certificate_expiry_timestamp_seconds{machine=\"%s\",certificate=\"%s\",ca=\"%s\"} %lld\n",
+			json_text_at(one, "machine"), json_text_at(one, "name"),
+			json_is_true(json_object_get(one, "ca")) ? "true" : "false",
+			json_integer_value(json_object_get(one, "expires")));
+		warnings += json_is_true(json_object_get(one, "warning"));
+	}
+	add_family(ret, "certificate_warnings",
+		"Certificates with less than 90 days left, and CAs with less than a year.");
+	buf_printf(ret, "promenade_certificate_warnings %zu\n", warnings);
+}
+
+/* The names of the document, and the codes that rack_take() lets in, need no escapes. */
+int rack_add_metrics(const json_t *view, struct buf *ret)
+{
+	const json_t *machines = json_object_get(view, "machines");
+
+	add_family(ret, "updated_timestamp_seconds",
+		"When promenade serve has written this file.");
+	buf_printf(ret, "promenade_updated_timestamp_seconds %lld\n",
+		json_integer_value(json_object_get(view, "now")));
+	add_family(ret, "machines", "Machines of the document in each state.");
+	for (size_t i = 0; i < ARRAY_LEN(states); i++)
+		buf_printf(ret, "promenade_machines{state=\"%s\"} %lld\n", states[i],
+			json_integer_value(json_object_get(
+				json_object_get(view, "counts"), states[i])));
+	add_family(
+		ret, "strangers", "Machines that ask for a role and are in no document.");
+	buf_printf(ret, "promenade_strangers %zu\n",
+		json_array_size(json_object_get(view, "strangers")));
+	add_family(ret, "held",
+		"1 for a machine that needs a person, with the code of its cause.");
+	for (size_t i = 0; i < json_array_size(machines); i++) {
+		const json_t *machine = json_array_get(machines, i);
+		const char *code = json_text_at(machine, "alert");
+
+		if (*code)
+			buf_printf(ret, "promenade_held{machine=\"%s\",code=\"%s\"} 1\n",
+				json_text_at(machine, "name"), code);
+	}
+	add_family(ret, "heard_timestamp_seconds", "When a machine was last heard.");
+	for (size_t i = 0; i < json_array_size(machines); i++) {
+		const json_t *machine = json_array_get(machines, i),
+			     *heard = json_object_get(machine, "heard");
+
+		if (heard)
+			buf_printf(ret,
+				"promenade_heard_timestamp_seconds{machine=\"%s\"} %lld\n",
+				json_text_at(machine, "name"), json_integer_value(heard));
+	}
+	add_expiry_metrics(json_object_get(view, "certificates"), ret);
+	return ret->failed ? -ENOMEM : 0;
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: MIT */
+/* What the files render*.c share. */
+#ifndef PROMENADE_SITE_RENDER_RENDER_PARTS_H
+#define PROMENADE_SITE_RENDER_RENDER_PARTS_H
+
+#include <jansson.h>
+
+#include "kube/assets/params.h"
+#include "kube/pki/authorities.h"
+#include "site/render/render.h"
+
+/* What the parts share while rendering. */
+struct render {
+	const struct render_input *input;
+	struct cluster_params params; /* of the cluster, without a machine */
+	struct authorities authorities;
+	char pin[CERTIFICATE_PIN_SIZE]; /* of the cluster's CA */
+	bool cluster_exists;            /* so no role may bootstrap it */
+	struct render_files *files;
+	struct err *err;
+};
+
+/* admin.conf and each machine's credential. */
+int render_credentials(struct render *render) MUST_USE;
+
+/* A role per machine, and its signature. */
+int render_roles(struct render *render) MUST_USE;
+
+/* Files for people to read before a machine boots: objects, static pods, kubelet's
+ * configuration. They hold no secret. */
+int render_review(struct render *render) MUST_USE;
+
+/* Where a machine's credential is beneath OUT, and under which name it is served. */
+void render_credential_path(
+	const struct cluster_machine *machine, char *path, size_t size);
+
+/* Reads a file of the output directory; the buffer stays empty when there is none. It may
+ * hold a secret: caller secret_done()s. Errors: errno, E_TOO_BIG. */
+int render_read(const struct render *render, const char *path, struct buf *ret) MUST_USE;
+
+/* Appends a file to the result; bytes move into it. Errors: -ENOMEM, also when an append
+ * to bytes has failed. */
+int render_add(struct render *render, const char *path, struct buf *bytes) MUST_USE;
+
+#endif

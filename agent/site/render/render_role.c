@@ -1,0 +1,355 @@
+/* SPDX-License-Identifier: MIT */
+/* One role for each machine: the document's defaults, changed by the machine's own keys,
+ * and the cluster's settings. Each is parsed as a role before anything is written. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+#include "crypto/key_sign.h"
+#include "formats/json.h"
+#include "formats/url.h"
+#include "role/yaml.h"
+#include "site/render/render_parts.h"
+
+#define DAY_S 86400
+#define ENDPOINTS_MAX 16U /* of cluster.endpoints, role/keys.py */
+
+/* Keys of a machine that are no keys of a role. */
+static const char *const machine_keys[] = {
+	"name", "role", "bootstrap", "match", "advertiseAddress", "archives", "leave"};
+
+/* Keys of the document that go into section cluster as they are. */
+static const char *const shared_keys[] = {"endpoints", "networking", "images", "archives",
+	"manifests", "addons", "keys", "timeouts", "probes", "leases", "exposeCAKeys",
+	"update"};
+
+/* Those for control planes alone. A URL of the first two may have a key to all Secrets. */
+static const char *const control_plane_keys[] = {
+	"backup", "recover", "selfHosted", "virtualAddress"};
+
+/* Changes into by the entries of from: maps key by key, all else as a whole, and so is a
+ * disk, whose keys exclude each other. Depth is the document's. */
+static int merge(json_t *into, const json_t *from)
+{
+	const char *key;
+	json_t *value;
+
+	json_object_foreach((json_t *)from, key, value)
+	{
+		json_t *old = json_object_get(into, key);
+
+		if (json_is_object(old) && json_is_object(value) &&
+			strcmp(key, "disk") != 0)
+			TRY(merge(old, value));
+		else
+			TRY(json_object_set_new(into, key, json_deep_copy(value)));
+	}
+	return 0;
+}
+
+/* Copies an entry of a map of the document, if it is there. */
+static int copy_entry(json_t *into, const struct tree_node *map, const char *key)
+{
+	const struct tree_node *node = tree_child(map, key);
+
+	return node ? json_object_set_new(into, key, yaml_of_node(node)) : 0;
+}
+
+static json_t *make_credential(
+	const struct render *render, const struct cluster_machine *machine)
+{
+	const char *base = render->input->document->credentials_url;
+	char path[96], url[2400];
+
+	render_credential_path(machine, path, sizeof(path));
+	(void)snprintf(url, sizeof(url), "%s%s%s", base,
+		str_has_suffix(base, "/") ? "" : "/", strchr(path, '/') + 1);
+	return json_pack("{s:s}", "url", url);
+}
+
+/* With a new disk, only the other control planes can tell a machine that the cluster is there, and
+ * without a load balancer it would ask none but the first. */
+static int add_other_servers(const struct cluster_document *document,
+	const struct cluster_machine *machine, json_t *cluster)
+{
+	json_t *others CLEANUP(json_done) = json_array();
+
+	for (size_t i = 0; i < document->machine_count; i++) {
+		const struct cluster_machine *other = &document->machines[i];
+		const char *address = other->advertise_address;
+		char url[URL_SERVER_SIZE];
+
+		if (other == machine || other->role == ROLE_NODE_WORKER || !address)
+			continue;
+		(void)url_of_server(address, URL_API_PORT, url);
+		if (strcmp(url, document->endpoint) != 0 &&
+			json_array_size(others) < ENDPOINTS_MAX)
+			TRY(json_array_append_new(others, json_string(url)));
+	}
+	return json_array_size(others) && !json_object_get(cluster, "endpoints")
+		       ? json_object_set(cluster, "endpoints", others)
+		       : 0;
+}
+
+static bool leaves_this(
+	const struct render *render, const struct cluster_machine *machine)
+{
+	const struct role_leave *leave = &machine->own.cluster.leave;
+
+	return leave->present && (!leave->ca_cert_hash || strcasecmp(leave->ca_cert_hash,
+								  render->pin) == 0);
+}
+
+/* A control plane that leaves is not listed. */
+static int add_control_planes(const struct render *render, json_t *cluster)
+{
+	const struct cluster_document *document = render->input->document;
+	json_t *addresses = json_array();
+
+	TRY(json_object_set_new(cluster, "controlPlanes", addresses));
+	for (size_t i = 0; i < document->machine_count; i++) {
+		const struct cluster_machine *machine = &document->machines[i];
+
+		if (machine->advertise_address && !leaves_this(render, machine))
+			TRY(json_array_append_new(
+				addresses, json_string(machine->advertise_address)));
+	}
+	return 0;
+}
+
+/* With update the machine takes a turn and drains its node first. */
+static int fill_leave(const struct render *render, json_t *cluster)
+{
+	TRY(copy_entry(cluster, render->input->document->tree.root, "update"));
+	TRY(json_object_set_new(json_object_get(cluster, "leave"), "caCertHash",
+		json_string(render->pin)));
+	return json_object_set_new(cluster, "action", json_string("none"));
+}
+
+/* Fills section cluster; node is the machine in the document. */
+static int fill_cluster(const struct render *render,
+	const struct cluster_machine *machine, const struct tree_node *node,
+	json_t *cluster)
+{
+	const struct cluster_document *document = render->input->document;
+
+	TRY(copy_entry(cluster, node, "leave"));
+	if (leaves_this(render, machine))
+		return fill_leave(render, cluster);
+	for (size_t i = 0; i < ARRAY_LEN(shared_keys); i++)
+		TRY(copy_entry(cluster, document->tree.root, shared_keys[i]));
+	if (machine->role != ROLE_NODE_WORKER) {
+		for (size_t i = 0; i < ARRAY_LEN(control_plane_keys); i++)
+			TRY(copy_entry(
+				cluster, document->tree.root, control_plane_keys[i]));
+		TRY(add_other_servers(document, machine, cluster));
+	}
+	if (document->resolve_endpoint)
+		TRY(add_control_planes(render, cluster));
+	TRY(copy_entry(cluster, node, "archives")); /* in place of the document's */
+	if (document->credentials_url)
+		TRY(json_object_set_new(
+			cluster, "credential", make_credential(render, machine)));
+	return json_object_update_new(cluster,
+		json_pack("{s:[s], s:s, s:s, s:s, s:s, s:s, s:s*}", "caCertHashes",
+			render->pin, "action",
+			machine->bootstrap && !render->cluster_exists ? "bootstrap"
+								      : "join",
+			"role",
+			machine->role == ROLE_NODE_WORKER ? "worker" : "control-plane",
+			"name", document->name, "version", document->version, "endpoint",
+			document->endpoint, "advertiseAddress",
+			machine->advertise_address));
+}
+
+/* A signed role must have notAfter and a serial (design.md#trust). */
+static int put_times(const struct render *render, int64_t made, json_t *role)
+{
+	const struct cluster_document *document = render->input->document;
+	bool is_signed = render->input->signing_key != NULL;
+	time_t until = (time_t)(made + (int64_t)document->role_days * DAY_S);
+	uint64_t serial = document->serial;
+	struct tm utc;
+	char text[32];
+
+	if (!serial && is_signed)
+		serial = (uint64_t)made;
+	if (serial)
+		TRY(json_object_set_new(
+			role, "serial", json_integer((json_int_t)serial)));
+	if (!is_signed)
+		return 0;
+	if (!gmtime_r(&until, &utc) ||
+		!strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%SZ", &utc))
+		return -1;
+	return json_object_set_new(role, "notAfter", json_string(text));
+}
+
+bool render_role_can_join(const json_t *role)
+{
+	return !json_is_false(
+		json_object_get(json_object_get(role, "node"), "installAgent"));
+}
+
+static int fill_role(const struct render *render, const struct cluster_machine *machine,
+	const struct tree_node *node, json_t *role)
+{
+	json_t *own CLEANUP(json_done) = yaml_of_node(node);
+	json_t *cluster;
+
+	if (!own)
+		return -1;
+	for (size_t i = 0; i < ARRAY_LEN(machine_keys); i++)
+		(void)json_object_del(
+			own, machine_keys[i]); /* fails when it is not there */
+	TRY(merge(role, own));
+	TRY(copy_entry(role, node, "match"));
+	TRY(json_object_update_new(
+		role, json_pack("{s:s, s:s, s:s}", "apiVersion", "promenade/v1", "kind",
+			      "Role", "name", machine->name)));
+	if (!render->input->document->version)
+		return 0;
+	if (leaves_this(render, machine)) /* it gets no archives */
+		(void)json_object_del(
+			json_object_get(json_object_get(role, "node"), "kubelet"),
+			"image");
+	cluster = json_object();
+	TRY(json_object_set_new(role, "cluster", cluster));
+	TRY(fill_cluster(render, machine, node, cluster));
+	if (!machine->bootstrap || !render->cluster_exists ||
+		render_role_can_join(role) || leaves_this(render, machine))
+		return 0;
+	strlist_printf(&render->files->remarks,
+		"warning: 'roles/%s.yaml' still bootstraps, and on a blank disk it could create a second cluster: remove node.installAgent, which a control plane needs to join",
+		machine->name);
+	return json_object_set_new(cluster, "action", json_string("bootstrap"));
+}
+
+/* The message gives the line of the machine in the document: the role with its own lines
+ * is not written. */
+static int check_role(const struct render *render, const struct cluster_machine *machine,
+	const struct tree_node *node, const struct buf *text)
+{
+	struct role role CLEANUP(role_done) = {.name = NULL};
+	struct role_mistakes mistakes = {.count = 0};
+
+	if (role_parse(buf_text(text), text->len, &role, &mistakes, render->err) == 0) {
+		params_list_gaps(&role, &render->files->gaps);
+		return 0;
+	}
+	return err_set(render->err, E_ROLE,
+		"cluster document: line %u: machine '%s': its role, made of 'defaults' and the machine's own keys, is refused: %s",
+		node->place.line, machine->name,
+		mistakes.count ? mistakes.items[0].text : "out of memory");
+}
+
+static int add_signature(struct render *render, const char *path, const struct buf *text)
+{
+	struct buf signature CLEANUP(buf_done) = BUF_INIT;
+	char name[128];
+
+	if (!render->input->signing_key)
+		return 0;
+	if (key_sign(render->input->signing_key, buf_text(text), text->len, &signature,
+		    render->err) < 0)
+		return err_wrap(render->err, "sign '%s'", path);
+	(void)snprintf(name, sizeof(name), "%s.sig", path);
+	return render_add(render, name, &signature);
+}
+
+/* When the signed role in text was made; 0 where it is none, or half of its time is over. */
+static int64_t find_time(const struct render_input *input, const struct buf *text)
+{
+	const int64_t valid_s = (int64_t)input->document->role_days * DAY_S;
+	struct role role CLEANUP(role_done) = {.name = NULL};
+	struct role_mistakes mistakes = {.count = 0};
+	struct err err = ERR_INIT;
+
+	if (role_parse(buf_text(text), text->len, &role, &mistakes, &err) < 0 ||
+		role.not_after < input->now + valid_s / 2 ||
+		role.not_after > input->now + valid_s)
+		return 0;
+	return role.not_after - valid_s;
+}
+
+/* A new serial costs a machine a write, or a reboot. So a role that is refreshed keeps its times while all else is the
+ * same. */
+static int write_role(
+	const struct render *render, json_t *role, const char *path, struct buf *ret)
+{
+	const struct render_input *input = render->input;
+	struct buf old CLEANUP(buf_done) = BUF_INIT;
+	int64_t made;
+
+	if (input->refresh && input->signing_key &&
+		render_read(render, path, &old) == 0 && (made = find_time(input, &old))) {
+		TRY(put_times(render, made, role));
+		TRY(yaml_write(role, ret));
+		if (strcmp(buf_text(ret), buf_text(&old)) == 0)
+			return 0;
+		buf_done(ret);
+	}
+	TRY(put_times(render, input->now, role));
+	return yaml_write(role, ret);
+}
+
+static int add_role(struct render *render, const struct cluster_machine *machine,
+	const struct tree_node *node)
+{
+	const struct render_input *input = render->input;
+	const struct tree_node *defaults =
+		tree_child(input->document->tree.root, "defaults");
+	json_t *role CLEANUP(json_done) =
+		defaults ? yaml_of_node(defaults) : json_object();
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	const struct tree_node *os = tree_child(node, "os");
+	char path[96];
+
+	if (os && tree_child(os, "root") && !tree_child(os, "install"))
+		(void)json_object_del(json_object_get(role, "os"), "install");
+	(void)snprintf(path, sizeof(path), "roles/%s.yaml", machine->name);
+	if (fill_role(render, machine, node, role) < 0)
+		return err_errno(render->err, ENOMEM, "render '%s'", path);
+	if (input->complete)
+		TRY(input->complete(input->context,
+			input->document->version ? &render->params : NULL, role,
+			render->err));
+	if (write_role(render, role, path, &text) < 0)
+		return err_errno(render->err, ENOMEM, "render '%s'", path);
+	TRY(check_role(render, machine, node, &text));
+	TRY(add_signature(render, path, &text));
+	return render_add(render, path, &text);
+}
+
+/* All control planes would set their data aside, and wait for a machine that is not there. */
+static int check_recover(const struct render *render, struct err *err)
+{
+	const struct cluster_document *document = render->input->document;
+	const char *on = document->shared.recover.on;
+
+	for (size_t i = 0; on && i < document->machine_count; i++)
+		if (document->machines[i].role != ROLE_NODE_WORKER &&
+			strcmp(document->machines[i].name, on) == 0)
+			return leaves_this(render, &document->machines[i])
+				       ? err_set(err, E_ROLE,
+						 "cluster document: 'recover.on': '%s' has 'leave', and so recovers nothing: take one of the two keys out",
+						 on)
+				       : 0;
+	return on ? err_set(err, E_ROLE,
+			    "cluster document: 'recover.on': no control plane is named '%s': give the name of the one that is to restore the snapshot",
+			    on)
+		  : 0;
+}
+
+int render_roles(struct render *render)
+{
+	const struct cluster_document *document = render->input->document;
+	const struct tree_node *node = tree_child(document->tree.root, "machines")->first;
+
+	TRY(check_recover(render, render->err));
+	for (size_t i = 0; i < document->machine_count; i++, node = node->next)
+		TRY(add_role(render, &document->machines[i], node));
+	return 0;
+}

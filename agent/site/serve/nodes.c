@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: MIT */
+#include "site/serve/nodes.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/fs.h"
+#include "base/proc.h"
+#include "crypto/secret.h"
+#include "formats/json.h"
+#include "formats/url.h"
+#include "kube/api/api.h"
+#include "kube/pki/kubeconfig.h"
+#include "record/record.h"
+#include "site/render/cluster_record.h"
+
+/* Between two questions: so long, and longer for each machine, whose Node is some 10 KB. */
+#define PAUSE_MS 5000U
+#define PAUSE_EACH_MS 100U
+#define FAILURES_MAX 3U
+
+/* The child's exit status, if not 0. */
+enum { ASK_SILENT = 1, ASK_REFUSED = 3 };
+
+struct question {
+	const struct site *site;
+	int answer;
+};
+
+/* Seconds since the epoch of "2026-01-02T03:04:05Z"; 0 of anything else. */
+static long long read_time(const char *text)
+{
+	struct tm parts = {.tm_isdst = 0};
+
+	return strptime(text, "%Y-%m-%dT%H:%M:%SZ", &parts) ? timegm(&parts) : 0;
+}
+
+void nodes_print(int fd, const json_t *node)
+{
+	const json_t *conditions =
+		json_object_get(json_object_get(node, "status"), "conditions");
+
+	for (size_t i = 0; i < json_array_size(conditions); i++) {
+		const json_t *condition = json_array_get(conditions, i);
+		const char *name =
+			json_text_at(json_object_get(node, "metadata"), "name");
+
+		if (strcmp(json_text_at(condition, "type"), "Ready") != 0)
+			continue;
+		(void)dprintf(fd, "%s %lld %lld ", name,
+			read_time(json_text_at(condition, "lastTransitionTime")),
+			read_time(json_text_at(condition, "lastHeartbeatTime")));
+		if (strcmp(json_text_at(condition, "status"), "True") == 0)
+			(void)dprintf(fd, "Ready\n");
+		else /* A node writes its own reason. */
+			(void)dprintf(fd, "NotReady (%.*s)\n",
+				(int)strcspn(json_text_at(condition, "reason"), "\n"),
+				json_text_at(condition, "reason"));
+	}
+}
+
+static int print_to(void *fd, const json_t *node, struct err *err)
+{
+	(void)err;
+	nodes_print(*(const int *)fd, node);
+	return 0;
+}
+
+/* Writes a line for each node. Returns 1 when that fails. */
+static int list_nodes(struct question *question)
+{
+	const struct site *site = question->site;
+	struct buf text CLEANUP(secret_done) = BUF_INIT;
+	struct kubeconfig admin CLEANUP(kubeconfig_done) = {.document = NULL};
+	struct strlist endpoints CLEANUP(strlist_done) = STRLIST_INIT;
+	struct call_config config = {
+		.endpoints = &endpoints, .limits = CALL_LIMITS_DEFAULT};
+	struct api *api CLEANUP(api_free) = NULL;
+	struct err err = ERR_INIT;
+	char url[URL_SERVER_SIZE];
+
+	if (record_read(site->fd, RECORD_SITE_ADMIN, &text, &err) < 0 ||
+		kubeconfig_read(
+			buf_text(&text), text.len, RECORD_SITE_ADMIN, &admin, &err) < 0)
+		return 1;
+	/* This host need not know the endpoint's name. */
+	for (size_t i = 0;
+		site->document.resolve_endpoint && i < site->document.machine_count; i++)
+		if (site->document.machines[i].advertise_address)
+			strlist_add(&endpoints,
+				url_of_server(
+					site->document.machines[i].advertise_address,
+					URL_API_PORT, url));
+	strlist_add(&endpoints, admin.server);
+	for (size_t i = 0; i < site->document.endpoints.count; i++)
+		strlist_add(&endpoints, site->document.endpoints.items[i]);
+	config.ca_pem = buf_text(&admin.ca_pem);
+	config.client_cert_pem = buf_text(&admin.certificate_pem);
+	config.client_key_pem = buf_text(&admin.key_pem);
+	config.limits.deadline_ms = 0;
+	return api_new(site->env, &config, &api, &err) < 0 ||
+	       api_each(api, "/api/v1/nodes", print_to, &question->answer, &err) < 0;
+}
+
+/* The child. */
+static int ask(void *context)
+{
+	struct question *question = context;
+	const struct site *site = question->site;
+
+	if (list_nodes(question) == 0)
+		return 0;
+	return !cluster_record_exists(site->fd) &&
+			       cluster_record_probe(site->env, &site->document, site->fd)
+		       ? ASK_REFUSED
+		       : ASK_SILENT;
+}
+
+/* What an API server said before it fell silent is soon no longer true. */
+void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	is_good = is_good && lseek(nodes->answer, 0, SEEK_SET) == 0 &&
+		  fs_read_fd(nodes->answer, "nodes", FS_TEXT_MAX, &text, NULL) == 0;
+	nodes->failures = is_good ? 0 : nodes->failures + 1;
+	for (size_t i = 0; i < rack->named_count; i++) {
+		char *node = rack->machines[i].node;
+
+		rack->machines[i].node_heartbeat = 0;
+		if (is_good)
+			*node = '\0';
+		else if (*node && nodes->failures >= FAILURES_MAX)
+			(void)str_copy(node, sizeof(rack->machines[i].node),
+				"unknown: the cluster's API does not answer");
+	}
+	for (char *rest = text.bytes, *line; (line = strsep(&rest, "\n"));) {
+		struct rack_machine *machine = rack_find(rack, strsep(&line, " "));
+		const char *since = strsep(&line, " ");
+		const char *heartbeat = strsep(&line, " ");
+
+		if (!machine || !line)
+			continue;
+		machine->node_since = strtoll(since, NULL, 10);
+		machine->node_heartbeat = strtoll(heartbeat, NULL, 10);
+		(void)str_show(machine->node, sizeof(machine->node), line);
+	}
+}
+
+void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack)
+{
+	struct question question = {site, -1};
+	int status = 0;
+
+	if (nodes->child > 0) {
+		const pid_t ended = waitpid(nodes->child, &status, WNOHANG);
+
+		if (ended == 0)
+			return;
+		nodes->has_answered = ended > 0 && WIFEXITED(status) &&
+				      (status == 0 || WEXITSTATUS(status) == ASK_REFUSED);
+		nodes_take_answer(nodes, status == 0, rack);
+		fd_close(&nodes->answer);
+		nodes->child = 0;
+		nodes->next_ms = site->env->now_ms() + PAUSE_MS +
+				 PAUSE_EACH_MS * rack->named_count;
+	}
+	if (site->env->now_ms() < nodes->next_ms || !*site->first.name ||
+		!fs_exists(site->fd, RECORD_SITE_ADMIN))
+		return;
+	question.answer = nodes->answer = memfd_create("nodes", MFD_CLOEXEC);
+	nodes->child = nodes->answer < 0 ? 0 : proc_fork(site->env->sys, ask, &question);
+	if (nodes->child <= 0)
+		fd_close(&nodes->answer);
+}
+
+void nodes_done(struct nodes *nodes)
+{
+	if (nodes->child <= 0)
+		return;
+	(void)kill(nodes->child, SIGKILL);
+	(void)proc_wait(nodes->child);
+	fd_close(&nodes->answer);
+	nodes->child = 0;
+}

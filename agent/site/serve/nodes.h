@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT */
+/* What the cluster itself says of its nodes. A child asks, so that a slow API server holds nothing up. */
+#ifndef PROMENADE_SITE_SERVE_NODES_H
+#define PROMENADE_SITE_SERVE_NODES_H
+
+#include <sys/types.h>
+
+#include "site/rack/rack.h"
+#include "site/serve/site.h"
+
+/* Zeroed it is ready. */
+struct nodes {
+	pid_t child;
+	int answer; /* while there is a child */
+	uint64_t next_ms;
+	unsigned int failures; /* in a row */
+	bool has_answered; /* the last child has reached an API server, even one that listed no nodes */
+};
+
+/* Takes a child's answer into the rack, or starts a child when the last answer is some seconds old, by the site's
+ * admin.conf. Does not block. */
+void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack);
+
+/* Writes a line "NAME SINCE HEARTBEAT STATE" to fd for a Node, as the child does. Blocks as fd does. */
+void nodes_print(int fd, const json_t *node);
+
+/* Takes those lines from nodes->answer into the rack; without is_good it counts a failure instead. Does not block. */
+void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack);
+
+/* Ends the child. */
+void nodes_done(struct nodes *nodes);
+
+#endif

@@ -1,0 +1,473 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The folder "artifacts": what the machines download, fetched once. Its file SHA256SUMS is the lock: a file that it
+ * names must have that digest, whether it was fetched or came on a disk. The folder and its files may be links to
+ * another disk, so that they are opened by their whole paths.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/fsuid.h>
+#include <unistd.h>
+
+#include "arch.h"
+#include "base/fs.h"
+#include "base/proc.h"
+#include "crypto/verify.h"
+#include "formats/json.h"
+#include "site/serve/site_parts.h"
+
+#define LOCK "SHA256SUMS"
+/* A folder for all that is being made, so that what a kill leaves is found again. */
+#define UNFINISHED "unfinished"
+#define NOBODY 65534
+#define NAME_SIZE 240
+#define HOUR_MS 3600000U
+
+extern char **environ;
+
+struct artifact {
+	struct site *site;
+	const char *machine; /* whose role it is for */
+	char name[NAME_SIZE];
+	/* What the names of all its versions begin with; "": it must not be missing. */
+	char family[NAME_SIZE];
+	char source[PATH_MAX]; /* a URL, the name of an image, or a file */
+	bool has_digest;       /* at its URL, with .sha256 behind it */
+	/* Makes the file at path. NULL: it is downloaded. */
+	int (*make)(const struct artifact *artifact, const char *path, struct err *err);
+	char path[PATH_MAX], digest[65];
+};
+
+static void path_of(const struct site *site, const char *name, char ret[PATH_MAX])
+{
+	(void)snprintf(ret, PATH_MAX, "%s/artifacts/%s", site->folder, name);
+}
+
+/* Names go into URLs as they are. */
+static void PRINTF(2, 3) make_name(char ret[NAME_SIZE], const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	(void)vsnprintf(ret, NAME_SIZE, fmt, args);
+	va_end(args);
+	while (*(
+		ret += strspn(ret,
+			"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-")))
+		*ret = '_';
+}
+
+/* Reads a file once in the life of the process, unless it changes. */
+static int hash_file(struct site *site, const char *path, char ret[65], struct err *err)
+{
+	int fd CLEANUP(fd_close) = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	struct verify_sha256 *sha CLEANUP(verify_sha256_free) = NULL;
+	char bytes[65536], stamp[128];
+	struct stat st;
+	ssize_t len;
+
+	if (fd < 0 || fstat(fd, &st) < 0)
+		return err_errno(err, errno, "open '%s'", path);
+	if (!S_ISREG(st.st_mode) || !st.st_size)
+		return err_set(err, E_FORMAT, "'%s' is empty, or no file", path);
+	(void)snprintf(stamp, sizeof(stamp), "%llu %llu %lld %lld.%ld ",
+		(unsigned long long)st.st_dev, (unsigned long long)st.st_ino,
+		(long long)st.st_size, (long long)st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
+	for (size_t i = 0; i < site->digests.count; i++)
+		if (str_has_prefix(site->digests.items[i], stamp))
+			return !str_copy(ret, 65, site->digests.items[i] + strlen(stamp));
+	TRY(verify_sha256_new(&sha, err));
+	while ((len = read(fd, bytes, sizeof(bytes))) > 0)
+		verify_sha256_update(sha, bytes, (size_t)len);
+	if (len < 0)
+		return err_errno(err, errno, "read '%s'", path);
+	TRY(verify_sha256_finish(sha, ret, err));
+	strlist_printf(&site->digests, "%s%s", stamp, ret);
+	return 0;
+}
+
+struct sink {
+	const struct site *site;
+	const char *path;
+	int fd;
+};
+
+static int write_piece(void *context, const void *bytes, size_t len, struct err *err)
+{
+	const struct sink *sink = context;
+	int rc = fs_write_all(sink->site->env->sys, sink->fd, bytes, len);
+
+	return rc < 0 ? err_errno(err, -rc, "write '%s'", sink->path) : 0;
+}
+
+/* Over HTTPS from a server that this host trusts: no digest is known before. */
+static int download(const struct artifact *artifact, const char *path, struct err *err)
+{
+	struct site *site = artifact->site;
+	struct buf published CLEANUP(buf_done) = BUF_INIT;
+	int fd CLEANUP(fd_close) =
+		open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+	struct sink sink = {site, path, fd};
+	struct fetch_answer answer = {.status = 0};
+	const int path_len = (int)strcspn(artifact->source, "?#");
+	char url[PATH_MAX + 8], digest[65];
+
+	if (fd < 0)
+		return err_errno(err, errno, "make '%s'", path);
+	(void)snprintf(url, sizeof(url), "%.*s.sha256%s", path_len, artifact->source,
+		artifact->source + path_len);
+	if (artifact->has_digest) {
+		TRY(fetch_small(site->fetch,
+			&(struct fetch_request){.url = url, .limit = 4096}, &answer,
+			err));
+		published = answer.body;
+	}
+	TRY(fetch_small(site->fetch,
+		&(struct fetch_request){.url = artifact->source,
+			.limit = SIZE_MAX / 2,
+			.max_ms = 12 * HOUR_MS,
+			.write = write_piece,
+			.context = &sink},
+		&answer, err));
+	TRY(hash_file(site, path, digest, err));
+	if (artifact->has_digest && strncasecmp(buf_text(&published), digest, 64) != 0)
+		return err_set(err, E_DIGEST,
+			"'%s' has not the digest that is published beside it: try again, or take another source",
+			artifact->source);
+	return 0;
+}
+
+/* The message has the last line that the program has written. */
+static int run(const struct site *site, const char *const *argv, bool say_output,
+	struct err *err)
+{
+	const struct proc_spec spec = {
+		.argv = argv, .envp = (const char *const *)environ};
+	struct proc_result result CLEANUP(proc_result_done) = {.status = 0};
+	const char *last = "";
+	char how[64];
+
+	TRY(proc_run(site->env->sys, &spec, &result, err));
+	for (char *rest = result.output.bytes, *line; (line = strsep(&rest, "\n"));) {
+		const char *words =
+			strstr(line, "msg=\""); /* skopeo has the time before them */
+
+		last = words ? words + strlen("msg=") : *line ? line : last;
+		if (say_output && str_has_prefix(line, "warning: "))
+			screen_say(site->screen, "%s", line);
+	}
+	proc_result_text(&result, how, sizeof(how));
+	return result.status ? err_set(err, E_CHILD, "%s: %s", strrchr(argv[0], '/') + 1,
+				       *last ? last : how)
+			     : 0;
+}
+
+/* skopeo takes what follows a colon in the path for the image's name, and each *.crt of a folder for a CA. */
+static int pull_image(const struct artifact *artifact, const char *path, struct err *err)
+{
+	const char *ca = artifact->site->ca_path;
+	char program[PATH_MAX], folder[PATH_MAX], from[PATH_MAX + 16],
+		to[2 * PATH_MAX + 16];
+
+	TRY(site_find_program("skopeo", "skopeo", program, err));
+	if (strchr(path, ':'))
+		return err_set(err, E_USAGE,
+			"skopeo takes no path with a colon: move the document to another folder");
+	path_of(artifact->site, UNFINISHED "/ca.crt", to);
+	if (ca && (!realpath(ca, from) || symlink(from, to) < 0))
+		return err_errno(err, errno, "hand '%s' to skopeo", ca);
+	path_of(artifact->site, UNFINISHED, folder);
+	(void)snprintf(from, sizeof(from), "docker://%s", artifact->source);
+	(void)snprintf(to, sizeof(to), "oci-archive:%s:%s", path, artifact->source);
+	return run(artifact->site,
+		(const char *[]){program, "--override-os=linux",
+			("--override-arch=" ARCH_GO), "--tmpdir", folder, "copy",
+			"--quiet", "--remove-signatures", from, to,
+			ca ? "--src-cert-dir" : NULL, folder, NULL},
+		false, err);
+}
+
+static int convert_os(const struct artifact *artifact, const char *path, struct err *err)
+{
+	char program[PATH_MAX], script[PATH_MAX], folder[PATH_MAX], made[PATH_MAX];
+
+	TRY(site_find_program("python3", "python3 qemu-utils zstd", program, err));
+	if (!site_find_stock("os_image.py", script))
+		return err_set(err, E_NOT_FOUND,
+			"os_image.py is not beside this program: install the package anew");
+	path_of(artifact->site, UNFINISHED, folder);
+	path_of(artifact->site, UNFINISHED "/converted.raw.zst", made);
+	TRY(run(artifact->site,
+		(const char *[]){program, script, "--out", folder, "--name", "converted",
+			"--", artifact->source, NULL},
+		true, err));
+	return rename(made, path) < 0 ? err_errno(err, errno, "rename '%s'", made) : 0;
+}
+
+/* The digest that the lock has for the artifact, "" without one. A person may have made it from another folder. */
+static void look_up(const struct artifact *artifact, const struct buf *lock, char ret[65])
+{
+	for (const char *line = buf_text(lock); *line; line += strspn(line, "\r\n")) {
+		char name[NAME_SIZE];
+
+		if (sscanf(line, "%64[0-9a-fA-F]%*[ \t*]%239[^\r\n]", ret, name) == 2 &&
+			strcmp(strrchr(name, '/') ? strrchr(name, '/') + 1 : name,
+				artifact->name) == 0)
+			return;
+		line += strcspn(line, "\n");
+	}
+	ret[0] = '\0';
+}
+
+static int check_lock(
+	const struct artifact *artifact, const char *locked, bool is_new, struct err *err)
+{
+	if (!*locked || strcasecmp(locked, artifact->digest) == 0)
+		return 0;
+	return err_set(err, E_DIGEST,
+		"%s '%s' has another digest than '%s/artifacts/" LOCK
+		"' says: %sremove its line there to accept it",
+		is_new ? "what was fetched as" : "the file", artifact->name,
+		artifact->site->folder,
+		is_new ? "" : "rename the file to have it fetched again, or ");
+}
+
+/* This may take hours, so SIGINT and SIGTERM do not wait for the main loop: they kill the process. */
+static int create(const struct artifact *artifact, const char *path, struct err *err)
+{
+	sigset_t none, blocked;
+	int rc;
+
+	(void)sigemptyset(&none);
+	(void)sigprocmask(SIG_SETMASK, &none, &blocked);
+	rc = (artifact->make ? artifact->make : download)(artifact, path, err);
+	(void)sigprocmask(SIG_SETMASK, &blocked, NULL);
+	return rc;
+}
+
+/* The file gets its name when it is whole, and durable. */
+static int bring(struct artifact *artifact, const char *locked, struct err *err)
+{
+	struct site *site = artifact->site;
+	int fd CLEANUP(fd_close) = -1, folder CLEANUP(fd_close) = -1;
+	char part[PATH_MAX];
+	int rc;
+
+	path_of(site, "", part);
+	if ((mkdir(part, 0755) < 0 && errno != EEXIST) ||
+		(folder = open(part, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
+		return err_errno(err, errno, "open directory '%s'", part);
+	TRY(fs_remove_tree(site->env->sys, folder, UNFINISHED, err));
+	if (mkdirat(folder, UNFINISHED, 0700) < 0)
+		return err_errno(err, errno, "make directory '%s" UNFINISHED "'", part);
+	path_of(site, UNFINISHED "/file", part);
+	screen_say(site->screen, "%s %s",
+		artifact->make == convert_os ? "converting" : "fetching",
+		artifact->source);
+	rc = create(artifact, part, err);
+	if (rc == 0)
+		rc = hash_file(site, part, artifact->digest, err);
+	if (rc == 0)
+		rc = check_lock(artifact, locked, true, err);
+	if (rc == 0 &&
+		((fd = open(part, O_RDONLY | O_CLOEXEC)) < 0 || fchmod(fd, 0644) < 0 ||
+			fsync(fd) < 0 || rename(part, artifact->path) < 0))
+		rc = err_errno(err, errno, "write '%s'", artifact->path);
+	IGNORE_RESULT(fs_remove_tree(
+		site->env->sys, folder, UNFINISHED, NULL)); /* or the next time */
+	return rc;
+}
+
+/* True when the machine's last role has some version of it. Without that, the machine would remove its own. */
+static bool was_served(const struct artifact *artifact)
+{
+	struct buf role CLEANUP(buf_done) = BUF_INIT;
+	char path[96], mark[NAME_SIZE + 16];
+
+	(void)snprintf(path, sizeof(path), "roles/%s.yaml", artifact->machine);
+	(void)snprintf(mark, sizeof(mark), "/artifacts/%s", artifact->family);
+	return fs_read(artifact->site->fd, path, FS_TEXT_MAX, &role, NULL) == 0 &&
+	       strstr(buf_text(&role), mark);
+}
+
+/* Returns 1 when the role can do without the artifact. A registry that does not answer is not asked for further images:
+ * each would take its time to fail. */
+static int get_missing(struct artifact *artifact, const char *locked, struct err *err)
+{
+	struct site *site = artifact->site;
+	char registry[NAME_SIZE];
+	struct err why = ERR_INIT;
+	bool is_needed;
+
+	if (!site->fetch) {
+		screen_say_once(site->screen, "not fetched yet: %s", artifact->source);
+		return 1;
+	}
+	is_needed = !*artifact->family || was_served(artifact);
+	make_name(
+		registry, "%.*s", (int)strcspn(artifact->source, "/"), artifact->source);
+	if (strlist_has(&site->away, registry) &&
+		!strlist_has(&site->missing, artifact->name))
+		strlist_add(&site->missing, artifact->name);
+	if (!is_needed && strlist_has(&site->missing, artifact->name))
+		return 1;
+	if (bring(artifact, locked, &why) == 0)
+		return 0;
+	if (why.code == -E_DIGEST)
+		return err_set(err, E_DIGEST, "%s", why.text);
+	if (is_needed)
+		return err_set(err, -why.code,
+			"no '%s' (serve.md, \"A site without internet\"): %s",
+			artifact->path, why.text);
+	screen_say_once(site->screen, "warning: %s", why.text);
+	strlist_add(&site->missing, artifact->name);
+	if (artifact->make == pull_image &&
+		(why.code != -E_CHILD || strstr(why.text, "pinging")))
+		strlist_add(&site->away, registry);
+	return 1;
+}
+
+/* What came on a disk has the modes of that disk. Only root can ask in another user's name. */
+static void check_readable(const struct artifact *artifact)
+{
+	const struct site *site = artifact->site;
+	int fd CLEANUP(fd_close) = -1;
+	char path[PATH_MAX + NAME_SIZE + 16];
+
+	(void)snprintf(path, sizeof(path), "%s/artifacts/%s", site->served_folder,
+		artifact->name);
+	(void)setfsgid(NOBODY);
+	(void)setfsuid(NOBODY);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	(void)setfsuid(geteuid());
+	(void)setfsgid(getegid());
+	if (fd < 0)
+		screen_say_once(site->screen,
+			"warning: nginx runs as another user, and cannot read all of '%s/artifacts': chmod -R a+rX that folder; a link must be absolute, and lead to a folder that all users may enter",
+			site->folder);
+}
+
+/* Fills in path and digest. Returns 1 when it is missing. */
+static int get(struct artifact *artifact, struct err *err)
+{
+	struct site *site = artifact->site;
+	struct buf lock CLEANUP(buf_done) = BUF_INIT;
+	int folder CLEANUP(fd_close) = -1, rc;
+	char path[PATH_MAX], locked[65];
+
+	path_of(site, "", path);
+	folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (folder >= 0 && fs_exists(folder, LOCK))
+		TRY(fs_read(folder, LOCK, FS_TEXT_MAX, &lock, err));
+	look_up(artifact, &lock, locked);
+	path_of(site, artifact->name, artifact->path);
+	if (access(artifact->path, F_OK) < 0 &&
+		(rc = get_missing(artifact, locked, err)) != 0)
+		return rc;
+	TRY(hash_file(site, artifact->path, artifact->digest, err));
+	if (*locked || !site->fetch)
+		return check_lock(artifact, locked, false, err);
+	if (folder < 0)
+		folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (buf_printf(&lock, "%s%s  %s\n",
+		    lock.len && lock.bytes[lock.len - 1] != '\n' ? "\n" : "",
+		    artifact->digest, artifact->name) < 0)
+		return err_errno(err, ENOMEM, "write '%s" LOCK "'", path);
+	rc = fs_replace(site->env->sys, folder, LOCK,
+		&(struct fs_content){lock.bytes, lock.len, 0644}, NULL);
+	if (rc < 0) /* a disk that is read-only */
+		screen_say_once(site->screen,
+			"warning: files that '%s" LOCK "' lacks are served unchecked: %s",
+			path, strerror(-rc));
+	return 0;
+}
+
+/* What is served is named after the digest of what it was made of. A URL is fetched once, under a name that has nothing
+ * of its text: that may hold a token, and everybody can read the lock. */
+static int describe_os(struct artifact *artifact, struct err *err)
+{
+	const char *given = artifact->site->document.serve.image;
+	struct artifact original = {.site = artifact->site};
+	int rc;
+
+	if (strstr(given, "://")) {
+		TRY(verify_sha256_of(given, strlen(given), original.digest, err));
+		make_name(original.name, "original-%.16s", original.digest);
+		(void)str_copy(original.source, PATH_MAX, given);
+		if ((rc = get(&original, err)) != 0)
+			return rc;
+	} else {
+		site_path_beside(artifact->site, given, original.path);
+		if (hash_file(artifact->site, original.path, original.digest, err) < 0)
+			return err_wrap(err, "serve.image");
+	}
+	make_name(artifact->name, "os-%.16s.raw.zst", original.digest);
+	(void)str_copy(artifact->source, PATH_MAX, original.path);
+	artifact->make = convert_os;
+	return 0;
+}
+
+static int describe(struct artifact *artifact, enum site_artifact kind, const char *image,
+	struct err *err)
+{
+	const struct cluster_document *document = &artifact->site->document;
+	const char *base = document->serve.kubernetes_url, *cni = document->serve.cni_url,
+		   *tag;
+
+	artifact->has_digest = kind == SITE_KUBELET || kind == SITE_CNI;
+	switch (kind) {
+	case SITE_KUBELET:
+		make_name(artifact->family, "kubelet-");
+		make_name(artifact->name, "kubelet-v%s", document->version);
+		(void)snprintf(artifact->source, PATH_MAX,
+			"%s%sv%s/bin/linux/" ARCH_GO "/kubelet", base,
+			str_has_suffix(base, "/") ? "" : "/", document->version);
+		break;
+	case SITE_CNI:
+		make_name(artifact->family, "cni-");
+		/* Many URLs end in the same name, and a query may hold a token. */
+		TRY(verify_sha256_of(cni, strlen(cni), artifact->digest, err));
+		tag = (const char *)memrchr(cni, '/', strcspn(cni, "?#")) + 1;
+		make_name(artifact->name, "cni-%.8s-%.*s", artifact->digest,
+			(int)strcspn(tag, "?#"), tag);
+		(void)str_copy(artifact->source, PATH_MAX, cni);
+		break;
+	case SITE_IMAGE:
+		tag = strrchr(image, '/') ? strrchr(image, '/') : image;
+		make_name(artifact->family, "image-%.*s_",
+			(int)(tag + strcspn(tag, ":@") - image), image);
+		make_name(artifact->name, "image-%.220s.tar", image);
+		(void)str_copy(artifact->source, PATH_MAX, image);
+		artifact->make = pull_image;
+		break;
+	case SITE_OS:
+		return describe_os(artifact, err);
+	}
+	return 0;
+}
+
+int site_artifact(struct site *site, const json_t *role, enum site_artifact kind,
+	const char *image, json_t **ret, struct err *err)
+{
+	struct artifact artifact = {.site = site, .machine = json_text_at(role, "name")};
+	int rc = describe(&artifact, kind, image, err);
+
+	*ret = NULL;
+	if (rc == 0)
+		rc = get(&artifact, err);
+	if (rc < 0 || (rc > 0 && site->fetch))
+		return rc < 0 ? rc : 0;
+	if (site->fetch)
+		check_readable(&artifact);
+	if (rc > 0) /* a role is checked as it will be */
+		(void)snprintf(artifact.digest, sizeof(artifact.digest), "%064d", 0);
+	*ret = json_pack("{s:o, s:s}", "url",
+		json_sprintf("%s/artifacts/%s", site->http, artifact.name), "sha256",
+		artifact.digest);
+	return *ret ? 0 : err_errno(err, ENOMEM, "complete a role");
+}

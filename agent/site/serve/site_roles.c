@@ -1,0 +1,610 @@
+/* SPDX-License-Identifier: MIT */
+/* Renders the document, with what it leaves out filled in, and puts each role where its machine asks. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <time.h>
+
+#include "base/fs.h"
+#include "crypto/secret.h"
+#include "formats/json.h"
+#include "formats/url.h"
+#include "record/record.h"
+#include "site/rack/rack.h"
+#include "site/render/cluster_record.h"
+#include "site/render/render.h"
+#include "site/serve/site_parts.h"
+
+#define SERVED "serve/https/"
+#define KUBELET "/usr/local/bin/kubelet"
+#define PATH_SIZE 400
+
+/* The marked machine, else the one of that name, else the first control plane, else the first without a role. */
+static struct cluster_machine *find_first(
+	const struct cluster_document *document, const char *name)
+{
+	const struct tree_node *node = tree_child(document->tree.root, "machines")->first;
+	struct cluster_machine *best = NULL;
+	int best_rank = 0;
+
+	for (size_t i = 0; i < document->machine_count; i++, node = node->next) {
+		struct cluster_machine *machine = &document->machines[i];
+		int rank = machine->role == ROLE_NODE_CONTROL_PLANE
+				   ? 2
+				   : !tree_child(node, "role");
+
+		if (rank && strcmp(machine->name, name) == 0)
+			rank = 3;
+		if (machine->bootstrap)
+			rank = 4;
+		if (rank > best_rank) {
+			best = machine;
+			best_rank = rank;
+		}
+	}
+	return best;
+}
+
+static void read_record(const struct site *site, struct site_first *ret)
+{
+	char line[160] = "";
+
+	*ret = (struct site_first){.name = ""};
+	if (site->fd >= 0 &&
+		fs_read_line(site->fd, RECORD_SITE_FIRST, line, sizeof(line)) == 0)
+		(void)sscanf(line, "%63s %15[0-9.]", ret->name, ret->address);
+	ret->is_final = strstr(line, " final") != NULL;
+	ret->joins = strstr(line, " joins") != NULL;
+}
+
+/* The address at which the API server has answered is the cluster's, whoever asks in the first machine's name later. */
+static void note_cluster(struct site_first *first)
+{
+	first->joins = true;
+	first->is_final |= first->is_learned && *first->address;
+}
+
+/* Another order of the machines, or a lost line, must not make a second cluster. */
+int site_choose_first(const struct site *site, struct cluster_document *document,
+	struct site_first *ret, struct err *err)
+{
+	struct cluster_machine *machine;
+	const bool has_cluster = site->has_cluster || cluster_record_exists(site->fd);
+	bool has_begun;
+
+	read_record(site, ret);
+	has_begun = ret->joins || has_cluster || site_is_released(site, ret->name);
+	machine = document->version ? find_first(document, has_begun ? ret->name : "")
+				    : NULL;
+	if (has_begun && *ret->name &&
+		!(machine && (strcmp(machine->name, ret->name) == 0 ||
+				     (machine->bootstrap && document->endpoint))))
+		return err_set(err, E_ROLE,
+			"%s has made the cluster of '%s', and the document no longer says so: keep 'version' and that machine as a control plane. To rename or retire it, give another control plane 'bootstrap: true'%s, and then have %s leave (see \"Leaving\" in operating-a-cluster.md)",
+			ret->name, site->folder,
+			document->endpoint ? "" : " and the document an 'endpoint'",
+			ret->name);
+	if (!machine && document->version && document->machine_count)
+		return err_set(err, E_ROLE,
+			"cluster document: 'machines': all are workers; give one 'role: control-plane'");
+	if (!machine || strcmp(machine->name, ret->name) != 0)
+		*ret = (struct site_first){.joins = has_begun};
+	if (!machine)
+		return 0;
+	(void)str_copy(ret->name, sizeof(ret->name), machine->name);
+	ret->is_learned = !document->endpoint && !machine->advertise_address;
+	if (has_cluster)
+		note_cluster(ret);
+	if (!ret->is_learned && !ret->is_final)
+		*ret->address =
+			'\0'; /* its role no longer has the one from which it asked */
+	if (ret->is_learned && has_begun && !*ret->address)
+		return err_set(err, E_ROLE,
+			"the cluster of '%s' is made, and the document no longer says where its API is: put back 'endpoint', or the 'advertiseAddress' of %s; or move the folder away to begin a new cluster",
+			site->folder, ret->name);
+	if (ret->is_learned &&
+		(machine->own.network.present || document->defaults.network.present))
+		return err_set(err, E_ROLE,
+			"machine '%s' makes the cluster and has 'network': give it 'role: control-plane', and its address as 'advertiseAddress'",
+			machine->name);
+	machine->bootstrap = true;
+	machine->role = ROLE_NODE_CONTROL_PLANE;
+	return 0;
+}
+
+/* The map at a key, which is made if it is missing. Without memory NULL, which jansson takes. */
+static json_t *map_at(json_t *map, const char *key)
+{
+	if (!json_object_get(map, key))
+		(void)json_object_set_new(map, key, json_object());
+	return json_object_get(map, key);
+}
+
+/* Takes value over. */
+static int set_default(json_t *map, const char *key, json_t *value, struct err *err)
+{
+	if (!json_object_get(map, key))
+		return json_object_set_new(map, key, value) < 0
+			       ? err_errno(err, ENOMEM, "complete a role")
+			       : 0;
+	json_decref(value);
+	return 0;
+}
+
+/* Appends an artifact to the list at a key, if it is there; more has further keys for it, and is taken over. */
+static int append(
+	json_t *map, const char *key, json_t *source, json_t *more, struct err *err)
+{
+	if (!source) {
+		json_decref(more);
+		return 0;
+	}
+	if (json_object_update_new(source, more) < 0 ||
+		set_default(map, key, json_array(), NULL) < 0 ||
+		json_array_append(json_object_get(map, key), source) < 0)
+		return err_errno(err, ENOMEM, "complete a role");
+	return 0;
+}
+
+static int complete_os(struct site *site, json_t *role, struct err *err)
+{
+	json_t *os = map_at(role, "os"), *install = json_object_get(os, "install"),
+	       *image = NULL;
+
+	if (install ? json_object_get(install, "image") != NULL
+		    : json_object_get(os, "root") != NULL)
+		return 0;
+	if (site->document.serve.image) {
+		TRY(site_artifact(site, role, SITE_OS, NULL, &image, err));
+		return set_default(map_at(os, "install"), "image", image, err);
+	}
+	if (install)
+		return err_set(err, E_ROLE,
+			"machine '%s' has 'os.install', and no image for it: name one as 'serve: {image: FILE}'",
+			json_text_at(role, "name"));
+	screen_say_once(site->screen,
+		"warning: no 'serve.image' for blank disks, and no 'os': a machine must have Linux with containerd, on a file system with the label 'root'");
+	return set_default(os, "root", json_pack("{s:s}", "label", "root"), err);
+}
+
+/* The machine that makes the cluster runs etcd and kube-apiserver itself. Without any archive it says so before it
+ * writes to a disk (bootstrap_check_role()); with the other images it would find out afterwards. */
+static int complete_images(struct site *site, const struct cluster_params *params,
+	json_t *role, struct err *err)
+{
+	json_t *cluster = json_object_get(role, "cluster");
+	json_t *kubelet = json_object_get(json_object_get(role, "node"), "kubelet");
+	const char *of_kubelet = json_text_at(kubelet, "image");
+	bool is_stuck = false, lacks_kubelet = false;
+	const struct cluster_images *names = &params->images;
+	const bool is_worker = strcmp(json_text_at(cluster, "role"), "worker") == 0;
+	const struct {
+		const char *name;
+		bool is_wanted;
+	} images[] = {{names->etcd, !is_worker}, {names->api_server, !is_worker},
+		{names->controller_manager, !is_worker}, {names->scheduler, !is_worker},
+		{names->pause, true}, {names->kube_proxy, params->kube_proxy},
+		{names->core_dns, params->core_dns}, {names->flannel, params->flannel},
+		{names->flannel_cni, params->flannel}, {of_kubelet, *of_kubelet}};
+
+	for (size_t i = 0; i < ARRAY_LEN(images); i++) {
+		json_t *source CLEANUP(json_done) = NULL;
+
+		if (images[i].is_wanted)
+			TRY(site_artifact(
+				site, role, SITE_IMAGE, images[i].name, &source, err));
+		is_stuck |= !source && (images[i].name == names->etcd ||
+					       images[i].name == names->api_server);
+		lacks_kubelet |= !source && images[i].name == of_kubelet;
+		TRY(append(cluster, "archives", source, json_object(), err));
+	}
+	is_stuck &= strcmp(json_text_at(cluster, "action"), "bootstrap") == 0;
+	if (is_stuck || lacks_kubelet) /* the role would be refused */
+		(void)json_object_del(kubelet, "image");
+	if (!is_stuck)
+		return 0;
+	(void)json_object_del(cluster, "archives");
+	screen_say_once(site->screen,
+		"warning: %s cannot make the cluster before the images of etcd and kube-apiserver are here",
+		site->first.name);
+	return 0;
+}
+
+/* A role that says where its kubelet is, or brings one, gets none. */
+static int complete_kubelet(struct site *site, json_t *role, struct err *err)
+{
+	json_t *kubelet = map_at(map_at(role, "node"), "kubelet"),
+	       *artifacts = json_object_get(role, "artifacts");
+	json_t *source CLEANUP(json_done) = NULL;
+
+	for (size_t i = 0; i < json_array_size(artifacts); i++) {
+		const char *path = json_text_at(json_array_get(artifacts, i), "path");
+
+		if (str_has_suffix(path, "/kubelet"))
+			TRY(set_default(kubelet, "binary", json_string(path), err));
+	}
+	if (json_object_get(kubelet, "image"))
+		TRY(set_default(kubelet, "binary", json_string(KUBELET), err));
+	if (json_object_get(kubelet, "binary"))
+		return 0;
+	TRY(site_artifact(site, role, SITE_KUBELET, NULL, &source, err));
+	TRY(append(role, "artifacts", source,
+		json_pack("{s:s, s:s}", "path", KUBELET, "mode", "0755"), err));
+	return set_default(kubelet, "binary",
+		json_string(source ? KUBELET : "/usr/bin/kubelet"), err);
+}
+
+/* With a new disk the first machine gets its keys without a code. Only the other control planes can then tell it that
+ * the cluster is there (bootstrap_check_alone()) or let it rejoin, and its role names those that have an address. */
+static void warn_of_new_disk(struct site *site)
+{
+	const struct cluster_document *document = &site->document;
+
+	for (size_t i = 0; i < document->machine_count; i++) {
+		const struct cluster_machine *machine = &document->machines[i];
+
+		if (machine->role != ROLE_NODE_WORKER && !machine->bootstrap &&
+			!machine->advertise_address)
+			screen_say_once(site->screen,
+				"warning: with a new disk %s %s %s: give %s an 'advertiseAddress'",
+				site->first.name,
+				site->first.joins ? "could not rejoin the cluster through"
+						  : "would make a second cluster beside",
+				machine->name, machine->name);
+	}
+}
+
+/* For a role that must keep the action bootstrap. Without the CA keys it cannot create the cluster,
+ * and a member has them on its disk. A role with a recovery never bootstraps. */
+static void withhold_keys(struct site *site, json_t *cluster)
+{
+	if (!json_object_get(cluster, "recover"))
+		(void)json_object_del(cluster, "credential");
+	screen_say_once(site->screen,
+		"warning: %s cannot rejoin its cluster with a blank disk, and gets the cluster's keys only for a recovery: remove node.installAgent, which a control plane needs to join",
+		site->first.name);
+}
+
+static int complete_role(
+	void *context, const struct cluster_params *params, json_t *role, struct err *err)
+{
+	struct site *site = context;
+	json_t *cluster = json_object_get(role, "cluster"),
+	       *plugins CLEANUP(json_done) = NULL, *engine;
+
+	TRY(set_default(map_at(role, "report"), "url",
+		json_sprintf("%s/events", site->https), err));
+	TRY(complete_os(site, role, err));
+	if (!params || strcmp(json_text_at(cluster, "action"), "none") == 0)
+		return 0;
+	if (site->has_cluster &&
+		strcmp(json_text_at(cluster, "action"), "bootstrap") == 0 &&
+		!render_role_can_join(role))
+		withhold_keys(site, cluster);
+	else if (site->first.joins &&
+		 json_object_set_new(cluster, "action", json_string("join")) < 0)
+		return err_errno(err, ENOMEM, "complete a role");
+	if (!site->document.endpoint && !site->document.endpoints.count)
+		warn_of_new_disk(site);
+	TRY(complete_kubelet(site, role, err));
+	if (!json_object_get(json_object_get(role, "cni"), "plugins"))
+		TRY(site_artifact(site, role, SITE_CNI, NULL, &plugins, err));
+	if (plugins)
+		TRY(append(map_at(role, "cni"), "plugins", plugins, json_object(), err));
+	engine = map_at(map_at(role, "node"), "engine");
+	TRY(set_default(engine, "name", json_string("containerd"), err));
+	if (json_object_get(cluster, "archives") ||
+		strcmp(json_text_at(engine, "name"), "docker") == 0)
+		return 0;
+	return complete_images(site, params, role, err);
+}
+
+/* A load balancer may have been put before the cluster, so that this is no mistake. */
+static void warn_of_move(const struct site *site, const char *endpoint)
+{
+	struct buf text CLEANUP(secret_done) = BUF_INIT;
+
+	if (!site->first.is_learned &&
+		(site->first.joins || site_is_released(site, site->first.name)) &&
+		record_read(site->fd, RECORD_SITE_ADMIN, &text, NULL) == 0 &&
+		!strstr(buf_text(&text), endpoint))
+		screen_say(site->screen,
+			"warning: the cluster is made, and its API was not at %s so far. Unless that address leads to the cluster too, or you are moving its only control plane there, put 'endpoint' and 'advertiseAddress' back",
+			endpoint);
+}
+
+/* Where the first machine's address is not known yet, one from RFC 5737 stands in for it. */
+static int render(struct site *site, struct render_files *ret, struct err *err)
+{
+	struct cluster_document document = site->document; /* borrows */
+	struct cluster_machine *first =
+		*site->first.name ? find_first(&document, "") : NULL;
+	const struct render_input input = {.document = &document,
+		.out_fd = site->fd,
+		.signing_key = site->signing_key,
+		.now = (int64_t)time(NULL),
+		.refresh = true,
+		.complete = complete_role,
+		.context = site};
+	char address[ADDRESS_TEXT_MAX], endpoint[URL_SERVER_SIZE], credentials[100];
+	int rc;
+
+	if (!document.machine_count)
+		return 0;
+	if (site_is_released(site, site->first.name) &&
+		!fs_exists(site->fd, RECORD_SITE_PKI))
+		return err_set(err, E_TRUST,
+			"'%s/pki' is gone, and its cluster is there: restore that directory from your backup, or from /etc/kubernetes/pki of a control plane",
+			site->folder);
+	(void)str_copy(address, sizeof(address),
+		*site->first.address ? site->first.address : "192.0.2.2");
+	if (first && site->first.is_learned)
+		first->advertise_address = address;
+	if (first && !document.endpoint) {
+		(void)url_of_server(first->advertise_address, URL_API_PORT, endpoint);
+		document.endpoint = endpoint;
+	}
+	if (first)
+		warn_of_move(site, document.endpoint);
+	(void)snprintf(credentials, sizeof(credentials), "%s/sealed/", site->https);
+	if (!document.credentials_url)
+		document.credentials_url = credentials;
+	rc = render_make(&input, ret, err);
+	if (first && site->first.is_learned)
+		first->advertise_address = NULL;
+	if (rc == 0 && site->missing.count)
+		screen_say_once(site->screen,
+			"warning: the roles lack %zu file(s) that could not be fetched. Save the document to try again. Without internet bring them into '%s/artifacts' first (serve.md, \"A site without internet\")",
+			site->missing.count, site->folder);
+	for (size_t i = 0; i < ret->gaps.count && !site->missing.count; i++)
+		screen_say_once(site->screen, "warning: %s", ret->gaps.items[i]);
+	return rc;
+}
+
+/* Where a machine asks for its role, beneath SERVED. Blades may share a serial, and boards a UUID. */
+static int name_role(const struct site *site, const struct cluster_machine *machine,
+	const struct strlist *taken, char ret[PATH_SIZE], struct err *err)
+{
+	const char *value;
+	enum rack_key key = rack_key_of(&machine->match, &value);
+	int len = snprintf(ret, PATH_SIZE, SERVED "roles/%s/", rack_key_name(key));
+
+	(void)snprintf(ret + len, PATH_SIZE - (size_t)len, "%s.yaml", value);
+	for (char *colon = ret; key == RACK_MAC && (colon = strchr(colon, ':'));)
+		*colon = '-';
+	if (strlen(value) > 200 || strstr(ret, "//") || strstr(ret, "/./") ||
+		strstr(ret, "/../"))
+		return err_set(err, E_ROLE,
+			"machine '%s': no file can be named after its serial: match it by uuid or mac",
+			machine->name);
+	if (strlist_has(taken, ret))
+		return err_set(err, E_ROLE,
+			"machine '%s': another one has the same %s, by which it asks for its role: take that key out of both matches",
+			machine->name, rack_key_name(key));
+	if (machine->bootstrap && site->first.is_learned && !site->first.is_final) {
+		char plain[PATH_SIZE];
+
+		(void)str_copy(plain, sizeof(plain), ret + strlen(SERVED));
+		(void)snprintf(
+			ret, PATH_SIZE, SERVED "for/%s/%s", site->first.address, plain);
+	}
+	return 0;
+}
+
+/* Removes the files beneath a folder that are not kept, and the folders of addresses that are over. */
+static int sweep(const struct site *site, const char *folder, const struct strlist *kept,
+	struct err *err)
+{
+	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
+
+	if (fs_list(site->fd, folder, &names) < 0)
+		return 0;
+	for (size_t i = 0; i < names.count; i++) {
+		char path[PATH_SIZE];
+		bool is_needed = false;
+
+		(void)snprintf(path, sizeof(path), "%s/%s", folder, names.items[i]);
+		for (size_t k = 0; k < kept->count && !is_needed; k++)
+			is_needed = str_is_beneath(kept->items[k], path);
+		TRY(is_needed ? sweep(site, path, kept, err)
+			      : fs_remove_tree(site->env->sys, site->fd, path, err));
+	}
+	return 0;
+}
+
+/* With is_dry only the names are checked. */
+static int publish(const struct site *site, const struct render_files *files, bool is_dry,
+	struct strlist *kept, struct err *err)
+{
+	for (size_t m = 0; m < site->document.machine_count; m++) {
+		char path[PATH_SIZE], own[96], served[PATH_SIZE + 8];
+		size_t len = (size_t)snprintf(own, sizeof(own), "roles/%s.yaml",
+			site->document.machines[m].name);
+
+		TRY(name_role(site, &site->document.machines[m], kept, path, err));
+		for (size_t i = 0; i < files->count; i++) {
+			const char *rest = files->items[i].path + len;
+
+			if (!str_has_prefix(files->items[i].path, own) ||
+				(*rest && strcmp(rest, ".sig") != 0))
+				continue;
+			(void)snprintf(served, sizeof(served), "%s%s", path, rest);
+			if (strlist_add(kept, served) < 0)
+				return err_errno(err, ENOMEM, "serve the roles");
+			if (!is_dry)
+				TRY(site_put(site, served, &files->items[i].bytes, err));
+		}
+	}
+	return 0;
+}
+
+static int drop_credential(
+	const struct site *site, const char *name, const char *suffix, struct err *err)
+{
+	char path[PATH_SIZE];
+
+	(void)snprintf(path, sizeof(path), RECORD_SITE_SEALED "/%s.%s", name, suffix);
+	TRY(fs_remove(site->env->sys, site->fd, path, err));
+	(void)snprintf(
+		path, sizeof(path), RECORD_SITE_CREDENTIALS "/%s.%s", name, suffix);
+	return fs_remove(site->env->sys, site->fd, path, err);
+}
+
+/* A worker that once was to make the cluster would wait for a code, and then get the cluster's keys. "roles" also has
+ * the machines that have left the document. Their keys stay noted: one that comes back does not ask again, so that
+ * anybody could in its name. */
+static int drop_former_credentials(const struct site *site, struct err *err)
+{
+	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
+
+	if (fs_list(site->fd, "roles", &names) == -ENOMEM)
+		return err_errno(err, ENOMEM, "list the roles");
+	for (size_t i = 0; i < names.count; i++) {
+		const struct cluster_machine *machine = NULL;
+		char *name = names.items[i];
+
+		if (!str_has_suffix(name, ".yaml"))
+			continue;
+		*strrchr(name, '.') = '\0';
+		for (size_t m = 0; m < site->document.machine_count; m++)
+			if (strcmp(site->document.machines[m].name, name) == 0)
+				machine = &site->document.machines[m];
+		if (!machine || machine->role == ROLE_NODE_WORKER)
+			TRY(drop_credential(site, name, "json", err));
+		if (!machine || machine->role != ROLE_NODE_WORKER)
+			TRY(drop_credential(site, name, "pem", err));
+	}
+	return 0;
+}
+
+/* A worker that came back after months would get its expired credential. Without the file it waits, and its request
+ * has the new one sealed. */
+static int drop_outdated_seals(
+	const struct site *site, const struct render_files *files, struct err *err)
+{
+	for (size_t i = 0; i < files->count; i++) {
+		const char *name = files->items[i].path;
+		char path[PATH_SIZE];
+
+		if (!str_has_prefix(name, RECORD_SITE_CREDENTIALS "/") ||
+			!str_has_suffix(name, ".pem"))
+			continue;
+		(void)snprintf(
+			path, sizeof(path), RECORD_SITE_SEALED "%s", strchr(name, '/'));
+		TRY(fs_remove(site->env->sys, site->fd, path, err));
+	}
+	return 0;
+}
+
+static int write_record(const struct site *site, struct err *err)
+{
+	struct buf line CLEANUP(buf_done) = BUF_INIT;
+
+	buf_printf(&line, "%s %s%s%s\n", site->first.name, site->first.address,
+		site->first.is_final ? " final" : "", site->first.joins ? " joins" : "");
+	return *site->first.name ? site_put(site, RECORD_SITE_FIRST, &line, err) : 0;
+}
+
+int site_make_roles(struct site *site, struct render_files *ret, struct err *err)
+{
+	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
+
+	TRY(render(site, ret, err));
+	return publish(site, ret, true, &names, err);
+}
+
+int site_check_roles(struct site *site, struct err *err)
+{
+	struct render_files files CLEANUP(render_files_done) = {.count = 0};
+
+	return site_make_roles(site, &files, err);
+}
+
+int site_put_roles(struct site *site, const struct render_files *files, struct err *err)
+{
+	struct strlist done CLEANUP(strlist_done) = STRLIST_INIT,
+			    kept CLEANUP(strlist_done) = STRLIST_INIT;
+	const bool had_authorities = fs_exists(site->fd, RECORD_SITE_PKI);
+
+	if (site->has_cluster)
+		TRY(site_put_cluster_record(site, err));
+	TRY(write_record(site, err));
+	if (site->document.version)
+		TRY(drop_former_credentials(site, err));
+	if (!site->first.is_learned || *site->first.address) {
+		TRY(drop_outdated_seals(site, files, err));
+		TRY(render_write(site->env->sys, site->fd, files, &done, err));
+		TRY(publish(site, files, false, &kept, err));
+	}
+	if (!had_authorities && fs_exists(site->fd, RECORD_SITE_PKI))
+		screen_say(site->screen,
+			"made the cluster's CAs in '%s/pki': keep that folder safe and backed up. For kubectl: --kubeconfig %s/admin.conf",
+			site->folder, site->folder);
+	TRY(sweep(site, SERVED "for", &kept, err));
+	return sweep(site, SERVED "roles", &kept, err);
+}
+
+int site_write_roles(struct site *site, struct err *err)
+{
+	struct render_files files CLEANUP(render_files_done) = {.count = 0};
+
+	TRY(site_make_roles(site, &files, err));
+	return site_put_roles(site, &files, err);
+}
+
+int site_put_cluster_record(struct site *site, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	site->has_cluster = true;
+	note_cluster(&site->first);
+	if (cluster_record_exists(site->fd))
+		return 0;
+	buf_add_str(&text, CLUSTER_RECORD_TEXT);
+	TRY(site_put(site, RECORD_SITE_CLUSTER, &text, err));
+	screen_say(site->screen,
+		"the cluster's API server has answered: from now on every role joins that cluster, and none bootstraps it");
+	return 0;
+}
+
+int site_record_cluster(struct site *site, struct err *err)
+{
+	const struct cluster_machine *first = find_first(&site->document, "");
+	const struct strlist none = STRLIST_INIT;
+	char path[PATH_SIZE] = "";
+
+	if (first && !site->first.joins)
+		TRY(name_role(site, first, &none, path, err));
+	if (site_put_cluster_record(site, err) == 0 && site_write_roles(site, err) == 0)
+		return 0;
+	if (*path) /* the first error is the one to report */
+		IGNORE_RESULT(fs_remove(site->env->sys, site->fd, path, NULL));
+	return err->code;
+}
+
+int site_learn_address(
+	struct site *site, const char *address, bool is_proven, struct err *err)
+{
+	struct site_first *first = &site->first;
+	const bool is_new = strcmp(first->address, address) != 0;
+	struct address parsed;
+
+	if (!first->is_learned || !address_parse(address, &parsed) ||
+		parsed.family != AF_INET)
+		return 0;
+	if (first->is_final && is_new)
+		screen_say_once(site->screen,
+			"warning: %s asks from %s, but the cluster's API is at %s: have the DHCP server give it that address",
+			first->name, address, first->address);
+	if (first->is_final || (!is_proven && !is_new))
+		return 0;
+	(void)str_copy(first->address, sizeof(first->address), address);
+	first->is_final = is_proven;
+	if (is_proven && !site->document.serve.range)
+		screen_say(site->screen,
+			"the cluster's API is at %s for good: reserve that address for %s in your DHCP server",
+			address, first->name);
+	return site_write_roles(site, err);
+}

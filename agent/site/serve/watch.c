@@ -1,0 +1,445 @@
+/* SPDX-License-Identifier: MIT */
+#include "site/serve/watch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <time.h>
+
+#include "base/fs.h"
+#include "formats/json.h"
+#include "formats/json_text.h"
+#include "record/record.h"
+#include "site/rack/rack_view.h"
+#include "site/render/cluster_record.h"
+#include "site/seal/seal_follow.h"
+#include "site/serve/certificates.h"
+#include "site/serve/nodes.h"
+#include "site/serve/page.h"
+
+/* kubelet renews its certificate of a year with 36 days left at the latest, so the certificate of a node that the
+ * cluster has heard more recently has not expired (client-go, util/certificate/certificate_manager.go). */
+#define LAPSED_S (30 * 86400)
+#define SHOW_MS 200U
+#define PAGE_MS 1000U
+
+struct watch {
+	struct site *site;
+	struct servers *servers;
+	bool keeps_folder;
+	watch_reader *read_document;
+	struct seal_folders folders;
+	struct rack rack;
+	struct nodes nodes;
+	struct certificates certificates;
+	struct strlist readmitted; /* "NAME HEARTBEAT" for each call of readmit() */
+	struct timespec changed,
+		seen; /* of the document: as it was read, and at the last turn */
+	uint64_t show_ms, page_ms;
+	/* The last code from the page, the name that its sender has given the request, and what was said to it. */
+	char code[16], request[40], answer[1024];
+	bool has_code, is_answering;
+	/* The request that tells the first machine's address. It counts once a turn, however many there are. */
+	char address[ADDRESS_TEXT_MAX];
+	bool is_proven;
+	sigset_t ending;
+	struct err *err;
+	int rc;
+};
+
+static void watch_done(struct watch *watch)
+{
+	nodes_done(&watch->nodes);
+	rack_done(&watch->rack);
+	strlist_done(&watch->readmitted);
+	fd_close(&watch->folders.out_fd);
+}
+
+static void say(void *context, const char *text)
+{
+	struct watch *watch = context;
+
+	screen_say(watch->site->screen, "%s", text);
+	if (watch->is_answering)
+		(void)str_copy(watch->answer, sizeof(watch->answer), text);
+}
+
+static void note_released(void *context, const char *name)
+{
+	struct watch *watch = context;
+
+	if (watch->is_answering)
+		(void)snprintf(watch->answer, sizeof(watch->answer),
+			"The code is right: %s gets the cluster's keys, and goes on by itself.",
+			name);
+}
+
+static const char *give_code(void *context)
+{
+	struct watch *watch = context;
+
+	watch->is_answering = watch->has_code;
+	watch->has_code = false;
+	return watch->is_answering ? watch->code : NULL;
+}
+
+/* nginx writes the member "code" for the page's button alone, and has the status 204 only for who knows the password. */
+static void take_page_code(struct watch *watch, const json_t *request)
+{
+	if (json_integer_value(json_object_get(request, "status")) != 204)
+		return;
+	(void)str_show(watch->code, sizeof(watch->code), json_text_at(request, "code"));
+	(void)str_show(
+		watch->request, sizeof(watch->request), json_text_at(request, "request"));
+	watch->answer[0] = '\0';
+	watch->has_code = true;
+	screen_say(watch->site->screen, "a code was typed on the page, from %s",
+		json_text_at(request, "from"));
+}
+
+static void note_typed(void *context)
+{
+	screen_typed(((struct watch *)context)->site->screen);
+}
+
+static void note_address(struct watch *watch, const json_t *request, bool is_proven)
+{
+	if (watch->is_proven)
+		return;
+	(void)str_copy(
+		watch->address, sizeof(watch->address), json_text_at(request, "from"));
+	watch->is_proven = is_proven;
+}
+
+/* A worker without a TPM has a new key at each boot, and asks again when its certificate has expired. As at its first
+ * contact, the first key that asks gets the credential: once, and only if the cluster itself says that the node has been
+ * away for long enough. */
+static void readmit(struct watch *watch, const struct seal_ask *ask)
+{
+	const struct rack_machine *machine = rack_find(&watch->rack, ask->name);
+	const int64_t heartbeat = machine->node_heartbeat,
+		      away_s = (int64_t)time(NULL) - heartbeat;
+	struct err err = ERR_INIT;
+	char absence[sizeof(ask->name) + 24];
+
+	(void)snprintf(
+		absence, sizeof(absence), "%s %lld", ask->name, (long long)heartbeat);
+	if (heartbeat <= 0 || away_s < LAPSED_S || strcmp(machine->node, "Ready") == 0 ||
+		seal_is_control_plane(&watch->folders, ask->name) ||
+		strlist_has(&watch->readmitted, absence))
+		return;
+	(void)flock(watch->folders.from_fd, LOCK_EX);
+	if (seal_machine(&watch->folders, ask, &err) < 0)
+		screen_say_once(watch->site->screen, "%s: %s", ask->name, err.text);
+	else if (strlist_add(&watch->readmitted, absence) == 0)
+		screen_say(watch->site->screen,
+			"%s: sealed a new credential to its new key, because the cluster has not heard from this node for %lld days",
+			ask->name, (long long)(away_s / 86400));
+	(void)flock(watch->folders.from_fd, LOCK_UN);
+}
+
+/* True for a request for the secret of a machine that is in the document. */
+static bool take_secret_request(
+	struct watch *watch, const json_t *request, const char *line, bool is_live)
+{
+	struct seal_ask ask = {.name = ""};
+	enum seal_state state;
+
+	if (seal_read_line(&watch->folders, line, &ask) != SEAL_LINE_ASKS ||
+		!rack_find(&watch->rack, ask.name))
+		return false;
+	state = seal_look(&watch->folders, &ask);
+	if (state == SEAL_OTHER_KEY && is_live && watch->keeps_folder)
+		readmit(watch, &ask);
+	if (state == SEAL_COMPARE || state == SEAL_OTHER_KEY)
+		screen_say_once(watch->site->screen,
+			"never type a code that you read here: anybody on the network can write in a machine's name");
+	if ((is_live || !watch->site->first.is_final) &&
+		strcmp(ask.name, watch->site->first.name) == 0 &&
+		(state == SEAL_DONE || state == SEAL_CHANGED))
+		note_address(watch, request, true);
+	/* A worker may have lost the key of an old request, and a file sealed to that key would fail its boot. */
+	return is_live || state != SEAL_CHANGED ||
+	       seal_is_control_plane(&watch->folders, ask.name);
+}
+
+static bool take_line(void *context, const char *line, bool is_live)
+{
+	struct watch *watch = context;
+	json_t *request CLEANUP(json_done) = json_loads(line, 0, NULL);
+	const char *uri = json_text_at(request, "uri");
+	struct rack_machine *machine;
+
+	if (json_object_get(request, "code")) {
+		if (is_live && watch->keeps_folder)
+			take_page_code(watch, request);
+		return false;
+	}
+	machine = rack_take(&watch->rack, request);
+	if (is_live && machine && machine->name[0] && machine->has_new_warning)
+		screen_say_once(watch->site->screen, "warning: %s: %s", machine->name,
+			machine->warning);
+	if (machine)
+		machine->has_new_warning = false;
+	if (is_live && machine && machine->name[0] &&
+		strcmp(machine->name, watch->site->first.name) == 0 &&
+		str_has_prefix(uri, "/roles/"))
+		note_address(watch, request, false);
+	return str_has_prefix(uri, "/sealed/") &&
+	       strcmp(json_text_at(request, "method"), "GET") == 0 &&
+	       take_secret_request(watch, request, line, is_live);
+}
+
+static void add_line(const struct rack_machine *machine, const char *text, int width,
+	struct strlist *ret)
+{
+	strlist_printf(ret, "%-*s  %-15s  %s", width,
+		machine->name[0] ? machine->name : "?", machine->address, text);
+}
+
+/* A machine that waits learns of its release only when it asks again. */
+static void note_releases(struct watch *watch)
+{
+	for (size_t i = 0; i < watch->rack.named_count; i++) {
+		struct rack_machine *machine = &watch->rack.machines[i];
+		char name[80];
+
+		(void)snprintf(name, sizeof(name), "%s.json", machine->name);
+		machine->lacks_code =
+			machine->lacks_code && !fs_exists(watch->folders.out_fd, name);
+	}
+}
+
+static const char *find_awaited(const struct site *site)
+{
+	return site->first.is_learned && !*site->first.address ? site->first.name : NULL;
+}
+
+static void write_page(struct watch *watch)
+{
+	const struct site *site = watch->site;
+	const struct rack_scene scene = {strrchr(site->folder, '/') + 1,
+		site->document.version, find_awaited(site), (int64_t)time(NULL)};
+	json_t *view CLEANUP(json_done) = rack_view(&watch->rack, &scene);
+	struct err err = ERR_INIT;
+
+	if (*watch->answer)
+		(void)json_object_set_new(view, "answer",
+			json_pack("{s:s, s:o}", "request", watch->request, "text",
+				json_text(watch->answer)));
+	if (page_write_view(site, view, &err) < 0)
+		screen_say_once(site->screen,
+			"error: %s. The page stands still, and on a full disk no machine is heard or gets its credential",
+			err.text);
+	watch->page_ms = site->env->now_ms() + PAGE_MS;
+}
+
+/* The block cuts long lines. Most failures come again at once, with their remedy. */
+static void say_whole_cause(const struct site *site, const struct rack_machine *machine)
+{
+	if (machine->state == RACK_HELD && machine->name[0] &&
+		(machine->remedy[0] || (int64_t)time(NULL) - machine->heard > 1))
+		screen_say_once(site->screen, "%s: %s%s%s", machine->name, machine->text,
+			machine->remedy[0] ? ". " : "", machine->remedy);
+}
+
+/* Where the terminal has no room for all, those that need a person come first, and those that are done are counted. */
+static void show(struct watch *watch)
+{
+	const struct site *site = watch->site;
+	const char *awaited = find_awaited(site);
+	const char *end = *site->first.name ? "Ready" : "prepared";
+	const size_t room = screen_room(), count = watch->rack.count;
+	struct strlist block CLEANUP(strlist_done) = STRLIST_INIT;
+	size_t done = 0;
+	int width = 1;
+
+	for (size_t i = 0; i < count; i++)
+		if ((int)strlen(watch->rack.machines[i].name) > width)
+			width = (int)strlen(watch->rack.machines[i].name);
+	strlist_add(&block, "");
+	for (int pass = 0; pass < (count < room ? 1 : 3); pass++)
+		for (size_t i = 0; i < count; i++) {
+			const struct rack_machine *machine = &watch->rack.machines[i];
+			char text[2 * RACK_TEXT_SIZE];
+			bool needs_person = rack_describe(machine, awaited,
+				(int64_t)time(NULL), text, sizeof(text));
+			/* A machine's own words may begin as they like. */
+			bool is_done = *site->first.name
+					       ? strcmp(text, end) == 0
+					       : machine->state == RACK_PREPARED &&
+							 !machine->has_fallen_back;
+			int rank = needs_person                               ? 0
+				   : is_done || machine->state == RACK_UNSEEN ? 2
+									      : 1;
+
+			done += pass == 0 && is_done;
+			if (pass == 0 && room != SIZE_MAX && needs_person)
+				say_whole_cause(site, machine);
+			if ((count < room || rank == pass) && block.count < room)
+				add_line(machine, text, width, &block);
+		}
+	if (block.failed)
+		return;
+	free(block.items[0]);
+	if (asprintf(&block.items[0], "%zu of %zu machines are %s", done,
+		    watch->rack.named_count, end) < 0)
+		block.items[0] = NULL;
+	else
+		screen_show(site->screen, &block);
+}
+
+static bool is_same_time(const struct timespec *one, const struct timespec *other)
+{
+	return one->tv_sec == other->tv_sec && one->tv_nsec == other->tv_nsec;
+}
+
+/* A document is read when it has not changed for a turn: an editor may be writing it. */
+static bool has_new_document(struct watch *watch)
+{
+	struct stat status;
+	bool is_still;
+
+	if (stat(watch->site->path, &status) < 0)
+		return false;
+	is_still = is_same_time(&status.st_ctim, &watch->seen);
+	watch->seen = status.st_ctim;
+	if (!is_still || is_same_time(&watch->seen, &watch->changed))
+		return false;
+	watch->changed = watch->seen;
+	return true;
+}
+
+/* A document that is refused must not be the one by which credentials are renewed: it is tried on a copy of the site. */
+static int take_document(struct watch *watch, struct err *err)
+{
+	struct site *site = watch->site, spare = *site;
+	int rc;
+
+	spare.document = (struct cluster_document){.tree = {0}};
+	spare.missing = spare.away = (struct strlist)STRLIST_INIT;
+	rc = watch->read_document(&spare, err);
+	if (rc == 0 && watch->keeps_folder)
+		rc = site_write(&spare, err);
+	site->digests = spare.digests;
+	site->must_restart = spare.must_restart;
+	if (rc == 0) {
+		const struct site old = *site;
+
+		*site = spare;
+		spare = old;
+	}
+	cluster_document_done(&spare.document);
+	strlist_done(&spare.missing);
+	strlist_done(&spare.away);
+	if (rc < 0)
+		return rc;
+	if (watch->keeps_folder)
+		screen_say(site->screen,
+			"the document has changed, and its roles are served");
+	return rack_set_document(&watch->rack, &site->document) < 0
+		       ? err_errno(err, ENOMEM, "list the machines")
+		       : 0;
+}
+
+/* A failure leaves the machines with what was served before. */
+static int bring_up_to_date(struct watch *watch, struct err *err)
+{
+	struct site *site = watch->site;
+
+	if (!watch->keeps_folder)
+		return has_new_document(watch) ? take_document(watch, err) : 0;
+	if (!site->has_cluster && site->document.version &&
+		(watch->nodes.has_answered || cluster_record_exists(site->fd)))
+		return site_record_cluster(site, err);
+	if (has_new_document(watch))
+		return take_document(watch, err);
+	return certificates_renew(&watch->certificates, site, &watch->rack, err);
+}
+
+/* A unit that has only shown the machines serves them when systemd has started it again. */
+static int check_served(const struct site *site, struct err *err)
+{
+	int fd CLEANUP(fd_close) = fs_open_file(site->fd, RECORD_SITE_LOCK, 0, NULL);
+	struct flock lock = {.l_type = F_WRLCK};
+
+	if (fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK)
+		return 0;
+	return err_set(err, E_CHILD,
+		"the process that served '%s' has ended: run this again", site->path);
+}
+
+static bool turn(void *context)
+{
+	struct watch *watch = context;
+	struct site *site = watch->site;
+	struct err minor = ERR_INIT;
+
+	watch->is_answering = false;
+	if (sigtimedwait(&watch->ending, NULL, &(struct timespec){0, 0}) > 0)
+		return false;
+	if (site->env->now_ms() < watch->show_ms)
+		return true;
+	watch->show_ms = site->env->now_ms() + SHOW_MS;
+	if (bring_up_to_date(watch, &minor) < 0)
+		screen_say(site->screen,
+			"error: %s. What was served before stays: save the document to try again",
+			minor.text);
+	if (watch->keeps_folder && *watch->address &&
+		site_learn_address(site, watch->address, watch->is_proven, &minor) < 0)
+		screen_say_once(site->screen, "error: %s", minor.text);
+	*watch->address = '\0';
+	watch->is_proven = false;
+	if (watch->servers && site->must_restart)
+		watch->rc = servers_start(watch->servers, site, watch->err);
+	else if (watch->servers)
+		watch->rc = servers_tend(watch->servers, site, watch->err);
+	else if (watch->keeps_folder && site->must_restart)
+		screen_say(site->screen,
+			"the configuration of the servers has changed: reload yours");
+	else if (!watch->keeps_folder)
+		watch->rc = check_served(site, watch->err);
+	site->must_restart = false;
+	nodes_turn(&watch->nodes, site, &watch->rack);
+	certificates_turn(&watch->certificates, site, &watch->rack);
+	note_releases(watch);
+	show(watch);
+	if (watch->keeps_folder && site->env->now_ms() >= watch->page_ms)
+		write_page(watch);
+	return watch->rc == 0;
+}
+
+int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
+	watch_reader *read_document, struct err *err)
+{
+	struct watch watch CLEANUP(watch_done) = {.site = site,
+		.servers = servers,
+		.keeps_folder = keeps_folder,
+		.read_document = read_document,
+		.folders = {site->env->sys, site->fd,
+			fs_open(site->fd, RECORD_SITE_SEALED, O_DIRECTORY)},
+		.changed = site->changed,
+		.certificates.is_passive = !keeps_folder,
+		.err = err};
+	const struct seal_watcher watcher = {
+		say, take_line, note_typed, give_code, note_released, turn, &watch};
+	char log[PATH_MAX + 32];
+
+	if (watch.folders.out_fd < 0)
+		return err_errno(err, -watch.folders.out_fd,
+			"open '%s/" RECORD_SITE_SEALED "'", site->folder);
+	if (rack_set_document(&watch.rack, &site->document) < 0)
+		return err_errno(err, ENOMEM, "list the machines");
+	(void)sigemptyset(&watch.ending);
+	(void)sigaddset(&watch.ending, SIGINT);
+	(void)sigaddset(&watch.ending, SIGTERM);
+	(void)sigprocmask(SIG_BLOCK, &watch.ending, NULL);
+	(void)signal(SIGTTIN, SIG_IGN); /* in the background nobody types */
+	(void)snprintf(log, sizeof(log), "%s/" RECORD_SITE_LOG, site->folder);
+	TRY(seal_follow(&watch.folders, log, &watcher, err));
+	return watch.rc;
+}
