@@ -102,8 +102,8 @@ SRC_member/steps := \
 	agent cluster cluster_control_plane install_ready leave_step member_address member_guard pod_files \
 	settings steps virtual_address
 SRC_member/upgrade := \
-	drain member_version merge rules settle turn update_source upgrade upgrade_check upgrade_objects \
-	upgrade_steps
+	drain member_version merge next rules settle survey turn update_source upgrade upgrade_check \
+	upgrade_objects upgrade_steps
 SRC_member/worker := \
 	join node_csr node_object
 SRC_pid1 := \

@@ -56,6 +56,7 @@ struct boot {
 	struct boot_client client;
 	struct boot_clock clock;
 	struct boot_role asked;
+	struct version_choice choice;
 	struct boot_attempts attempts;
 	struct syslog_sender syslog;
 	struct checks checks;
@@ -87,6 +88,7 @@ static void boot_done(struct boot *boot)
 	boot_network_done(&boot->network);
 	boot_machine_done(&boot->machine);
 	boot_role_done(&boot->asked);
+	role_done(&boot->choice.role);
 	boot_options_done(&boot->options);
 	strlist_done(&boot->attempts.refusals);
 	checks_done(&boot->checks);
@@ -152,8 +154,8 @@ static int run_stage(struct boot *boot, struct run *run, size_t *from, struct er
 {
 	struct plan plan;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = plan_make(
-		&boot->machine.facts, &boot->asked.role, PLAN_END_PIVOT, &plan, err);
+	int rc = plan_make(&boot->machine.facts, run->context->role, &boot->choice.next,
+		PLAN_END_PIVOT, &plan, err);
 
 	if (rc < 0)
 		return rc;
@@ -181,13 +183,13 @@ static int find_root(struct boot *boot, struct err *err)
 	int rc;
 
 	TRY(boot_look(&boot->machine, err));
-	rc = plan_make(
-		&boot->machine.facts, &boot->asked.role, PLAN_END_PIVOT, &plan, err);
+	rc = plan_make(&boot->machine.facts, &boot->asked.role, NULL, PLAN_END_PIVOT,
+		&plan, err);
 	if (rc != -E_ROOT || !module_storage_held(boot->machine.modules))
 		return rc;
 	TRY(boot_load_storage(&boot->machine, err));
-	return plan_make(
-		&boot->machine.facts, &boot->asked.role, PLAN_END_PIVOT, &plan, err);
+	return plan_make(&boot->machine.facts, &boot->asked.role, NULL, PLAN_END_PIVOT,
+		&plan, err);
 }
 
 /* True when the OS may need an array beside its root that starts once its disks were waited for.
@@ -343,7 +345,8 @@ static int run_stages(struct boot *boot, struct run *run, struct err *err)
 	TRY(look_at_target(boot, err));
 	TRY(judge_target(boot, run->context, err));
 	TRY(version_choose(&boot->env, &boot->asked.role, &boot->asked.text.bytes,
-		boot->asked.is_stale, err));
+		boot->asked.is_stale, &boot->choice, err));
+	run->context->role = &boot->choice.role;
 	return run_stage(boot, run, &from, err);
 }
 
@@ -372,6 +375,7 @@ static int prepare(struct boot *boot, struct err *err)
 	int rc;
 
 	strlist_done(&boot->attempts.refusals);
+	boot->choice.next = (struct upgrade_next){.action = NEXT_NOTHING};
 	rc = run_stages(boot, &run, err);
 	boot->attempts.gate_refused |= run.gate_refused;
 	journal_close_target(&boot->journal);

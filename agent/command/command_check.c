@@ -11,6 +11,7 @@
 #include "command/command_parts.h"
 #include "command/command_role.h"
 #include "host/probe/probe.h"
+#include "member/upgrade/survey.h"
 #include "role/role.h"
 
 /* The machine or capture that is looked at, and what was found. */
@@ -155,6 +156,8 @@ static int read_facts(struct look *look, const struct options *options, struct b
 	struct err *err)
 {
 	TRY(look_at(look, options, err));
+	if (!options->facts)
+		TRY(survey_capture(&look->env, &look->facts.member, err));
 	if (facts_render(&look->facts, ret) < 0)
 		return err_errno(err, ENOMEM, "render the facts");
 	return options->out ? write_capture(look, buf_text(ret), options->out, err) : 0;

@@ -18,8 +18,7 @@
 #include "command/node.h"
 #include "host/probe/probe.h"
 #include "host/systemd.h"
-#include "member/upgrade/member_version.h"
-#include "member/upgrade/turn.h"
+#include "member/upgrade/next.h"
 #include "model/template.h"
 #include "record/format.h"
 #include "report/journal.h"
@@ -197,10 +196,11 @@ static int apply(struct env *env, const struct facts *facts, unsigned int patien
  * unit, which would try again beside a kubelet that runs: `promenade settle` reports it. */
 static int go_on(struct env *env, const struct facts *facts, struct err *err)
 {
-	struct turn turn = {.env = env};
+	char boot[ENV_BOOT_ID_SIZE];
+	struct turn_note lock;
 
-	TRY(turn_read(env, &turn.note, err));
-	if (turn.note.state != TURN_REBOOTS || !turn_has_rebooted(&turn))
+	TRY(turn_read(env, &lock, err));
+	if (!upgrade_boot_was_requested(&lock, env_boot_id(env, boot)))
 		log_event(LOG_LEVEL_NOTICE, "instance", "already",
 			"instance '%s' is prepared", id_of(facts));
 	else if (apply(env, facts, AGAIN_MS, err) < 0)

@@ -10,17 +10,16 @@
 #include "record/record.h"
 
 /* The files are put back here, because the next boot may not be a netboot. Where /usr is
- * read-only, only a netboot can do it. The boot in which the upgrade has failed ends with a
- * reboot, however often this is killed, and no later one does. */
-static int go_back(
-	struct service *service, const struct upgrade_record *record, struct err *err)
+ * read-only, only a netboot can do it. */
+static int go_back(struct service *service, const struct upgrade_record *record,
+	bool reboots, struct err *err)
 {
 	const struct env *env = &service->node.env;
 	int rc = upgrade_go_back(env, record, err);
 
 	if (rc == 0)
 		rc = upgrade_forget_policies(env, err);
-	if (strcmp(record->boot, service->journal.boot_id) != 0)
+	if (!reboots)
 		return rc < 0 ? err_wrap(err, "boot from the network to go back") : 0;
 	if (rc < 0)
 		service_tell(
@@ -29,22 +28,6 @@ static int go_back(
 		"the upgrade to %s has failed, and the machine reboots into the version that it had: %s; a role that is changed is tried again",
 		record->to.kubernetes, record->reason);
 	return service_reboot(service, err);
-}
-
-static int judge(struct service *service, struct upgrade_record *record, struct err *err)
-{
-	struct node *node = &service->node;
-	struct err why = ERR_INIT;
-
-	if (record->state == UPGRADE_BEGUN)
-		IGNORE_RESULT(err_set(&why, E_VERIFY,
-			"the boot ended before the upgrade was complete"));
-	else if (settle_await_node(&node->env, &node->role, record, &why) == 0)
-		why = (struct err)ERR_INIT;
-	record->state = why.code ? UPGRADE_FAILED : UPGRADE_PROVEN;
-	(void)str_copy(record->reason, sizeof(record->reason), why.text);
-	(void)str_copy(record->boot, sizeof(record->boot), service->journal.boot_id);
-	return upgrade_write(&node->env, record, err);
 }
 
 static int finish(struct service *service, struct upgrade_record *record, struct err *err)
@@ -76,28 +59,37 @@ static int finish(struct service *service, struct upgrade_record *record, struct
 static int settle(
 	struct service *service, const struct options *options UNUSED, struct err *err)
 {
-	const struct env *env = &service->node.env;
-	struct upgrade_record record;
+	struct survey survey CLEANUP(survey_done) = {.facts.moment = UPGRADE_AT_SETTLE};
+	struct upgrade_record *record = &survey.records.upgrade;
+	const struct role *role = &service->node.role;
+	struct env *env = &service->node.env;
+	struct upgrade_next next;
 
-	TRY(upgrade_read(env, &record, err));
-	if (record.state == UPGRADE_BEGUN || record.state == UPGRADE_TRIAL)
-		TRY(judge(service, &record, err));
-	if (record.state == UPGRADE_FAILED &&
-		(fs_exists(env->target_fd, UPGRADE_FILES) ||
-			strcmp(record.boot, service->journal.boot_id) == 0))
-		return go_back(service, &record, err);
-	if (record.state == UPGRADE_FAILED) {
+	TRY(survey_read(env, role, &service->node.role_text, &survey, err));
+	next = survey_decide(env, &survey, role);
+	if (next.action == NEXT_RECORD_VERDICT) {
+		record->state = next.state;
+		(void)str_copy(record->reason, sizeof(record->reason), next.why.text);
+		(void)str_copy(record->boot, sizeof(record->boot), survey.facts.boot);
+		TRY(upgrade_write(env, record, err));
+		next = survey_decide(env, &survey, role);
+	}
+	if (next.action == NEXT_ROLL_BACK)
+		return go_back(service, record, next.reboots, err);
+	if (next.state == UPGRADE_FAILED) {
 		(void)err_set(err, E_VERIFY,
 			"this machine went back from Kubernetes %s: %s",
-			record.to.kubernetes, record.reason);
+			record->to.kubernetes, record->reason);
 		service_tell_fallback(service, err->text);
 	}
-	TRY(update_settle(service, &record, err));
-	if (record.state == UPGRADE_NONE &&
-		service->node.role.cluster.role != ROLE_NODE_WORKER &&
-		settle_find_rest(&service->node.env, &record, err) < 0)
+	if (next.action == NEXT_END_LOCK)
+		TRY(update_settle(service, &survey, err));
+	if (record->state == UPGRADE_NONE && role->cluster.role != ROLE_NODE_WORKER &&
+		settle_find_rest(env, record, err) < 0)
 		return err->code;
-	return record.state == UPGRADE_PROVEN ? finish(service, &record, err) : 0;
+	return survey_decide(env, &survey, role).action == NEXT_FINISH
+		       ? finish(service, record, err)
+		       : 0;
 }
 
 int command_settle(const struct options *options)

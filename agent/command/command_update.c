@@ -17,9 +17,8 @@
 #include "base/log.h"
 #include "command/command_etcd.h"
 #include "host/probe/probe.h"
-#include "member/identity/leave.h"
+#include "member/steps/member_guard.h"
 #include "member/upgrade/drain.h"
-#include "member/upgrade/member_version.h"
 #include "member/upgrade/settle.h"
 #include "member/upgrade/turn.h"
 #include "member/upgrade/update_source.h"
@@ -67,24 +66,10 @@ static int get_offer(struct node *node, struct offer *ret, struct err *err)
 
 	TRY(update_source_ask(&node->env, &node->facts, &ret->text, err));
 	if (role_parse(buf_text(bytes), bytes->len, role, &mistakes, err) < 0 ||
-		(ret->text.is_signed && role_check_signed(role, err) < 0) ||
-		plan_match_role(&node->facts, role, err) < 0 ||
-		role_check_fresh(role, (int64_t)time(NULL),
+		role_accept(role, ret->text.is_signed, &node->facts, (int64_t)time(NULL),
 			probe_serial(node->env.target_fd), err) < 0)
 		return err_wrap(err, "role from %s", ret->text.from);
-	role->cluster.leaves = leave_is_due(&node->env, role);
 	return digest_of(bytes, ret->digest, err);
-}
-
-/* 1 when the role needs a boot. A new generation gets none while the version would be refused. */
-static int is_due(struct node *node, const struct offer *offer, struct err *err)
-{
-	const struct role_update *update = &offer->role.cluster.update;
-
-	if (!update->present)
-		return 0;
-	TRY(version_is_due(&node->env, &offer->role, &offer->text.bytes, err));
-	return update->generation > node->role.cluster.update.generation;
 }
 
 /* Opens the turn for this process alone, for as long as *lock is open. */
@@ -116,7 +101,7 @@ static int check_again(struct node *node, struct turn *turn, struct err *err)
 
 /* All that a machine does between getting its turn and its reboot. */
 static int use_turn(struct service *service, struct turn *turn, const struct role *next,
-	struct err *err)
+	bool leaves, struct err *err)
 {
 	const struct role_update *update = &next->cluster.update;
 	struct node *node = &service->node;
@@ -134,8 +119,8 @@ static int use_turn(struct service *service, struct turn *turn, const struct rol
 	service_tell(service, REPORT_SUCCESS,
 		"it is this machine's turn: %s %s%s, generation %u",
 		update->kured ? "kured is to reboot it" : "it reboots",
-		next->cluster.leaves ? "to leave its cluster" : "for Kubernetes ",
-		next->cluster.leaves    ? ""
+		leaves ? "to leave its cluster" : "for Kubernetes ",
+		leaves                  ? ""
 		: next->cluster.version ? next->cluster.version
 					: "as it is",
 		update->generation);
@@ -145,48 +130,44 @@ static int use_turn(struct service *service, struct turn *turn, const struct rol
 	return service_reboot(service, err);
 }
 
-static int follow(struct service *service, struct turn *turn, const struct offer *offer,
-	struct err *err)
+/* NEXT_TAKE_LOCK, or NEXT_END_LOCK with its reason. */
+static int follow(struct service *service, struct turn *turn, const struct role *role,
+	const struct upgrade_next *next, struct err *err)
 {
-	int rc = is_due(&service->node, offer, err);
+	int rc = next->why.code;
 
-	if (rc > 0) {
-		(void)str_copy(turn->note.role, sizeof(turn->note.role), offer->digest);
+	*err = next->why;
+	if (next->action == NEXT_TAKE_LOCK) {
+		(void)str_copy(turn->note.role, sizeof(turn->note.role), next->lock_role);
 		TRY(digest_of(&service->node.role_text, turn->note.before, err));
 		/* After a power cut during the drain, only that unit ends the turn. */
 		TRY(unit_install(&service->node.env, SETTLE_UNIT, err));
-		rc = turn_take(turn, &offer->role, err);
+		rc = turn_take(turn, role, next->leaves, err);
 		if (rc == 0)
-			return use_turn(service, turn, &offer->role, err) < 0
+			return use_turn(service, turn, role, next->leaves, err) < 0
 				       ? err->code
 				       : UPDATE_REBOOTS;
 	}
 	return rc < 0 && err_class(rc) == ERR_CLASS_RETRY ? UPDATE_WAITS : rc;
 }
 
-static int say_missed(struct err *err)
+/* offer is NULL before the server has been asked. NEXT_REFUSE becomes the error. */
+static int decide(struct node *node, const struct offer *offer, struct upgrade_next *ret,
+	struct err *err)
 {
-	return err_set(err, E_VERIFY,
-		"the reboot has not applied the new role, and is not repeated for it: see 'promenade status', and whether the machine boots from the network first; then reboot it, or raise cluster.update.generation");
-}
+	const struct role *role = offer ? &offer->role : &node->role;
+	struct survey survey CLEANUP(survey_done) = {
+		.facts = {.moment = offer ? UPGRADE_AT_OFFER : UPGRADE_AT_TIMER}};
 
-/* Whether the note of an earlier turn forbids another for this role. */
-static int check_note(
-	struct node *node, struct turn *turn, const struct offer *offer, struct err *err)
-{
-	const struct turn_note *note = &turn->note;
-
-	if (strcmp(note->role, offer->digest) != 0)
-		return 0;
-	if (note->state == TURN_KEPT)
-		return err_set(err, E_VERIFY,
-			"it went back from this role, and keeps its turn so that no other machine follows: correct the role, or raise cluster.update.generation to try again");
-	if (note->state == TURN_MISSED && is_due(node, offer, err) != 0)
-		return say_missed(err);
-	if (note->state == TURN_REBOOTS && offer->role.cluster.update.kured &&
-		fs_exists(node->env.run_fd, KURED_PATH))
-		return UPDATE_REBOOTS;
-	return 0;
+	TRY(survey_read(&node->env, role, offer ? &offer->text.bytes : &node->role_text,
+		&survey, err));
+	survey.facts.generation = node->role.cluster.update.generation;
+	survey.facts.kured_is_told = fs_exists(node->env.run_fd, KURED_PATH);
+	if (offer && member_guard_role(&node->env, role, err) < 0)
+		survey.facts.answer = *err;
+	*ret = survey_decide(&node->env, &survey, role);
+	*err = ret->why;
+	return ret->action == NEXT_REFUSE ? err->code : 0;
 }
 
 static int try_update(struct service *service, struct err *err)
@@ -196,26 +177,26 @@ static int try_update(struct service *service, struct err *err)
 	struct turn turn CLEANUP(turn_done) = {.env = NULL};
 	int lock CLEANUP(fd_close) = -1, rc;
 	struct err why = ERR_INIT;
+	struct upgrade_next next;
 	struct stat st;
 
 	TRY(open_turn(node, &turn, &lock, err));
-	if (turn.note.state != TURN_NONE && turn.note.state < TURN_KEPT &&
-		turn_has_rebooted(&turn))
-		return err_set(err, E_NOT_YET,
-			"its last turn is not over: see 'journalctl -u " SETTLE_UNIT "'");
-	if (turn.note.state == TURN_BEGUN) /* by a run that was killed */
-		TRY(turn_end(&turn, TURN_NONE, err));
+	TRY(decide(node, NULL, &next, err));
+	if (next.action == NEXT_END_LOCK)
+		TRY(turn_end(&turn, next.lock, err));
 	TRY(turn_make_lock(&turn, err));
 	if (!node->role.cluster.update.present && turn.note.state == TURN_NONE)
 		return 0;
 	turn_drop_lost(&turn);
 	TRY(get_offer(node, &offer, err));
-	TRY(check_note(node, &turn, &offer, err));
+	TRY(decide(node, &offer, &next, err));
+	if (next.action == NEXT_AWAIT_KURED)
+		return UPDATE_REBOOTS;
 	/* kured must not reboot a machine that gives its turn back. The file of a package has text. */
 	if (turn.note.state == TURN_REBOOTS &&
 		fs_stat(node->env.run_fd, KURED_PATH, true, &st) == 0 && !st.st_size)
 		TRY(fs_remove(node->env.sys, node->env.run_fd, KURED_PATH, err));
-	rc = follow(service, &turn, &offer, err);
+	rc = follow(service, &turn, &offer.role, &next, err);
 	if (rc == UPDATE_REBOOTS || turn_end(&turn, TURN_NONE, &why) == 0)
 		return rc;
 	if (rc < 0)
@@ -295,61 +276,31 @@ int command_update(const struct options *options)
 	return service_run(options, "update", update);
 }
 
-/* What the boot has made of the turn. */
-static int judge_turn(struct node *node, struct turn_note *note,
-	const struct upgrade_record *record, enum turn_state *ret, struct err *err)
-{
-	char accepted[65];
-	bool is_missed;
-
-	TRY(digest_of(&node->role_text, accepted, err));
-	if (record->state == UPGRADE_FAILED &&
-		(strcmp(record->role, note->role) == 0 ||
-			strcmp(record->role, accepted) == 0)) {
-		if (note->state ==
-			TURN_KEPT) /* a person has rebooted it with another role */
-			(void)str_copy(note->role, sizeof(note->role), record->role);
-		*ret = TURN_KEPT;
-		return 0;
-	}
-	is_missed =
-		note->state == TURN_REBOOTS && record->state != UPGRADE_PROVEN &&
-		((strcmp(accepted, note->role) != 0 &&
-			 strcmp(accepted, note->before) == 0) ||
-			version_is_due(&node->env, &node->role, &node->role_text, err));
-	*ret = is_missed ? TURN_MISSED : TURN_NONE;
-	return 0;
-}
-
-int update_settle(
-	struct service *service, const struct upgrade_record *record, struct err *err)
+int update_settle(struct service *service, struct survey *survey, struct err *err)
 {
 	struct node *node = &service->node;
 	struct turn turn CLEANUP(turn_done) = {.env = &node->env};
 	int lock CLEANUP(fd_close) = -1;
-	enum turn_state state;
+	struct upgrade_next next;
 
-	TRY(turn_read(&node->env, &turn.note, err));
-	if (turn.note.state == TURN_NONE || turn.note.state == TURN_MISSED ||
-		!turn_has_rebooted(&turn))
-		return 0;
-	if (record->state != UPGRADE_PROVEN &&
+	if (survey->records.upgrade.state != UPGRADE_PROVEN &&
 		settle_await_node(&node->env, &node->role, NULL, err) < 0)
 		return err_wrap(err, "this machine keeps its turn until its node works");
 	TRY(open_turn(node, &turn, &lock, err));
-	if (turn.note.state == TURN_NONE || !turn_has_rebooted(&turn))
+	survey->records.lock = turn.note;
+	next = upgrade_next(&survey->records, &survey->facts, &node->role);
+	if (next.action != NEXT_END_LOCK)
 		return 0; /* an update has come in between */
-	TRY(judge_turn(node, &turn.note, record, &state, err));
-	TRY(turn_end(&turn, state, err));
-	if (state == TURN_MISSED) {
-		(void)say_missed(err);
-		service_tell(service, REPORT_FAIL, "%s", err->text);
-	} else if (state == TURN_KEPT) {
+	(void)str_copy(turn.note.role, sizeof(turn.note.role), next.lock_role);
+	TRY(turn_end(&turn, next.lock, err));
+	survey->records.lock = turn.note;
+	if (next.why.code)
+		service_tell(service, REPORT_FAIL, "%s", next.why.text);
+	else if (next.lock == TURN_KEPT)
 		service_tell(service, REPORT_WARN,
 			"this machine keeps its turn until its role changes, so that no other one follows");
-	} else {
+	else
 		service_tell(
 			service, REPORT_SUCCESS, "the node works, and its turn is over");
-	}
 	return 0;
 }

@@ -4,12 +4,11 @@
 #define PROMENADE_COMMAND_COMMAND_UPDATE_H
 
 #include "command/service.h"
-#include "member/upgrade/upgrade.h"
+#include "member/upgrade/survey.h"
 
-/* Where an earlier boot has taken a turn: waits for the node, uncordons it, gives the turn back
- * unless the machine went back, and tells how it has ended. record has been judged. Blocks as
- * settle_await_node(). Errors: those of that and of turn_end(); call it again then. */
-int update_settle(struct service *service, const struct upgrade_record *record,
-	struct err *err) MUST_USE;
+/* Performs NEXT_END_LOCK after a reboot, and updates the lock in the survey. Blocks until the node works. Errors: those of
+ * settle_await_node() and turn_end(). */
+int update_settle(
+	struct service *service, struct survey *survey, struct err *err) MUST_USE;
 
 #endif

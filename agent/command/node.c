@@ -24,6 +24,7 @@ void node_done(struct node *node)
 {
 	checks_done(&node->checks);
 	role_done(&node->role);
+	role_done(&node->choice.role);
 	buf_done(&node->role_text);
 	command_http_done(&node->http);
 	facts_done(&node->facts);
@@ -44,22 +45,21 @@ static int get_facts(struct node *node, const struct options *options, struct er
 
 	if (options->facts) {
 		TRY(command_read_path(options->facts, SOURCE_BYTES_MAX, &text, err));
-		return command_parse_facts(&text, &node->facts, NULL, err);
+		TRY(command_parse_facts(&text, &node->facts, NULL, err));
+		return version_foresee(
+			&node->facts, &node->role, &node->role_text, &node->choice, err);
 	}
 	TRY(env_set_target(&node->env, options->root, err));
 	TRY(probe_machine(&node->env, &node->facts, err));
 	TRY(probe_target(&node->env, &node->facts, err));
-	return version_choose(&node->env, &node->role, &node->role_text, false, err);
+	return version_choose(
+		&node->env, &node->role, &node->role_text, false, &node->choice, err);
 }
 
 int node_check_role(const struct node *node, struct err *err)
 {
-	struct timespec now;
-
-	TRY(plan_match_role(&node->facts, &node->role, err));
-	(void)clock_gettime(CLOCK_REALTIME, &now);
-	return role_check_fresh(
-		&node->role, (int64_t)now.tv_sec, node->facts.target.last_serial, err);
+	return role_accept(&node->role, false, &node->facts, (int64_t)time(NULL),
+		node->facts.target.last_serial, err);
 }
 
 static void fill_context(struct node *node)
@@ -70,7 +70,7 @@ static void fill_context(struct node *node)
 		.posts = &node->http.config,
 		.checks = &node->checks,
 		.facts = &node->facts,
-		.role = &node->role,
+		.role = &node->choice.role,
 		.plan = &node->plan,
 		.role_text = node->role_text.bytes,
 		.role_len = node->role_text.len};
@@ -86,7 +86,8 @@ int node_prepare(struct node *node, const struct options *options, struct err *e
 		end = PLAN_END_PIVOT;
 	else if (probe_is_own_kernel(&node->env))
 		end = PLAN_END_SERVICES;
-	TRY(plan_make(&node->facts, &node->role, end, &node->plan, err));
+	TRY(plan_make(&node->facts, &node->choice.role, &node->choice.next, end,
+		&node->plan, err));
 	fill_context(node);
 	if (str_has_prefix(options->role, "https://"))
 		node->context.role_url = options->role;

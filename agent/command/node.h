@@ -10,6 +10,7 @@
 #include "command/command.h"
 #include "command/command_role.h"
 #include "host/env.h"
+#include "member/upgrade/member_version.h"
 #include "model/facts.h"
 #include "model/plan.h"
 #include "role/role.h"
@@ -24,6 +25,7 @@ struct node {
 	struct command_http http;
 	struct buf role_text;
 	struct role role;
+	struct version_choice choice;
 	struct plan plan;
 	struct checks checks;
 	struct step_context context;
@@ -44,8 +46,7 @@ int node_read_role(
 int node_prepare(
 	struct node *node, const struct options *options, struct err *err) MUST_USE;
 
-/* Refuses a role of another machine or an old one. Errors: those of role_match_machine()
- * and role_check_fresh(). */
+/* Refuses a role of another machine or an old one. Errors: those of role_accept(). */
 int node_check_role(const struct node *node, struct err *err) MUST_USE;
 
 /* Runs the plan, journal and events included. Errors: those of node_check_role() and

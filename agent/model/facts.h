@@ -14,6 +14,7 @@
 #include "base/compiler.h"
 #include "base/err.h"
 #include "base/str.h"
+#include "model/fact_member.h"
 
 struct fact_nic {
 	char name[16];   /* "" for a PCI function without a netdev */
@@ -187,6 +188,7 @@ struct facts {
 	struct fact_disk *disks;
 	size_t disk_count;
 	struct fact_target target;
+	struct fact_member member;
 	struct fact_lease lease;
 	struct fact_instance instance;
 };

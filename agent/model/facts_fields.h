@@ -11,6 +11,7 @@
 enum fact_type {
 	FACT_TEXT, /* char [size]; left out when empty */
 	FACT_BOOL,
+	FACT_FLAG, /* a bool that is left out when false */
 	FACT_INT,
 	FACT_UINT,
 	FACT_HEX16, /* uint16_t, 0x14e4 */

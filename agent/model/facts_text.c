@@ -65,7 +65,9 @@ static void render_field(const struct fact_field *field, const char *key,
 			add_line(ret, key, value);
 		break;
 	case FACT_BOOL:
-		add_line(ret, key, *(const bool *)value ? "true" : "false");
+	case FACT_FLAG:
+		if (field->type == FACT_BOOL || *(const bool *)value)
+			add_line(ret, key, *(const bool *)value ? "true" : "false");
 		break;
 	case FACT_INT:
 		buf_printf(ret, "%s=%d\n", key, *(const int *)value);
@@ -235,6 +237,7 @@ static const char *read_scalar(
 			       ? NULL
 			       : "longer than any such value";
 	case FACT_BOOL:
+	case FACT_FLAG:
 		return read_bool(text, value) ? NULL : "must be true or false";
 	case FACT_HEX16:
 		return read_hex16(text, value) ? NULL : "must be like 0x14e4";

@@ -71,6 +71,15 @@ int plan_match_role(const struct facts *facts, const struct role *role, struct e
 	return role_match_machine(role, facts->uuid, facts->serial, &macs, err);
 }
 
+int role_accept(const struct role *role, bool is_signed, const struct facts *facts,
+	int64_t now, uint64_t last_serial, struct err *err)
+{
+	if (is_signed)
+		TRY(role_check_signed(role, err));
+	TRY(plan_match_role(facts, role, err));
+	return role_check_fresh(role, now, last_serial, err);
+}
+
 /* Adds a step with its reason. plan has room for every kind once. */
 static void PRINTF(3, 4)
 	add_step(struct plan *plan, enum step_kind kind, const char *fmt, ...)
@@ -338,13 +347,16 @@ static void add_os_steps(const struct facts *facts, const struct role *role,
 		add_new_os(facts, plan);
 	if (cluster->kept_networks[0] || cluster->kept_endpoint[0])
 		add_step(plan, STEP_KIND_SETTINGS, "compared with the running cluster");
-	if (cluster->leave.present || cluster->leaves)
+	if (cluster->leave.present || plan->next.leaves)
 		add_step(plan, STEP_KIND_LEAVE, "out of the cluster %s",
 			cluster->leave.present ? cluster->leave.ca_cert_hash
 					       : "that it began to leave");
-	if (cluster->upgrades)
+	if (plan->next.upgrades)
 		add_step(plan, STEP_KIND_VERSION, "a copy of what the upgrade replaces");
-	else if (cluster->goes_back || cluster->kept[0])
+	else if (plan->next.action == NEXT_KEEP)
+		add_step(plan, STEP_KIND_VERSION, "the version that the machine has: %s",
+			plan->next.why.text);
+	else if (plan->next.goes_back)
 		add_step(plan, STEP_KIND_VERSION, "the version that the machine has");
 	if (end == PLAN_END_PIVOT && wants_modules(facts, role))
 		add_step(plan, STEP_KIND_MODULES, "modules of %s from %.100s",
@@ -356,7 +368,7 @@ static void add_os_steps(const struct facts *facts, const struct role *role,
 	add_downloads(role, plan);
 	add_os_files(facts, role, plan);
 	add_cluster(role, plan);
-	if (cluster->upgrades)
+	if (plan->next.upgrades)
 		add_step(plan, STEP_KIND_UPGRADE, "to Kubernetes %.30s, on trial",
 			cluster->version);
 	if (role->serial)
@@ -365,7 +377,7 @@ static void add_os_steps(const struct facts *facts, const struct role *role,
 	else
 		add_step(plan, STEP_KIND_STATE, "accepted role, without a serial");
 	/* The way back needs what the earlier role has made. */
-	if (!cluster->upgrades)
+	if (!plan->next.upgrades)
 		add_step(plan, STEP_KIND_LEFTOVERS,
 			"what this role has made, and what an earlier one left");
 	if (end == PLAN_END_SERVICES)
@@ -376,8 +388,9 @@ static void add_os_steps(const struct facts *facts, const struct role *role,
 		add_pivot(facts, role, plan);
 }
 
-int plan_make(const struct facts *facts, const struct role *role, enum plan_end end,
-	struct plan *ret, struct err *err)
+int plan_make(const struct facts *facts, const struct role *role,
+	const struct upgrade_next *next, enum plan_end end, struct plan *ret,
+	struct err *err)
 {
 	struct install_choice install = {.action = INSTALL_KEEP};
 	const struct fact_partition *root = NULL;
@@ -392,6 +405,8 @@ int plan_make(const struct facts *facts, const struct role *role, enum plan_end 
 		TRY(plan_find_os(facts, &role->os, &root, err));
 	*ret = (struct plan){.install = install,
 		.complete = facts->target.known && install.action == INSTALL_KEEP};
+	if (next)
+		ret->next = *next;
 	add_gates(facts, role, ret);
 	if (install.disk)
 		add_install(role, ret);

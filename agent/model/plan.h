@@ -16,6 +16,7 @@
 #include "base/str.h"
 #include "model/facts.h"
 #include "model/install.h"
+#include "model/upgrade.h"
 #include "role/role.h"
 
 /* In the order in which they run. */
@@ -68,6 +69,7 @@ struct step {
 struct plan {
 	struct step steps[STEP_KIND_COUNT];
 	size_t count;
+	struct upgrade_next next;
 	struct install_choice install; /* its disk is NULL without step install */
 	enum role_pivot pivot;         /* how the machine enters its OS, when complete */
 	bool as_is;                    /* plan_enter(): nothing is written to the OS */
@@ -81,12 +83,14 @@ enum plan_end {
 	PLAN_END_SERVICES /* "/": it runs already */
 };
 
-/* Fills ret. Decides; reads nothing. Errors: E_ROOT when the role's root is on no disk of
+/* Fills ret. Decides; reads nothing. next is NULL until the installed OS is known.
+ * Errors: E_ROOT when the role's root is on no disk of
  * facts or on more than one (both named), or on a part of something larger (storage.h);
  * E_UNSUPPORTED for a role that asks for what this agent does not do; those of
  * install_choose(). */
-int plan_make(const struct facts *facts, const struct role *role, enum plan_end end,
-	struct plan *ret, struct err *err) MUST_USE;
+int plan_make(const struct facts *facts, const struct role *role,
+	const struct upgrade_next *next, enum plan_end end, struct plan *ret,
+	struct err *err) MUST_USE;
 
 /* Fills ret with the steps that enter the OS on root as it is: mount it, and the pivot
  * once facts->target is known. The netboot kernel stays when its modules are there, or
@@ -98,6 +102,12 @@ void plan_enter(const struct facts *facts, const struct role *role,
  * -ENOMEM. */
 int plan_match_role(
 	const struct facts *facts, const struct role *role, struct err *err) MUST_USE;
+
+/* Decides whether this machine takes a parsed role: a signed role must be bound to a machine and a time, and every role
+ * must match the machine, not have expired at `now`, and not be older than last_serial. Errors: E_TRUST, E_ROLE_MATCH,
+ * E_ROLE_EXPIRED, E_ROLE_SERIAL, -ENOMEM. */
+int role_accept(const struct role *role, bool is_signed, const struct facts *facts,
+	int64_t now, uint64_t last_serial, struct err *err) MUST_USE;
 
 /* The partition that os.root of a role names. Errors: as plan_make(). */
 int plan_find_root(const struct facts *facts, const struct role_root *root,

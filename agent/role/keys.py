@@ -432,15 +432,14 @@ ROLE = [
         A control plane must have it. A worker's, that of its kubelet, must not be of a newer minor than the
         API server. A member whose role names another version is upgraded at its next boot, where the rules allow
         that; else it keeps what it has, kubelet included, and says why (steps version and upgrade in promenade(8))."""),
-    Member("cluster", "char kept[512]", "why the machine keeps another version, for people; \"\": it does not"),
+    # These are set only in an effective role (member/upgrade/member_version.h).
+    Member("cluster", "bool keeps_version", "kubelet and the images are the installed ones, whatever their URLs say"),
     Member("cluster", "char kept_networks[512]", "which networks of the role the machine does not apply, for people"),
     Member("cluster", "char kept_endpoint[512]", "the same for the endpoint"),
     Member("cluster", "char next_host[254]", "of the endpoint that is not applied; \"\": none"),
     Member("cluster", "char next_address[48]", "likewise the virtual address, which is held beside the running one"),
     Member("cluster", "bool resolves_next", "control_planes are the addresses of next_host"),
     Member("cluster", "bool resolves_next_only", "and not those of endpoint"),
-    Member("cluster", "bool upgrades", "this boot begins an upgrade, or goes on with one"),
-    Member("cluster", "bool goes_back", "there is the record of one that is given up"),
     Key("cluster.endpoint", ENDPOINT, "endpoint", """
         The API server, as the node will use it. Required to join or bootstrap."""),
     Key("cluster.endpoints", list_of(ENDPOINT, 16), "endpoints", """
@@ -569,7 +568,6 @@ ROLE = [
         The pin of the cluster that is given up. A machine of any other cluster refuses the role."""),
     Key("cluster.leave.force", BOOL, "force", """
         The machine leaves also where its cluster does not answer, loses its quorum or its endpoint, or ends with it."""),
-    Member("cluster", "bool leaves", "this boot takes the machine out of its cluster"),
     Key("cluster.probes", map_with(), None, "Probes of the static pods."),
     Key("cluster.probes.factor", number(1, 100).default(1), "probe_factor", """
         How many times slower the probes are, for slow machines."""),

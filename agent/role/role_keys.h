@@ -229,15 +229,13 @@ struct role_cluster {
 	enum role_node_role role; /* cluster.role */
 	char *name; /* cluster.name */
 	char *version; /* cluster.version */
-	char kept[512]; /* why the machine keeps another version, for people; "": it does not */
+	bool keeps_version; /* kubelet and the images are the installed ones, whatever their URLs say */
 	char kept_networks[512]; /* which networks of the role the machine does not apply, for people */
 	char kept_endpoint[512]; /* the same for the endpoint */
 	char next_host[254]; /* of the endpoint that is not applied; "": none */
 	char next_address[48]; /* likewise the virtual address, which is held beside the running one */
 	bool resolves_next; /* control_planes are the addresses of next_host */
 	bool resolves_next_only; /* and not those of endpoint */
-	bool upgrades; /* this boot begins an upgrade, or goes on with one */
-	bool goes_back; /* there is the record of one that is given up */
 	char *endpoint; /* cluster.endpoint */
 	struct strlist endpoints; /* cluster.endpoints */
 	struct strlist control_planes; /* cluster.controlPlanes */
@@ -262,7 +260,6 @@ struct role_cluster {
 	struct role_recover recover; /* cluster.recover */
 	bool self_hosted; /* cluster.selfHosted */
 	struct role_leave leave; /* cluster.leave */
-	bool leaves; /* this boot takes the machine out of its cluster */
 	unsigned int probe_factor; /* cluster.probes.factor */
 	struct role_leases leases; /* cluster.leases */
 };

@@ -229,7 +229,7 @@ static int find_leftovers(
 	TRY(verify_sha256_of(context->role_text, context->role_len, role, err));
 	/* The version that a machine keeps beside its role (member/upgrade/member_version.h)
 	 * goes when it has the role's, which is the same text then. */
-	if (context->role->cluster.kept[0])
+	if (context->role->cluster.keeps_version)
 		role[0] = '-';
 	ret->settled = !made.count || (strcmp(made.settled, role) == 0 &&
 					      !made_needs_migration(context->env, &made));

@@ -81,7 +81,7 @@ static bool is_started(const struct step_context *context, const struct unit *un
 	if (unit->start == UNIT_START_NEVER)
 		return false;
 	if (unit->step == STEP_KIND_VERSION)
-		return context->role->cluster.upgrades;
+		return context->plan->next.upgrades;
 	return unit->record ? fs_exists(context->env->target_fd, unit->record)
 			    : unit->is_wanted(context->role);
 }

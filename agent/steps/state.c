@@ -22,7 +22,7 @@ static int add_role_of_version(
 	int fd = context->env->target_fd;
 	int rc;
 
-	if (!context->role->cluster.kept[0] && !context->role->cluster.upgrades) {
+	if (!context->role->cluster.keeps_version && !context->plan->next.upgrades) {
 		edits_add_absent(edits, path, "this machine has the role's version");
 		return 0;
 	}

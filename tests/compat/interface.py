@@ -42,7 +42,7 @@ def names(tree):
              "Makefile goals": re.findall(r"^([a-z-]+):.*## ", makefiles.replace("\\\n", ""), re.M),
              "kernel parameters": manual_words(tree, "KERNEL COMMAND LINE", r"promenade\.\w+|[\w.]+(?==)", code),
              "policy words": manual_words(tree, "POLICY", r"[a-z]+-[a-z-]+", code),
-             "error codes": re.findall(r"^\t(E_(?!FIRST|LAST)\w+)", (tree / "agent/base/err.h").read_text(), re.M)}
+             "error codes": re.findall(r"^\t(?:ROW\()?(E_(?!FIRST|LAST)\w+)", (tree / "agent/base/err.h").read_text(), re.M)}
     for kind in ("role", "cluster", "check"):
         schema = json.loads((tree / f"agent/{kind}.schema.json").read_text())
         found[f"{kind} schema"] = list(schema_names(schema, "", schema.get("$defs", schema.get("definitions"))))

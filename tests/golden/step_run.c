@@ -125,13 +125,14 @@ int main(int argc, char **argv)
 	struct buf role_text CLEANUP(buf_done) = BUF_INIT;
 	struct facts facts = {0};
 	struct role role = {0};
+	struct version_choice choice = {.role = {0}};
 	struct plan plan = {.count = 0};
 	struct err err = ERR_INIT;
 	struct env env;
 	struct step_context context = {.steps = &all_steps,
 		.env = &env,
 		.facts = &facts,
-		.role = &role,
+		.role = &choice.role,
 		.plan = &plan};
 	int status = 0;
 
@@ -139,18 +140,20 @@ int main(int argc, char **argv)
 		!load_role(argv[3], &role_text, &role) || !load_facts(argv[4], &facts) ||
 		!make_plan(argv + 5, &plan))
 		return 2;
-	if (version_choose(&env, &role, &role_text, false, &err) < 0) {
+	if (version_choose(&env, &role, &role_text, false, &choice, &err) < 0) {
 		printf("version: %s: %s\n", err_name(err.code), err.text);
 		plan.count = 0;
 		status = 1;
 	}
 	context.role_text = buf_text(&role_text);
 	context.role_len = role_text.len;
-	if (role.cluster.kept[0])
-		printf("version: warning: %s\n", role.cluster.kept);
+	plan.next = choice.next;
+	if (plan.next.action == NEXT_KEEP)
+		printf("version: warning: %s\n", plan.next.why.text);
 	for (size_t i = 0; i < plan.count; i++)
 		status |= run_step(&context, &plan.steps[i]);
 	role_done(&role);
+	role_done(&choice.role);
 	facts_done(&facts);
 	env_done(&env);
 	return status;

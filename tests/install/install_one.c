@@ -60,7 +60,7 @@ static int install(char **argv, struct err *err)
 	if (!facts.uuid[0])
 		(void)str_copy(facts.uuid, sizeof(facts.uuid),
 			"4c4c4544-0042-3510-8052-b4c04f4a3132");
-	TRY(plan_make(&facts, &role, PLAN_END_PIVOT, &plan, err));
+	TRY(plan_make(&facts, &role, NULL, PLAN_END_PIVOT, &plan, err));
 	(void)printf("%s\n", plan.steps[STEP_KIND_INSTALL].reason);
 	return argv[3] ? 0 : run(&context, err);
 }

@@ -124,10 +124,10 @@ unsigned int params_kubelet_minor(const struct role *role)
 	unsigned int minor = 0;
 
 	/* A member that keeps its kubelet may have the name of another one in its role. */
-	if (tag && !role->cluster.kept[0])
+	if (tag && !role->cluster.keeps_version)
 		IGNORE_RESULT(sscanf(tag, ":v1.%2u", &minor));
-	for (size_t i = 0; i < role->artifact_count && !minor && !role->cluster.kept[0];
-		i++)
+	for (size_t i = 0;
+		i < role->artifact_count && !minor && !role->cluster.keeps_version; i++)
 		if (params_is_kubelet(role, &role->artifacts[i]))
 			minor = minor_in_url(&role->artifacts[i]);
 	if (!minor && role->cluster.version)

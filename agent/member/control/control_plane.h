@@ -31,7 +31,8 @@ struct control_plane_config {
 	const struct role *role;
 	const char *address; /* that the node advertises; "" unknown */
 	struct kubelet_config_local local;
-	int64_t now;     /* seconds since the epoch */
+	int64_t now; /* seconds since the epoch */
+	bool upgrades; /* this boot installs another version, which renews the certificates */
 	bool renews_all; /* certificates, also those that are not due */
 	/* Tells a person what goes on; may be NULL. */
 	void (*say)(void *context, const char *what);

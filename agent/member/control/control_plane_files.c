@@ -118,7 +118,7 @@ static const struct pki_member *read_member(
 		strlist_add(&ret->api_names, cluster->next_address);
 	add_hosts(etcd, "advertise-client-urls", &ret->etcd_names);
 	add_hosts(etcd, "initial-advertise-peer-urls", &ret->etcd_names);
-	if (config->renews_all || cluster->upgrades)
+	if (config->renews_all || config->upgrades)
 		ret->renew_before = config->now + PKI_VALID_S -
 				    (config->renews_all ? 0 : JUST_RENEWED_S);
 	return ret;

@@ -254,7 +254,7 @@ static int lacks_program(struct step_context *context, struct err *err)
 	struct buf stamp CLEANUP(buf_done) = BUF_INIT, found CLEANUP(buf_done) = BUF_INIT;
 
 	if (!role->node.kubelet.image ||
-		(role->cluster.kept[0] &&
+		(role->cluster.keeps_version &&
 			fs_exists(context->env->target_fd, role->node.kubelet.binary)))
 		return 0;
 	TRY(make_stamp(context, &stamp, err));

@@ -82,6 +82,7 @@ static int make_config(struct step_context *context, struct control_plane_config
 		.address = address->advertised,
 		.local = kubelet_local(context),
 		.now = (int64_t)time(NULL),
+		.upgrades = context->plan->next.upgrades,
 		.say = log_stage,
 		.say_context = (void *)(uintptr_t)context->role};
 	return 0;

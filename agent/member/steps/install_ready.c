@@ -217,7 +217,7 @@ int install_check_cluster(struct step_context *context, struct err *err)
 
 	TRY(api_endpoints(role, &cluster.endpoints, err));
 	/* Other machines of the new cluster may still serve the one that this machine leaves. */
-	if (!role->leaves || role->action == ROLE_CLUSTER_JOIN)
+	if (!context->plan->next.leaves || role->action == ROLE_CLUSTER_JOIN)
 		TRY(check_servers(&cluster, err));
 	TRY(join_check_version(context->env, context->role, err));
 	if (role->certificate_key_url)
@@ -230,7 +230,7 @@ int install_check_cluster(struct step_context *context, struct err *err)
 		role->role == ROLE_NODE_WORKER ? check_certificate : check_authorities,
 		err));
 	/* The server that has answered may be of the cluster that the machine leaves. */
-	return role->leaves ? check_servers(&cluster, err) : 0;
+	return context->plan->next.leaves ? check_servers(&cluster, err) : 0;
 }
 
 int install_check_ready(struct step_context *context, bool has_data, struct err *err)

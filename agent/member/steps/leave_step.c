@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "member/identity/leave.h"
 #include "member/steps/steps.h"
-#include "member/upgrade/member_version.h"
+#include "member/upgrade/survey.h"
 #include "report/events.h"
 #include "steps/install/install_parts.h"
 

@@ -10,7 +10,7 @@
 #include "kube/assets/host_path.h"
 #include "kube/assets/settings.h"
 #include "member/etcd/encryption.h"
-#include "member/upgrade/member_version.h"
+#include "member/upgrade/survey.h"
 #include "steps/made.h"
 
 static bool uses(const json_t *pod, const char *path)

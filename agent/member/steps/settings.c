@@ -239,7 +239,7 @@ int settings_keep(struct env *env, struct role *role, struct err *err)
 	bool has_config;
 	int rc = 0;
 
-	if (cluster->action == ROLE_CLUSTER_NONE || cluster->leaves)
+	if (cluster->action == ROLE_CLUSTER_NONE)
 		return 0;
 	/* Operators move a static pod away to stop it, and the hourly timer may run meanwhile. */
 	if (is_control_plane &&

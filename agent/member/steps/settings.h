@@ -11,7 +11,7 @@
 #include "host/env.h"
 #include "role/role.h"
 
-/* Puts the running values into the role of a member, and a warning for each into
+/* Puts the running values into the effective role of a member, and a warning for each into
  * role->cluster.kept_networks and kept_endpoint. Reads the target. If the endpoints differ it asks the API servers, for
  * up to 10 s each. Errors: E_NOT_YET (a worker reaches the cluster at neither endpoint), -ENOMEM. */
 int settings_keep(struct env *env, struct role *role, struct err *err) MUST_USE;

@@ -38,12 +38,7 @@ static const char lock_objects[] =
 	", kind: Role, name: " LOCK "}\n"
 	"  subjects: [{apiGroup: " RBAC ", kind: Group, name: \"system:nodes\"}]\n";
 
-static const char *const state_names[] = {[TURN_NONE] = "",
-	[TURN_BEGUN] = "begun",
-	[TURN_REBOOTS] = "reboots",
-	[TURN_KEPT] = "kept",
-	[TURN_MISSED] = "missed",
-	NULL};
+static const char *const state_names[] = {TURN_STATE_NAMES, NULL};
 
 /* A note that is damaged counts as begun, so that the turn is given back. */
 int turn_read(const struct env *env, struct turn_note *ret, struct err *err)
@@ -89,13 +84,6 @@ int turn_write(struct turn *turn, enum turn_state state, struct err *err)
 	if (!text)
 		return err_errno(err, ENOMEM, "write '" RECORD_TURN "'");
 	return record_write(env->sys, env->target_fd, RECORD_TURN, BUF_OF(text), err);
-}
-
-bool turn_has_rebooted(const struct turn *turn)
-{
-	char boot[ENV_BOOT_ID_SIZE];
-
-	return strcmp(env_boot_id(turn->env, boot), turn->note.boot) != 0;
 }
 
 static bool is_worker(const struct turn *turn)
@@ -293,7 +281,7 @@ int turn_confirm(struct turn *turn, const struct role *next, struct err *err)
 		       : 0;
 }
 
-int turn_take(struct turn *turn, const struct role *next, struct err *err)
+int turn_take(struct turn *turn, const struct role *next, bool leaves, struct err *err)
 {
 	const struct role_update *update = &next->cluster.update;
 	const char *server = update->fleet_lock ? update->fleet_lock : "";
@@ -301,7 +289,7 @@ int turn_take(struct turn *turn, const struct role *next, struct err *err)
 	struct turn_note *note = &turn->note;
 	int rc;
 
-	TRY(check_order(turn, next->cluster.leaves ? NULL : next->cluster.version, err));
+	TRY(check_order(turn, leaves ? NULL : next->cluster.version, err));
 	if (strcmp(note->fleet_lock, server) != 0 || strcmp(note->group, group) != 0)
 		TRY(turn_end(turn, TURN_NONE, err));
 	(void)str_copy(note->fleet_lock, sizeof(note->fleet_lock), server);

@@ -17,15 +17,8 @@
 #include "fetch/fetch.h"
 #include "host/env.h"
 #include "kube/api/client.h"
+#include "model/upgrade.h"
 #include "role/role.h"
-
-enum turn_state {
-	TURN_NONE,
-	TURN_BEGUN,   /* it may have the turn, and the node may be cordoned */
-	TURN_REBOOTS, /* it has the turn, and the next boot shall apply the role */
-	TURN_KEPT,    /* it went back from that role, and keeps the turn */
-	TURN_MISSED   /* the boot did not apply that role; the turn is given back */
-};
 
 struct turn_note {
 	enum turn_state state;
@@ -50,9 +43,6 @@ int turn_read(const struct env *env, struct turn_note *ret, struct err *err) MUS
 /* Writes the note durably with this state; TURN_NONE removes it. Errors: errno. */
 int turn_write(struct turn *turn, enum turn_state state, struct err *err) MUST_USE;
 
-/* True when the note was written before this boot. */
-bool turn_has_rebooted(const struct turn *turn) MUST_USE;
-
 /* Reads the note and the node's certificate; connects to nothing yet. Caller turn_done()s, also on
  * failure. Errors: those of client_open(). */
 int turn_open(struct turn *turn, struct err *err) MUST_USE;
@@ -65,10 +55,11 @@ void turn_done(struct turn *turn);
 int turn_make_lock(struct turn *turn, struct err *err) MUST_USE;
 
 /* Asks once for the turn, for the role next, whose digests the caller has put into the note. A
- * worker does not ask while the cluster is older than next. Succeeds also where the machine has
+ * worker does not ask while the cluster is older than next, unless it leaves. Succeeds also where the machine has
  * the turn. Blocks for a few calls. After a failure call turn_end(). Errors: E_NOT_YET with who
  * comes first; those of api_patch() and fetch_small(). */
-int turn_take(struct turn *turn, const struct role *next, struct err *err) MUST_USE;
+int turn_take(struct turn *turn, const struct role *next, bool leaves,
+	struct err *err) MUST_USE;
 
 /* After turn_take(): asks the cluster's lock again, where a person may have paused the turns or
  * removed the machine's key. Blocks for two calls. Errors: E_NOT_YET; those of api_patch(). */

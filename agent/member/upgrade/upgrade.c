@@ -22,30 +22,24 @@
  * and logs may fill the disk during the trial. */
 #define UPGRADE_ROOM RECORD_UPGRADE_COPY "/room"
 
-static const char *const state_names[] = {[UPGRADE_NONE] = "",
-	[UPGRADE_BEGUN] = "begun",
-	[UPGRADE_TRIAL] = "trial",
-	[UPGRADE_PROVEN] = "proven",
-	[UPGRADE_FAILED] = "failed",
-	NULL};
+static const char *const state_names[] = {UPGRADE_STATE_NAMES, NULL};
 
-#define READ(key, member) record_value(&text, key, ret->member, sizeof(ret->member))
+#define READ(key, member) record_value(text, key, ret->member, sizeof(ret->member))
 
-int upgrade_read(const struct env *env, struct upgrade_record *ret, struct err *err)
+int upgrade_parse(const struct buf *text, struct upgrade_record *ret, struct err *err)
 {
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char word[48];
-	int rc = record_read(env->target_fd, RECORD_UPGRADE, &text, err);
+	int rc;
 
 	*ret = (struct upgrade_record){.state = UPGRADE_NONE};
-	if (!text.len)
-		return rc == -ENOENT ? 0 : rc;
-	record_value(&text, "state", word, sizeof(word));
+	if (!text->len)
+		return 0;
+	record_value(text, "state", word, sizeof(word));
 	rc = record_state(RECORD_UPGRADE, word, state_names, err);
 	if (rc < 0)
 		return rc;
 	ret->state = (enum upgrade_state)rc;
-	record_value(&text, "newKubelet", word, sizeof(word));
+	record_value(text, "newKubelet", word, sizeof(word));
 	ret->new_kubelet = *word == '1';
 	READ("from", from.kubernetes);
 	READ("fromEtcd", from.etcd);
@@ -55,6 +49,14 @@ int upgrade_read(const struct env *env, struct upgrade_record *ret, struct err *
 	READ("boot", boot);
 	READ("reason", reason);
 	return 0;
+}
+
+int upgrade_read(const struct env *env, struct upgrade_record *ret, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	int rc = record_read(env->target_fd, RECORD_UPGRADE, &text, err);
+
+	return rc < 0 && rc != -ENOENT ? rc : upgrade_parse(&text, ret, err);
 }
 
 int upgrade_write(

@@ -21,6 +21,7 @@
 #include "host/env.h"
 #include "kube/api/api.h"
 #include "member/control/control_plane.h"
+#include "model/upgrade.h"
 #include "record/record.h"
 #include "role/role.h"
 
@@ -29,14 +30,6 @@
 /* etcd's folder member/ as it was. It is never put back by the agent's own decision, because
  * writes would be lost; it stays after an upgrade that has failed. */
 #define UPGRADE_ETCD RECORD_UPGRADE_COPY "/member"
-
-enum upgrade_state {
-	UPGRADE_NONE,
-	UPGRADE_BEGUN,  /* files of both versions may be in place */
-	UPGRADE_TRIAL,  /* those of the new one are */
-	UPGRADE_PROVEN, /* it works; the objects of the cluster may be left to do */
-	UPGRADE_FAILED  /* the machine goes back, or has done so */
-};
 
 /* What a machine runs, or shall run. */
 struct upgrade_version {
@@ -53,7 +46,11 @@ struct upgrade_record {
 	char reason[ERR_TEXT_MAX]; /* why it has failed */
 };
 
-/* Reads the record; without one its state is UPGRADE_NONE. Errors: errno. */
+/* Parses the text of the record. An empty text has the state UPGRADE_NONE. Errors: E_NEWER. */
+int upgrade_parse(
+	const struct buf *text, struct upgrade_record *ret, struct err *err) MUST_USE;
+
+/* Reads the record; without one its state is UPGRADE_NONE. Errors: E_NEWER, errno. */
 int upgrade_read(
 	const struct env *env, struct upgrade_record *ret, struct err *err) MUST_USE;
 

@@ -4,17 +4,22 @@
  * change the node: it makes the copy, puts it back, or says why the machine keeps its version.
  * Step upgrade comes after them, and begins the trial.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
+#include "member/kubelet/kubelet_parts.h"
+#include "member/running/self_host.h"
 #include "member/steps/cluster_parts.h"
 #include "member/steps/steps.h"
-#include "member/upgrade/member_version.h"
+#include "member/upgrade/survey.h"
+#include "member/worker/join.h"
 #include "record/record.h"
 #include "role/yaml.h"
+#include "units/units.h"
 
 /* The way back writes kubelet, which may be on a file system that is mounted read-only. */
 static void upgrade_places(const struct step_context *context, struct strlist *ret)
@@ -24,21 +29,13 @@ static void upgrade_places(const struct step_context *context, struct strlist *r
 	strlist_add(ret, RECORD_UPGRADE_COPY);
 	strlist_add(ret, RECORD_UPGRADE);
 	strlist_add(ret, "/var/lib/kubelet");
-	for (size_t i = 0; role->cluster.goes_back && i < role->artifact_count; i++)
+	for (size_t i = 0; context->plan->next.goes_back && i < role->artifact_count; i++)
 		strlist_add(ret, role->artifacts[i].path);
 }
 
 static bool is_under_way(const struct upgrade_record *record)
 {
 	return record->state == UPGRADE_BEGUN || record->state == UPGRADE_TRIAL;
-}
-
-/* Step cluster comes later, and may have to recover from the copy of etcd's data. */
-static bool keeps_copy(const struct role_cluster *cluster)
-{
-	return cluster->kept[0] ||
-	       (cluster->recover.file &&
-		       str_is_beneath(cluster->recover.file, RECORD_UPGRADE_COPY));
 }
 
 /* kubelet reads each file of the folder whose name does not begin with a dot, so it may run an
@@ -71,31 +68,32 @@ static int version_check(struct step_context *context, const struct step *step U
 	struct step_report *ret, struct err *err)
 {
 	const struct role_cluster *cluster = &context->role->cluster;
+	const struct upgrade_next *next = &context->plan->next;
 	struct upgrade_record record;
 
 	TRY(upgrade_read(context->env, &record, err));
-	if (cluster->upgrades)
+	if (next->upgrades)
 		warn_of_second_pods(context->env, &ret->warnings);
-	if (cluster->upgrades && !is_under_way(&record))
+	if (next->upgrades && !is_under_way(&record))
 		strlist_printf(&ret->changes,
 			"copy kubelet%s to '" RECORD_UPGRADE_COPY "'",
 			cluster_is_control_plane(cluster)
 				? ", static pods and etcd's data"
 				: "");
-	else if (cluster->goes_back &&
+	else if (next->goes_back &&
 		 (is_under_way(&record) ||
 			 fs_exists(context->env->target_fd, UPGRADE_FILES)))
 		strlist_printf(&ret->changes, "go back from the upgrade to %s",
 			record.to.kubernetes);
-	else if (cluster->goes_back && !keeps_copy(cluster) &&
+	else if (next->goes_back && next->state == UPGRADE_NONE &&
 		 record.state != UPGRADE_NONE)
 		strlist_printf(&ret->changes,
 			"forget the upgrade to %s, which has failed",
 			record.to.kubernetes);
-	if (cluster->kept[0] && !ret->changes.count)
-		step_report_set(ret, STEP_WARN, 0, "%s", cluster->kept);
-	else if (cluster->kept[0])
-		strlist_add(&ret->warnings, cluster->kept);
+	if (next->action == NEXT_KEEP && !ret->changes.count)
+		step_report_set(ret, STEP_WARN, 0, "%s", next->why.text);
+	else if (next->action == NEXT_KEEP)
+		strlist_add(&ret->warnings, next->why.text);
 	return 0;
 }
 
@@ -113,22 +111,67 @@ static int go_back(const struct step_context *context, struct err *err)
 	}
 	TRY(upgrade_forget_policies(env, err));
 	TRY(upgrade_go_back(env, &record, err));
-	if (keeps_copy(&context->role->cluster))
+	if (context->plan->next.state == UPGRADE_FAILED)
 		return 0;
 	TRY(fs_remove_tree(env->sys, env->target_fd, RECORD_UPGRADE_COPY, err));
 	record.state = UPGRADE_NONE;
 	return upgrade_write(env, &record, err);
 }
 
+static bool has_artifact(const struct role *role, const struct role_artifact *artifact)
+{
+	for (size_t i = 0; i < role->artifact_count; i++)
+		if (strcmp(role->artifacts[i].path, artifact->path) == 0 &&
+			strcmp(role->artifacts[i].source.sha256,
+				artifact->source.sha256) == 0)
+			return true;
+	return false;
+}
+
+/* Of a kubelet in an archive the program alone is copied: that is enough for a boot from the
+ * disk, and a netboot fetches the archive again. */
+static void add_programs(
+	const struct role *role, const struct role *other, struct strlist *paths)
+{
+	if (role->node.kubelet.binary && !strlist_has(paths, role->node.kubelet.binary))
+		strlist_add(paths, role->node.kubelet.binary);
+	for (size_t i = 0; i < role->artifact_count; i++)
+		if (!role->artifacts[i].unpack &&
+			!strlist_has(paths, role->artifacts[i].path) &&
+			!has_artifact(other, &role->artifacts[i]))
+			strlist_add(paths, role->artifacts[i].path);
+}
+
+static int begin(
+	struct env *env, const struct role *role, const struct buf *text, struct err *err)
+{
+	static const char *const files[] = {MANIFEST_DIR, JOIN_KUBELET_CONFIG,
+		KUBELET_INSTANCE_CONFIG, KUBELET_FLAGS_PATH, UNIT_DIR "/kubelet.service",
+		UNIT_DIR "/kubelet.service.d", RECORD_IMAGES "/list", RECORD_WORKER};
+	struct survey survey CLEANUP(survey_done) = {.facts.moment = UPGRADE_AT_BOOT};
+	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+	struct upgrade_record record;
+
+	TRY(survey_read(env, role, text, &survey, err));
+	TRY(survey_make_record(&survey, role, &record, err));
+	for (size_t i = 0; i < ARRAY_LEN(files); i++)
+		strlist_add(&paths, files[i]);
+	add_programs(role, &survey.earlier, &paths);
+	add_programs(&survey.earlier, role, &paths);
+	if (paths.failed)
+		return err_errno(err, ENOMEM, "list what the upgrade replaces");
+	TRY(unit_install(env, SETTLE_UNIT, err));
+	TRY(self_host_restore(env, err));
+	return upgrade_begin(env, &paths, &record, err);
+}
+
 static int version_apply(
 	struct step_context *context, const struct step *step UNUSED, struct err *err)
 {
-	const struct buf text = {
-		.bytes = (char *)(uintptr_t)context->role_text, .len = context->role_len};
-
-	if (!context->role->cluster.upgrades)
+	if (!context->plan->next.upgrades)
 		return go_back(context, err);
-	return version_begin(context->env, context->role, &text, err);
+	return begin(context->env, context->role,
+		BUF_VIEW(context->role_text, context->role_len), err);
 }
 
 const struct step_ops step_version_ops = {.name = "version",
@@ -172,7 +215,7 @@ static int upgrade_step_apply(
 	if (record.state == UPGRADE_BEGUN)
 		TRY(upgrade_forget_policies(context->env, err));
 	TRY(upgrade_digest(context->role_text, context->role_len, record.role, err));
-	record.state = UPGRADE_TRIAL;
+	record.state = context->plan->next.state;
 	return upgrade_write(context->env, &record, err);
 }
 

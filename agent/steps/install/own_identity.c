@@ -243,8 +243,8 @@ static int identity_apply(
 	const struct env *env = context->env;
 	/* As a node may, whose operator has removed the record of this step. */
 	const bool uses_kept_role =
-		context->ran_before || context->role->cluster.kept[0] ||
-		context->role->cluster.upgrades || context->role->cluster.goes_back;
+		context->ran_before || context->role->cluster.keeps_version ||
+		context->plan->next.upgrades || context->plan->next.goes_back;
 
 	if (install_is_recorded(context, step)) /* the role has other keys */
 		return 0;

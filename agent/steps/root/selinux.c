@@ -179,7 +179,7 @@ static int list_unlabelled(
 		strlist_add(&paths, "/var/lib/kubelet");
 	}
 	/* An upgrade and its way back replace files in folders that have their label. */
-	if (context->role->cluster.upgrades || context->role->cluster.goes_back) {
+	if (context->plan->next.upgrades || context->plan->next.goes_back) {
 		IGNORE_RESULT(
 			fs_glob(context->env->target_fd, MANIFEST_DIR "/*.yaml", &paths));
 		strlist_add(&paths, unit_paths(SETTLE_UNIT).file);

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The one decision about upgrades, rollbacks and the reboot lock. tests/golden/upgrade.txt lists all transitions.
+ *
+ * Some actions depend on an answer that is expensive to get: NEXT_JOIN, NEXT_BEGIN, NEXT_TAKE_LOCK and
+ * NEXT_TEST_NODE. The caller gets it only when such an action is returned, and calls again with it.
+ */
+#ifndef PROMENADE_MEMBER_UPGRADE_NEXT_H
+#define PROMENADE_MEMBER_UPGRADE_NEXT_H
+
+#include "member/upgrade/turn.h"
+#include "member/upgrade/upgrade.h"
+
+struct upgrade_records {
+	struct upgrade_record upgrade;
+	struct turn_note lock;
+	bool has_copy; /* UPGRADE_FILES exists */
+};
+
+enum upgrade_moment {
+	UPGRADE_AT_BOOT,       /* also `apply` and `plan` */
+	UPGRADE_AT_STALE_BOOT, /* with the last good role, not one from a server */
+	UPGRADE_AT_SETTLE,
+	UPGRADE_AT_TIMER, /* `promenade update`, before it asks for a role */
+	UPGRADE_AT_OFFER  /* the same, with the server's role */
+};
+
+struct upgrade_facts {
+	enum upgrade_moment moment;
+	struct fact_member member;
+	char role[65];               /* upgrade_digest() of the role */
+	char boot[ENV_BOOT_ID_SIZE]; /* the ID of this boot */
+	bool leave_is_due;           /* see member/identity/leave.h */
+	bool has_left;
+	bool is_running;         /* kubelet or etcd */
+	bool renews_etcd;        /* its member is being recovered, or rejoins */
+	bool kured_is_told;      /* its sentinel file exists */
+	unsigned int generation; /* cluster.update.generation of the last good role */
+	bool has_answer;
+	struct err answer; /* its code is 0 for yes */
+};
+
+/* Decides what happens next. Pure. */
+struct upgrade_next upgrade_next(const struct upgrade_records *records,
+	const struct upgrade_facts *facts, const struct role *role) MUST_USE;
+
+/* True if the role has a kubelet that the role of the installed version does not have. */
+bool upgrade_brings_kubelet(
+	const struct role *role, const struct fact_member *member) MUST_USE;
+
+/* True if this boot was requested with the reboot lock, to apply a new role. */
+bool upgrade_boot_was_requested(const struct turn_note *lock, const char *boot) MUST_USE;
+
+#endif

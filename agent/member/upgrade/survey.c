@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: MIT */
+#include "member/upgrade/survey.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "formats/json.h"
+#include "kube/assets/manifests.h"
+#include "member/control/join_record.h"
+#include "member/data/local_etcd.h"
+#include "member/etcd/recover.h"
+#include "member/identity/leave.h"
+#include "member/steps/cluster_parts.h"
+#include "member/upgrade/settle.h"
+#include "member/worker/join.h"
+#include "record/format.h"
+
+#define API_SERVER_IMAGE "/kube-apiserver:v"
+#define COPY(array, text) (void)str_copy(array, sizeof(array), (text) ? (text) : "")
+
+void version_read_earlier(const struct env *env, struct role *ret)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct role_mistakes mistakes = {.count = 0};
+
+	if (record_read(env->target_fd, RECORD_ROLE_OF_VERSION, &text, NULL) == 0 ||
+		record_read(env->target_fd, RECORD_ROLE, &text, NULL) == 0)
+		IGNORE_RESULT(
+			role_parse(buf_text(&text), text.len, ret, &mistakes, NULL));
+}
+
+/* False if the machine is not a member. */
+static bool find_member(struct env *env, const struct role *role, struct fact_member *ret)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	json_t *etcd CLEANUP(json_done) = NULL;
+	const size_t size = sizeof(ret->kubernetes);
+	const char *image = NULL;
+	char path[MANIFEST_PATH_SIZE];
+	unsigned int minor, patch;
+
+	for (int is_aside = 0; is_aside < 2 && !text.len; is_aside++)
+		IGNORE_RESULT(fs_read(env->target_fd,
+			manifest_path(COMPONENT_API_SERVER, is_aside, path), FS_TEXT_MAX,
+			&text, NULL));
+	if (text.len)
+		image = strstr(buf_text(&text), API_SERVER_IMAGE);
+	ret->control_plane = text.len || join_record_exists(env);
+	/* A worker that its role now makes a control plane joins with the role's version. */
+	if (!ret->control_plane)
+		return role->cluster.role == ROLE_NODE_WORKER &&
+		       cluster_worker_version(env, role, ret->kubernetes, size);
+	if (image && sscanf(image, API_SERVER_IMAGE "1.%3u.%5u", &minor, &patch) == 2)
+		(void)snprintf(ret->kubernetes, size, "1.%u.%u", minor, patch);
+	else
+		(void)str_copy(ret->kubernetes, size, ret->role_version);
+	if (manifest_read(env->target_fd, "", COMPONENT_ETCD, &etcd, NULL) == 0)
+		(void)str_copy(ret->etcd, sizeof(ret->etcd),
+			json_text_at(manifest_container(etcd), "image"));
+	return true;
+}
+
+static int describe_member(struct env *env, const struct role *role,
+	const struct role *earlier, struct fact_member *ret, struct err *err)
+{
+	const struct strlist *pins = &earlier->cluster.ca_cert_hashes;
+
+	ret->is_leaving = leave_has_begun(env);
+	if (role->cluster.action == ROLE_CLUSTER_NONE)
+		return 0;
+	COPY(ret->role_name, earlier->name);
+	COPY(ret->role_version, earlier->cluster.version);
+	COPY(ret->role_pin, pins->count ? pins->items[0] : NULL);
+	COPY(ret->kubelet_image, earlier->node.kubelet.image);
+	for (size_t i = 0; i < earlier->artifact_count; i++)
+		strlist_printf(&ret->artifacts, "%s %s",
+			earlier->artifacts[i].source.sha256, earlier->artifacts[i].path);
+	ret->has_kubeconfig = fs_exists(env->target_fd, JOIN_KUBELET_CONF);
+	ret->joined = find_member(env, role, ret);
+	return ret->artifacts.failed ? err_errno(err, ENOMEM, "list the artifacts") : 0;
+}
+
+int survey_read(struct env *env, const struct role *role, const struct buf *text,
+	struct survey *survey, struct err *err)
+{
+	struct upgrade_facts *facts = &survey->facts;
+	const bool is_boot = facts->moment == UPGRADE_AT_BOOT ||
+			     facts->moment == UPGRADE_AT_STALE_BOOT;
+
+	TRY(record_check_format(env->target_fd, RECORD_FORMAT, err));
+	TRY(upgrade_read(env, &survey->records.upgrade, err));
+	/* A boot does not depend on the lock, and `plan` may lack the permission to read it. */
+	if (turn_read(env, &survey->records.lock, err) < 0 &&
+		(!is_boot || err->code == -E_NEWER))
+		return err->code;
+	survey->records.has_copy = fs_exists(env->target_fd, UPGRADE_FILES);
+	version_read_earlier(env, &survey->earlier);
+	TRY(describe_member(env, role, &survey->earlier, &facts->member, err));
+	(void)env_boot_id(env, facts->boot);
+	facts->leave_is_due = leave_is_due(env, role);
+	facts->has_left = leave_has_left(env, role);
+	facts->is_running = is_boot && facts->member.joined && local_etcd_may_run(env);
+	facts->renews_etcd = aside_is_parked(env) ||
+			     (facts->member.control_plane && recover_is_due(env, role));
+	return upgrade_digest(buf_text(text), text->len, facts->role, err);
+}
+
+int survey_capture(struct env *env, struct fact_member *ret, struct err *err)
+{
+	struct role earlier CLEANUP(role_done) = {.name = NULL};
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	version_read_earlier(env, &earlier);
+	if (record_read(env->target_fd, RECORD_UPGRADE, &text, NULL) == 0)
+		COPY(ret->upgrade, text.bytes);
+	ret->has_copy = fs_exists(env->target_fd, UPGRADE_FILES);
+	return describe_member(env, &earlier, &earlier, ret, err);
+}
+
+/* The name and the CA pin of the earlier role stand in for the certificates. */
+int survey_replay(const struct fact_member *member, const struct role *role,
+	const struct buf *text, struct survey *survey, struct err *err)
+{
+	const struct role_cluster *cluster = &role->cluster;
+	const char *leaves = cluster->leave.ca_cert_hash;
+	const bool stays = cluster->action != ROLE_CLUSTER_NONE &&
+			   (!cluster->ca_cert_hashes.count ||
+				   role_has_pin(cluster, member->role_pin));
+	struct upgrade_facts *facts = &survey->facts;
+
+	facts->member = *member;
+	facts->member.artifacts = (struct strlist)STRLIST_INIT;
+	for (size_t i = 0; i < member->artifacts.count; i++)
+		if (strlist_add(&facts->member.artifacts, member->artifacts.items[i]) < 0)
+			return err_errno(err, ENOMEM, "list the artifacts");
+	if (!member->control_plane)
+		facts->member.joined &= stays && cluster->role == ROLE_NODE_WORKER &&
+					strcmp(role->name, member->role_name) == 0;
+	facts->leave_is_due =
+		member->is_leaving ||
+		(leaves && !stays && strcasecmp(leaves, member->role_pin) == 0);
+	survey->records.has_copy = member->has_copy;
+	TRY(upgrade_parse(BUF_OF(member->upgrade), &survey->records.upgrade, err));
+	return upgrade_digest(buf_text(text), text->len, facts->role, err);
+}
+
+int survey_make_record(const struct survey *survey, const struct role *role,
+	struct upgrade_record *ret, struct err *err)
+{
+	const struct fact_member *member = &survey->facts.member;
+
+	*ret = (struct upgrade_record){.state = UPGRADE_NONE};
+	(void)str_copy(
+		ret->from.kubernetes, sizeof(ret->from.kubernetes), member->kubernetes);
+	(void)str_copy(ret->from.etcd, sizeof(ret->from.etcd), member->etcd);
+	(void)str_copy(ret->role, sizeof(ret->role), survey->facts.role);
+	TRY(upgrade_target(role, &ret->from, &ret->to, err));
+	/* The kubelet of a control plane may be older than its static pods. */
+	ret->new_kubelet = !member->control_plane ||
+			   (upgrade_brings_kubelet(role, member) &&
+				   params_kubelet_minor(role) ==
+					   params_minor_of(ret->to.kubernetes));
+	return 0;
+}
+
+static int ask(struct env *env, const struct survey *survey, const struct role *role,
+	const struct upgrade_next *next, struct err *err)
+{
+	struct upgrade_record record;
+
+	if (next->action == NEXT_TEST_NODE)
+		return settle_await_node(env, role, &survey->records.upgrade, err);
+	if (next->action == NEXT_JOIN) {
+		TRY(join_check_version(env, role, err));
+		return params_check_role(role, err);
+	}
+	if (next->leaves)
+		return leave_check(
+			&(struct leave){env, .role = role, .earlier = &survey->earlier},
+			err);
+	if (!next->upgrades)
+		return 0;
+	TRY(survey_make_record(survey, role, &record, err));
+	return upgrade_check(env, role, &record, err);
+}
+
+struct upgrade_next survey_decide(
+	struct env *env, struct survey *survey, const struct role *role)
+{
+	const struct upgrade_next next =
+		upgrade_next(&survey->records, &survey->facts, role);
+	struct err why = ERR_INIT;
+
+	if (next.action != NEXT_JOIN && next.action != NEXT_BEGIN &&
+		next.action != NEXT_TAKE_LOCK && next.action != NEXT_TEST_NODE)
+		return next;
+	if (ask(env, survey, role, &next, &why) < 0)
+		survey->facts.answer = why;
+	survey->facts.has_answer = true;
+	return upgrade_next(&survey->records, &survey->facts, role);
+}
+
+void survey_done(struct survey *survey)
+{
+	strlist_done(&survey->facts.member.artifacts);
+	role_done(&survey->earlier);
+}
