@@ -18,7 +18,7 @@ SRC_model := \
 SRC_record := \
 	format record
 SRC_host := \
-	borrow credential env firmware machine_key mount nic_name policy sysfs systemd tpm
+	borrow credential env firmware machine_key mount nic_name policy policy_read sysfs systemd tpm
 SRC_host/module := \
 	module module_alias module_insert module_uevent module_unpack
 SRC_host/probe := \

@@ -22,7 +22,7 @@ INITRAMFS_WORDS = --set $(SET) $(if $(ADD),--add '$(ADD)') --kernel $(INITRAMFS_
 	$(addprefix --firmware ,$(FIRMWARE_DIR)) \
 	$(if $(INITRAMFS_DEBIAN),--firmware $(BUILD)/kernel/lib/firmware) \
 	--file agent=$(AGENT) --file initrd-release=initramfs/initrd-release \
-	--file busybox=$(BUILD)/kernel/busybox $(if $(POLICY),--policy $(POLICY) --judge $(AGENT))
+	--file busybox=$(BUILD)/kernel/busybox $(if $(POLICY),--policy $(POLICY) --judge $(BUILD)/init)
 
 # Debian's kernel and firmware, a link into the cache.
 $(BUILD)/kernel: always
@@ -38,7 +38,7 @@ $(BUILD)/vmlinuz: always $(INITRAMFS_DEBIAN)
 
 # The builder is always asked; it compresses again only when an entry has changed.
 initramfs: agent $(BUILD)/initramfs.cpio.zst ## build the netboot image, build/initramfs.cpio.zst and build/vmlinuz: POLICY=dir
-$(BUILD)/initramfs.cpio.zst: always $(AGENT) $(BUILD)/vmlinuz
+$(BUILD)/initramfs.cpio.zst: always $(AGENT) $(if $(POLICY),$(BUILD)/init) $(BUILD)/vmlinuz
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --out $@
 initramfs-report: $(AGENT) $(INITRAMFS_DEBIAN) ## list what the netboot image holds, with sizes
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --report
@@ -63,6 +63,6 @@ uki: ## make one .efi for HTTP Boot, USB and virtual media: SITE=lab, or POLICY=
 	+@$(if $(call option,--site,SITE),,$(MAKE) --no-print-directory $(BUILD)/initramfs.cpio.zst POLICY=)
 	$(Q)$(INITRAMFS_PYTHON) initramfs/uki.py $(or $(call option,--site,SITE),--stock $(BUILD) --out $(BUILD)/promenade.efi) \
 		$(call option,--policy,POLICY) $(call option,--cmdline,CMDLINE) $(call option,--key,KEY) $(call option,--cert,CERT)
-test-initramfs: $(BUILD)/kernel ## test the builder of the netboot image
+test-initramfs: $(BUILD)/kernel $(BUILD)/init ## test the builder of the netboot image
 	tests/rig/confine.sh env $(INITRAMFS_PYTHON) tests/initramfs/run.py --kernel $(BUILD)/kernel --build $(BUILD)
 .PHONY: image uki initramfs initramfs-report rescue modules-artifact vmlinuz kernel-update test-initramfs

@@ -188,7 +188,7 @@ def arguments():
         "--firmware", action="append", default=[], metavar="DIR", help="may be repeated"
     )
     parser.add_argument("--policy", default="", metavar="DIR", help="certificates and public keys")
-    parser.add_argument("--judge", metavar="AGENT", help="the agent, to check the CAs of the policy by")
+    parser.add_argument("--judge", metavar="AGENT", help="the agent that checks the policy")
     parser.add_argument(
         "--file",
         action="append",

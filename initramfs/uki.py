@@ -71,7 +71,8 @@ def gather(options):
     if options.policy:
         if not options.policy.is_dir():
             raise contents.Error(f"the policy '{options.policy}' is no directory")
-        entries = [newc.directory("promenade", 0o700), *policy.entries("promenade/policy", str(options.policy))]
+        judge = next(options.stock.glob("init"), None)
+        entries = [newc.directory("promenade", 0o700), *policy.entries("promenade/policy", str(options.policy), judge)]
         initramfs += bytes(-len(initramfs) % 4) + newc.archive(entries, 0)
         if doubt := policy.doubt(entries):
             print(f"warning: {doubt}", file=sys.stderr)

@@ -2,16 +2,19 @@
 /* `promenade apply`, `plan` and `validate`: the same engine and steps as in the
  * initramfs, on a mounted root or on "/". */
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/fs.h"
 #include "base/log.h"
 #include "command/command.h"
 #include "command/command_parts.h"
 #include "command/node.h"
 #include "crypto/certificate.h"
+#include "host/policy.h"
 #include "kube/assets/params.h"
 #include "role/cluster_review.h"
 #include "steps/run.h"
@@ -105,6 +108,26 @@ static int validate_cas(const char *path)
 	return command_flush();
 }
 
+static int validate_policy(const char *path, int fd)
+{
+	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
+	struct policy_review review = {.now = (int64_t)time(NULL)};
+	struct err err = ERR_INIT;
+
+	if (policy_read(fd, &review, &policy, &err) == 0)
+		err = review.expired;
+	if (err.code) {
+		(void)err_wrap(&err, "policy '%s'", path);
+		return command_fail(&err);
+	}
+	(void)printf("%s: the policy is good\n", path);
+	if (policy.ca_pem.len && !policy.require_signature && !policy.role_servers.count)
+		(void)printf(
+			"%s: warning: any host with a certificate from these CAs can give the machines a role: name your server in policy.conf with the line 'role-server HOST'\n",
+			path);
+	return command_flush();
+}
+
 /* A pipe can be read only once, and is taken for a role. */
 static bool is_cluster_document(const char *path)
 {
@@ -122,7 +145,11 @@ int command_validate(const struct options *options)
 	struct node node CLEANUP(node_done) = NODE_INIT;
 	struct role_mistakes mistakes = {.count = 0};
 	struct err err = ERR_INIT;
+	int directory CLEANUP(fd_close) =
+		open(options->role, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
+	if (directory >= 0)
+		return validate_policy(options->role, directory);
 	if (str_has_suffix(options->role, ".pem"))
 		return validate_cas(options->role);
 	if (is_cluster_document(options->role))

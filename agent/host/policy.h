@@ -2,8 +2,7 @@
 /*
  * The policy: what this image trusts. It is in the image alone (/promenade/policy), and
  * no word of the kernel command line widens it (design.md#trust). Its files and the
- * words of policy.conf are in promenade(8), POLICY; initramfs/policy.py checks them at
- * the build.
+ * words of policy.conf are in promenade(8), POLICY.
  */
 #ifndef PROMENADE_HOST_POLICY_H
 #define PROMENADE_HOST_POLICY_H
@@ -16,6 +15,7 @@
 #include "host/env.h"
 
 #define POLICY_DIR "promenade/policy"
+#define POLICY_FILE_MAX (256U * 1024U)
 
 struct policy {
 	struct buf ca_pem;     /* all CAs, concatenated; empty: no HTTPS is possible */
@@ -24,6 +24,7 @@ struct policy {
 	struct strlist role_servers; /* hosts that may give an unsigned role over HTTPS;
 					empty: all that ca_pem vouches for */
 	struct strlist os_cmdline;   /* more names for cmdline_for_os() */
+	struct buf conf;             /* policy.conf without its comments */
 	bool require_signature;
 	bool unsigned_http;
 	bool unsigned_injected;
@@ -42,8 +43,16 @@ enum policy_origin {
  * CA. ret: caller policy_done()s. Errors: E_FORMAT with file and line; errno. */
 int policy_load(struct env *env, struct policy *ret, struct err *err) MUST_USE;
 
-/* The same of the folder that is open as fd; messages have paths beneath it. */
-int policy_read(int fd, struct policy *ret, struct err *err) MUST_USE;
+/* The checks of a policy before it goes into an image. */
+struct policy_review {
+	int64_t now;
+	struct err expired; /* set if a CA has expired */
+};
+
+/* Reads the directory that is open as fd; messages name paths beneath it. With review, which may be NULL, it also
+ * refuses unknown and unusable files, invalid values and private keys. Errors: E_FORMAT, E_TRUST, E_TOO_BIG, errno. */
+int policy_read(int fd, struct policy_review *review, struct policy *ret,
+	struct err *err) MUST_USE;
 
 /* True for a host of role_servers, however it is written in a URL (fetch_url_host()): of a
  * site's CA every node may have a certificate. Without any, that certificate has to do. */

@@ -86,12 +86,24 @@ static void try_step(struct step_context *context, const struct step_ops *ops)
 	demand(changes.count == 0);
 }
 
+static void review_policy(struct env *env)
+{
+	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
+	int fd CLEANUP(fd_close) = fs_open(env->run_fd, POLICY_DIR, O_DIRECTORY);
+	struct err err = ERR_INIT;
+
+	if (policy_read(fd, &(struct policy_review){.now = 0}, &policy, &err) < 0)
+		demand_error(&err, err.code);
+	demand(!strchr(buf_text(&policy.conf), '#'));
+}
+
 static void try_policy(struct env *env)
 {
 	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
 	struct err err = ERR_INIT;
 	int rc = policy_load(env, &policy, &err);
 
+	review_policy(env);
 	if (rc < 0)
 		demand_error(&err, rc);
 }

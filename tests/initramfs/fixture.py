@@ -7,6 +7,8 @@ import os
 import struct
 import subprocess
 
+from testrig import x509
+
 RELEASE = "6.1.0-test"
 
 
@@ -94,8 +96,8 @@ class Fixture:
         write(self.path("firmware/nic/main.fw"), b"main firmware")
         write(self.path("firmware/nic/old.fw"), b"old firmware")
         write(self.path("firmware/unwanted.fw"), b"of a module that is not packed")
-        write(self.path("policy/ca/site.pem"), "-----BEGIN CERTIFICATE-----\n")
-        write(self.path("policy/keys/role.pem"), "-----BEGIN PUBLIC KEY-----\n")
+        write(self.path("policy/ca/site.pem"), x509.create(self.path("site")).text())
+        write(self.path("policy/keys/role.pem"), x509.openssl("pkey", "-pubout", text=x509.new_key()))
         self.contents(["module nic other_nic built-in-fs"])
 
     def path(self, name):

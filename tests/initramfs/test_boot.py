@@ -12,6 +12,7 @@ import unittest
 import kernel_modules
 import test_builder
 import test_debian
+from testrig import x509
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 QEMU = "qemu-system-x86_64"
@@ -82,7 +83,7 @@ class BootTest(unittest.TestCase):
         policy = os.path.join(self.folder, "policy")
         os.makedirs(os.path.join(policy, "ca"))
         with open(os.path.join(policy, "ca/site.pem"), "w", encoding="ascii") as pem:
-            pem.write("-----BEGIN CERTIFICATE-----\n")
+            pem.write(x509.create(os.path.join(self.folder, "site")).text())
         main = self.built("main.zst", "--policy", policy)
         console = boot(self.kernel, main)
         release = kernel_modules.release_of_kernel(self.kernel)

@@ -4,7 +4,6 @@
 import gzip
 import lzma
 import os
-import re
 import shutil
 import stat
 import subprocess
@@ -15,7 +14,6 @@ import unittest
 import fixture
 import kernel_modules
 import newc
-import policy
 
 BUILDER = os.path.join(os.path.dirname(newc.__file__), "mkinitramfs.py")
 MODULES = f"lib/modules/{fixture.RELEASE}"
@@ -208,41 +206,20 @@ class BuilderTest(unittest.TestCase):
         fixture.write(self.fixture.path("policy/client.pem"), "-----BEGIN CERTIFICATE-----\n" + key)
         self.assertEqual(self.built()["promenade/policy/client.pem"].mode, stat.S_IFREG | 0o600)
         os.remove(self.fixture.path("out.cpio.zst"))
-        fixture.write(self.fixture.path("policy/keys/role.key"), key)
-        self.refused("policy/keys/role.key' holds a private key")
+        fixture.write(self.fixture.path("policy/keys/role.pem"), key)
+        self.refused("'keys/role.pem' holds a private key")
 
     def test_a_policy_that_would_hold_every_machine_is_refused(self):
-        for name, text, reason in (
-            ("ca/site.crt", "-----BEGIN CERTIFICATE-----\n", "the agent reads ca/NAME.pem"),
-            ("site.pem", "-----BEGIN CERTIFICATE-----\n", "the agent reads ca/NAME.pem"),
-            ("ca/der.pem", "\x30\x82", "has no '-----BEGIN CERTIFICATE-----'"),
-            ("ca/p7.pem", "-----BEGIN PKCS7-----\n", "it is PKCS#7: openssl pkcs7 -print_certs -in"),
-            ("keys/other.pem", "-----BEGIN CERTIFICATE-----\n", "no '-----BEGIN PUBLIC KEY-----'"),
-            ("client.pem", "-----BEGIN CERTIFICATE-----\n", "a certificate and its private key"),
-            ("policy.conf", "# why\nunsigned-htpp yes\n", "line 2: 'unsigned-htpp yes': must be one of"),
-            ("policy.conf", "require-signature", "line 1: 'require-signature': must be yes or no"),
-            ("policy.conf", "role-server", "line 1: 'role-server': must be host names"),
-            ("policy.conf", "role-server a https://b/", "must be host names"),
-            ("policy.conf", "role-server b:8443", "must be host names"),
-            ("policy.conf", "os-cmdline systemd.unit=x", "must be names of words"),
-        ):
-            with self.subTest(name=name, text=text):
-                fixture.write(self.fixture.path(f"policy/{name}"), text)
-                self.refused(f"policy/{name}'", reason)
-                os.remove(self.fixture.path(f"policy/{name}"))
+        """tests/serve/policy_files.py has a case for each reason."""
+        fixture.write(self.fixture.path("policy/ca/site.crt"), "")
+        self.refused(f"policy '{self.fixture.path('policy')}': 'ca/site.crt' would be ignored")
+        os.remove(self.fixture.path("policy/ca/site.crt"))
         fixture.write(self.fixture.path("policy/policy.conf"), "require-signature yes\n")
         fixture.write(self.fixture.path("policy/.gitignore"), "*.key\n")
         self.assertNotIn("promenade/policy/.gitignore", self.built())
         os.remove(self.fixture.path("out.cpio.zst"))
         shutil.rmtree(self.fixture.path("policy/keys"))
-        self.refused("policy/policy.conf' has 'require-signature yes', but there is no key")
-
-    def test_the_policys_words_are_the_agents(self):
-        """policy.py and agent/host/policy.c have the same list."""
-        with open(os.path.join(os.path.dirname(policy.__file__), "../agent/host/policy.c"),
-                  encoding="utf-8") as source:
-            words = re.findall(r'strcmp\(word, "([\w-]+)"\)', source.read())
-        self.assertEqual(tuple(words), policy.WORDS)
+        self.refused("policy.conf has 'require-signature yes', but there is no key")
 
     def test_an_image_that_trusts_nobody_or_too_many_is_warned_of(self):
         self.assertIn("line 'role-server HOST'", build(self.fixture.words()).stderr)

@@ -17,6 +17,7 @@ import expiry
 import folder
 import machines
 import page
+import policy_files
 import process
 import safekeeping
 import stage
@@ -24,7 +25,7 @@ import terminal
 from testrig import namespace, tally
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
-         for module in (artifacts, bootstrap, expiry, folder, machines, page, process, safekeeping, terminal)
+         for module in (artifacts, bootstrap, expiry, folder, machines, page, policy_files, process, safekeeping, terminal)
          for name, function in vars(module).items() if name.startswith("case_")}
 
 

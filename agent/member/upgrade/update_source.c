@@ -152,7 +152,7 @@ static int read_source(struct source *source, struct err *err)
 	if (!source->urls.count)
 		return err_set(err, E_USAGE,
 			"this machine has not got its role from a URL, so there is nobody to ask: boot it with one, or take cluster.update out of the role");
-	TRY(policy_read(fd, &source->policy, err));
+	TRY(policy_read(fd, NULL, &source->policy, err));
 	return fs_read(fd, "ca.pem", 4 * FS_TEXT_MAX, &source->policy.ca_pem, err);
 }
 

@@ -121,24 +121,18 @@ static int write_certificate(
 	return 0;
 }
 
-/* Refuses what would hold every machine, or give a key to all of them. */
+/* What serve needs in addition to the review. All CAs go into one file of the image. */
 static int check_policy(
 	const struct site *site, const struct policy *policy, struct err *err)
 {
-	bool has_secret = strstr(buf_text(&policy->ca_pem), "PRIVATE KEY-----") != NULL;
-	int64_t start;
-
-	for (size_t i = 0; i < policy->keys.count; i++)
-		has_secret |= strstr(policy->keys.items[i], "PRIVATE KEY-----") != NULL;
-	if (has_secret)
+	if (policy->require_signature && !site->signing_key)
 		return err_set(err, E_TRUST,
-			"a file of ca/ or keys/ holds a private key, and everybody can fetch the policy: move that key out of the policy directory");
-	if (policy->require_signature && (!site->signing_key || !policy->keys.count))
-		return err_set(err, E_TRUST,
-			"'require-signature yes' needs the public key as keys/NAME.pem, and the private one by --key");
-	return certificate_latest_start(&(struct certificate_text){policy->ca_pem.bytes,
-						policy->ca_pem.len, "ca/"},
-		&start, NULL, err);
+			"'require-signature yes' needs the private key by --key");
+	if (policy->ca_pem.len > POLICY_FILE_MAX)
+		return err_set(err, E_TOO_BIG,
+			"the files in 'ca' exceed %u KiB in total: keep only the CAs of your servers there",
+			POLICY_FILE_MAX / 1024);
+	return 0;
 }
 
 static void add_file(struct buf *ret, const char *name, const char *text)
@@ -153,20 +147,23 @@ static int pack_policy(const struct site *site, struct buf *ret, struct err *err
 {
 	int fd CLEANUP(fd_close) = fs_open(site->fd, RECORD_SITE_POLICY, O_DIRECTORY);
 	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
-	struct buf conf CLEANUP(buf_done) = BUF_INIT;
+	struct policy_review review = {.now = (int64_t)time(NULL)};
 	char name[48];
 
-	if (policy_read(fd, &policy, err) < 0 || check_policy(site, &policy, err) < 0)
+	if (policy_read(fd, &review, &policy, err) < 0 ||
+		check_policy(site, &policy, err) < 0)
 		return err_wrap(err, "policy '%s/policy'", site->folder);
-	IGNORE_RESULT(fs_read(
-		fd, "policy.conf", FS_TEXT_MAX, &conf, NULL)); /* may be missing */
-	if (buf_printf(&conf, "\nrole-server %s\n", site->host) < 0)
+	/* The passing of time must not stop a running site. */
+	if (review.expired.code)
+		screen_say_once(site->screen, "warning: policy '%s/policy': %s",
+			site->folder, review.expired.text);
+	if (buf_printf(&policy.conf, "\nrole-server %s\n", site->host) < 0)
 		return err_errno(err, ENOMEM, "pack the policy");
 	buf_add(ret, "\0\0\0", -ret->len % 4);
 	cpio_add(ret, POLICY_DIR "/ca", S_IFDIR | 0755, "", 0);
 	cpio_add(ret, POLICY_DIR "/keys", S_IFDIR | 0755, "", 0);
 	add_file(ret, "ca/site.pem", buf_text(&policy.ca_pem));
-	add_file(ret, "policy.conf", conf.bytes);
+	add_file(ret, "policy.conf", policy.conf.bytes);
 	if (policy.client_pem.len)
 		add_file(ret, "client.pem", policy.client_pem.bytes);
 	for (size_t i = 0; i < policy.keys.count; i++) {

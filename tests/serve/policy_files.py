@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: MIT
+"""`serve`, `validate` and the image builders agree about a policy directory."""
+import contextlib
+import ssl
+import sys
+
+from folder import read_policy
+from stage import AGENT, DOCUMENT, HOST, LAB, TOP, has, pair, promenade, write
+from testrig import commands, x509
+
+POLICY = LAB / "policy"
+PACK = f"import policy; policy.entries('policy', '{POLICY}', '{AGENT}')"
+
+
+@contextlib.contextmanager
+def added(name, content):
+    path = POLICY / name
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(content if isinstance(content, bytes) else content.encode())
+    yield
+    path.unlink()
+
+
+def verdicts(status):
+    return [promenade("serve", "--write", DOCUMENT, status=status), promenade("validate", POLICY, status=status),
+            commands.output(sys.executable, "-B", "-c", PACK, cwd=TOP / "initramfs", status=status)]
+
+
+def case_any_encoding_is_accepted():
+    write(*pair())
+    ca = x509.create("corp").text()
+    conf = "# für das Labor\nrole-server prov.example [::1]  # was old.example\nunsigned-http no\t# why\n"
+    for pem, text in ((ssl.PEM_cert_to_DER_cert(ca), conf), (ca.encode("utf-16"), ("\ufeff" + conf).encode("utf-16-be")),
+                      (ca.replace("\n", "\r\n").encode("utf-8-sig"), conf.replace("\n", "\r\n").encode("utf-8-sig"))):
+        with added("ca/corp.pem", pem), added("policy.conf", text), added(".DS_Store", b"\0"):
+            verdicts(0)
+            assert read_policy() == {"ca/site.pem": f"{ca}\n{(POLICY / 'ca/serve.pem').read_text()}\n",
+                                     "policy.conf": f"role-server prov.example [::1]\nunsigned-http no\nrole-server {HOST}\n"}
+
+
+def case_all_refuse_the_same():
+    write(*pair())
+    verdicts(0)
+    before, ca = read_policy(), x509.create("corp").text()
+    for name, content, reason in (
+            ("ca/corp.crt", ca, "would be ignored"), ("corp.pem", ca, "would be ignored"),
+            ("ca/cut.pem", b"\x30\x82", ""), ("ca/empty.pem", "", ""), ("ca/p7.pem", "-----BEGIN PKCS7-----\n", "openssl pkcs7 -print_certs"),
+            ("ca/key.pem", (ca + x509.new_key()).encode("utf-16"), "holds a private key"),
+            ("keys/ca.pem", ca, ""), ("client.pem", ca, "a certificate and its private key"),
+            ("policy.conf", "# why\nunsigned-htpp yes\n", "line 2: unknown word"),
+            ("policy.conf", "require-signature", "must be yes or no"), ("policy.conf", "unsigned-http no yes", "must be yes or no"),
+            ("policy.conf", "require-signature yes", "there is no key"), ("policy.conf", "\0require-signature yes", "NUL"),
+            ("policy.conf", "role-server", "must be host names"), ("policy.conf", "role-server # none", "must be host names"),
+            ("policy.conf", "role-server a https://b/", "must be host names"), ("policy.conf", "role-server b:8443", "must be host names"),
+            ("policy.conf", "os-cmdline systemd.unit=x", "must be names of kernel parameters")):
+        with added(name, content):
+            for said in verdicts(1):
+                has(said, f"policy '{POLICY}': .*{name}", reason)
+    (POLICY / "policy.conf").symlink_to("missing")
+    for said in verdicts(1):
+        has(said, "policy.conf")
+    assert read_policy() == before
