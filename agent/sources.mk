@@ -114,7 +114,7 @@ SRC_boot := \
 SRC_site/ask := \
 	ask ask_explain pxe
 SRC_site/rack := \
-	rack rack_view
+	rack rack_view verdict
 SRC_site/render := \
 	cluster_record expiry render render_credential render_files render_review render_role render_write
 SRC_site/seal := \

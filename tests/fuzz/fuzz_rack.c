@@ -51,10 +51,12 @@ static void check(const struct rack *rack)
 	for (size_t i = 0; i < rack->count; i++) {
 		const struct rack_machine *machine = &rack->machines[i];
 		const char *value;
-		char text[512];
+		struct verdict verdict;
 
-		(void)rack_describe(machine, "by-mac", 1800000000, text, sizeof(text));
-		check_printable(text);
+		rack_judge(machine,
+			&(struct rack_scene){"lab", "1.34.2", "by-mac", 1800000000},
+			&verdict);
+		check_printable(verdict.line);
 		check_printable(machine->address);
 		demand(strcmp(machine->name,
 			       i < ARRAY_LEN(machines) ? machines[i].name : "") == 0);

@@ -18,13 +18,13 @@
 #include "site/serve/nodes.h"
 #include "site/rack/rack_view.h"
 
-static void print(const struct rack_machine *machine, int64_t now)
+static void print(const struct rack_machine *machine, const char *version, int64_t now)
 {
-	char text[512];
-	bool needs_person = rack_describe(machine, NULL, now, text, sizeof(text));
+	struct verdict verdict;
 
-	(void)printf("%c %-9s %-10s %s\n", needs_person ? '!' : ' ', machine->name,
-		machine->address, text);
+	rack_judge(machine, &(struct rack_scene){"lab", version, NULL, now}, &verdict);
+	(void)printf("%c %-9s %-10s %.511s\n", verdict.needs_person ? '!' : ' ',
+		machine->name, machine->address, verdict.line);
 }
 
 static void take_api(struct nodes *nodes, const json_t *list, struct rack *rack)
@@ -103,13 +103,13 @@ int main(int argc, char **argv)
 			now = json_integer_value(json_object_get(request, "look"));
 			look(&rack, version, now);
 		} else if ((machine = rack_take(&rack, request))) {
-			print(machine, now = machine->heard);
+			print(machine, version, now = machine->heard);
 		} else {
 			(void)puts("  -");
 		}
 	}
 	(void)puts("later:");
 	for (size_t i = 0; i < rack.count; i++)
-		print(&rack.machines[i], now + 600);
+		print(&rack.machines[i], version, now + 600);
 	return print_view(&rack, version, now + 1);
 }

@@ -98,14 +98,6 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request);
 /* The machine of this name, or NULL. */
 struct rack_machine *rack_find(const struct rack *rack, const char *name) MUST_USE;
 
-/* True when what the cluster says of the machine counts, and not its own last words. */
-bool rack_goes_by_cluster(const struct rack_machine *machine, int64_t now) MUST_USE;
-
-/* Writes what a person is told of a machine into text[size]. awaited: the machine without whose address there is no
- * role yet, or NULL. Returns true when the machine needs a person. */
-bool rack_describe(const struct rack_machine *machine, const char *awaited, int64_t now,
-	char *text, size_t size);
-
 /* Frees; takes a zeroed one. */
 void rack_done(struct rack *rack);
 

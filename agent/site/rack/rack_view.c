@@ -9,129 +9,9 @@
 #include "formats/json.h"
 #include "formats/json_text.h"
 
-/* A healthy kubelet starts only when the container images are imported. */
-#define KUBELET_PATIENCE_S 60
-
 /* In the order in which they matter to a person. */
 static const char *const states[] = {
 	"held", "silent", "waiting", "unseen", "working", "ready"};
-
-/* Where a machine is. One with a code has a cause, which it may share with others. */
-struct verdict {
-	const char *state, *code, *remedy;
-	char text[RACK_TEXT_SIZE + 64];
-	int64_t since;
-};
-
-static void judge_silent(const struct rack_machine *machine, struct verdict *ret)
-{
-	const struct timeline *boot = &machine->timeline;
-	const char *stage = boot->count ? boot->stages[boot->count - 1].name : "unknown";
-
-	*ret = (struct verdict){"silent", "SILENT",
-		strcmp(stage, "kernel") == 0
-			? "Look at its console: the netboot image may lack the driver of its network card, or the switch port may need a VLAN or LACP."
-			: "Look at its console, its power and its cable.",
-		.since = machine->heard};
-	(void)snprintf(ret->text, sizeof(ret->text),
-		"Nothing was heard after the stage '%s'", stage);
-}
-
-/* A new node takes a while to become Ready. */
-static void judge_by_cluster(
-	const struct rack_machine *machine, bool is_silent, struct verdict *ret)
-{
-	const bool is_unknown = str_has_prefix(machine->node, "unknown");
-
-	(void)str_copy(ret->text, sizeof(ret->text), machine->node);
-	ret->since = machine->node_since ? machine->node_since : machine->since;
-	if (strcmp(machine->node, "Ready") == 0) {
-		ret->state = "ready";
-	} else if (is_silent || is_unknown) {
-		ret->state = "held";
-		ret->code = is_unknown ? "NO-API" : "NOT-READY";
-		ret->remedy =
-			is_unknown
-				? "Look at the control planes, and at the way to them from the boot server."
-				: "'kubectl describe node NAME' says why.";
-	}
-}
-
-/* A kubelet with another port for its health looks to its OS like one that is down. */
-static bool lacks_kubelet(const struct rack_machine *machine, int64_t now)
-{
-	return machine->state == RACK_PREPARED && machine->kubelet_since &&
-	       now - machine->kubelet_since >= KUBELET_PATIENCE_S &&
-	       strcmp(machine->node, "Ready") != 0;
-}
-
-static void judge(const struct rack_machine *machine, const struct rack_scene *scene,
-	struct verdict *ret)
-{
-	const bool is_silent = scene->now - machine->heard > RACK_SILENT_S;
-
-	*ret = (struct verdict){"working", "", "", .since = machine->since};
-	/* The cluster may well call it Ready. */
-	if (machine->state == RACK_PREPARED && machine->has_fallen_back) {
-		*ret = (struct verdict){"held", machine->failure,
-			"Its OS runs, but not as its role says. Correct the cause, and boot it from the network again.",
-			.since = machine->since};
-		(void)str_copy(ret->text, sizeof(ret->text), machine->warning);
-		return;
-	}
-	/* The cluster's word counts where the node is down: that machine says no more. */
-	if (machine->state == RACK_PREPARED && machine->update != RACK_UNSEEN &&
-		(!is_silent || !machine->node[0] ||
-			str_has_prefix(machine->node, "Ready"))) {
-		*ret = (struct verdict){machine->update == RACK_HELD ? "held" : "waiting",
-			"UPDATE",
-			"Its OS runs. See 'journalctl -u promenade-update -u promenade-settle' on the machine.",
-			.since = machine->since};
-		(void)str_copy(ret->text, sizeof(ret->text), machine->update_text);
-		return;
-	}
-	if (scene->version && !is_silent && lacks_kubelet(machine, scene->now)) {
-		*ret = (struct verdict){"waiting", "KUBELET",
-			"If that lasts, read 'journalctl -u kubelet' on the machine.",
-			"Its OS runs, and waits for kubelet", machine->kubelet_since};
-		return;
-	}
-	if (rack_goes_by_cluster(machine, scene->now)) {
-		judge_by_cluster(machine, is_silent, ret);
-		return;
-	}
-	(void)str_copy(ret->text, sizeof(ret->text), machine->text);
-	if (machine->state == RACK_UNSEEN) {
-		*ret = (struct verdict){"unseen", "UNSEEN",
-			"Switch it on, with the network first in its boot order. If it is on, run 'promenade serve --ask', and compare its match.",
-			"Never seen", 0};
-	} else if (machine->state == RACK_PREPARED && !scene->version) {
-		ret->state = "ready";
-	} else if (is_silent && machine->state == RACK_PREPARED) {
-		*ret = (struct verdict){"silent", "NO-NODE",
-			"In the site's folder run 'kubectl --kubeconfig admin.conf get nodes' as root. If that works and lacks the machine, read 'journalctl -u kubelet' on the machine.",
-			"Prepared, but the cluster has not named it as a node",
-			machine->heard};
-	} else if (is_silent) {
-		judge_silent(machine, ret);
-	} else if (machine->lacks_code) {
-		*ret = (struct verdict){"held", "RELEASE",
-			"Read the code on its own console, and type it here. Never type one that you read on this page.",
-			"Asks for the cluster's keys", machine->code_since};
-	} else if (machine->lacks_role && scene->awaited &&
-		   strcmp(scene->awaited, machine->name) != 0) {
-		*ret = (struct verdict){"waiting", "FIRST", "Switch that machine on.",
-			.since = machine->since};
-		(void)snprintf(ret->text, sizeof(ret->text),
-			"Waits for %s, which makes the cluster", scene->awaited);
-	} else if (machine->state == RACK_HELD || machine->state == RACK_WAITING) {
-		ret->state = machine->state == RACK_HELD ? "held" : "waiting";
-		ret->code = machine->code[0]              ? machine->code
-			    : machine->state == RACK_HELD ? "FAILED"
-							  : "WAIT";
-		ret->remedy = machine->remedy;
-	}
-}
 
 /* "db" is in "/sealed/db.pem", and not in "dbus". */
 static bool has_name(const char *word, size_t len, const char *name)
@@ -260,17 +140,6 @@ static json_t *number_if_any(int64_t number)
 	return number > 0 ? json_integer(number) : NULL;
 }
 
-/* The code for promenade_held, or "". It outlasts the tries, and the moment in which a failure has no code yet. */
-static const char *find_alert(
-	const struct rack_machine *machine, const struct verdict *verdict)
-{
-	if (strcmp(verdict->state, "silent") == 0 ||
-		(strcmp(verdict->state, "held") == 0 &&
-			strcmp(verdict->code, "FAILED") != 0))
-		return verdict->code;
-	return strcmp(verdict->state, "ready") == 0 ? "" : machine->failure;
-}
-
 static json_t *view_machine(
 	const struct rack_machine *machine, const struct verdict *verdict)
 {
@@ -286,9 +155,8 @@ static json_t *view_machine(
 		"{s:s, s:s, s:o, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o, s:o}",
 		"name", machine->name, "state", verdict->state, "text",
 		json_text(verdict->text), "code", text_if_any(verdict->code), "alert",
-		text_if_any(find_alert(machine, verdict)), "remedy",
-		text_if_any(verdict->remedy), "last",
-		text_if_any(is_own ? "" : machine->text), "evidence",
+		text_if_any(verdict->alert), "remedy", text_if_any(verdict->remedy),
+		"last", text_if_any(is_own ? "" : machine->text), "evidence",
 		text_if_any(is_own ? machine->evidence : ""), "warning",
 		text_if_any(machine->warning), "since", number_if_any(verdict->since),
 		"heard", number_if_any(machine->heard), "retry",
@@ -377,7 +245,7 @@ json_t *rack_view(const struct rack *rack, const struct rack_scene *scene)
 		const struct rack_machine *machine = &rack->machines[i];
 		struct verdict verdict;
 
-		judge(machine, scene, &verdict);
+		rack_judge(machine, scene, &verdict);
 		add_one(counts, verdict.state);
 		if (*verdict.code)
 			add_cause(causes, machine, &verdict);

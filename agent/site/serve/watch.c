@@ -214,16 +214,18 @@ static void note_releases(struct watch *watch)
 	}
 }
 
-static const char *find_awaited(const struct site *site)
+static struct rack_scene scene_of(const struct site *site)
 {
-	return site->first.is_learned && !*site->first.address ? site->first.name : NULL;
+	const bool is_awaited = site->first.is_learned && !*site->first.address;
+
+	return (struct rack_scene){strrchr(site->folder, '/') + 1, site->document.version,
+		is_awaited ? site->first.name : NULL, (int64_t)time(NULL)};
 }
 
 static void write_page(struct watch *watch)
 {
 	const struct site *site = watch->site;
-	const struct rack_scene scene = {strrchr(site->folder, '/') + 1,
-		site->document.version, find_awaited(site), (int64_t)time(NULL)};
+	const struct rack_scene scene = scene_of(site);
 	json_t *view CLEANUP(json_done) = rack_view(&watch->rack, &scene);
 	struct err err = ERR_INIT;
 
@@ -251,7 +253,7 @@ static void say_whole_cause(const struct site *site, const struct rack_machine *
 static void show(struct watch *watch)
 {
 	const struct site *site = watch->site;
-	const char *awaited = find_awaited(site);
+	const struct rack_scene scene = scene_of(site);
 	const char *end = *site->first.name ? "Ready" : "prepared";
 	const size_t room = screen_room(), count = watch->rack.count;
 	struct strlist block CLEANUP(strlist_done) = STRLIST_INIT;
@@ -265,23 +267,20 @@ static void show(struct watch *watch)
 	for (int pass = 0; pass < (count < room ? 1 : 3); pass++)
 		for (size_t i = 0; i < count; i++) {
 			const struct rack_machine *machine = &watch->rack.machines[i];
-			char text[2 * RACK_TEXT_SIZE];
-			bool needs_person = rack_describe(machine, awaited,
-				(int64_t)time(NULL), text, sizeof(text));
-			/* A machine's own words may begin as they like. */
-			bool is_done = *site->first.name
-					       ? strcmp(text, end) == 0
-					       : machine->state == RACK_PREPARED &&
-							 !machine->has_fallen_back;
-			int rank = needs_person                               ? 0
-				   : is_done || machine->state == RACK_UNSEEN ? 2
-									      : 1;
+			struct verdict verdict;
+			bool is_done;
+			int rank;
 
+			rack_judge(machine, &scene, &verdict);
+			is_done = strcmp(verdict.state, "ready") == 0;
+			rank = verdict.needs_person                              ? 0
+			       : is_done || strcmp(verdict.state, "unseen") == 0 ? 2
+										 : 1;
 			done += pass == 0 && is_done;
-			if (pass == 0 && room != SIZE_MAX && needs_person)
+			if (pass == 0 && room != SIZE_MAX && verdict.needs_person)
 				say_whole_cause(site, machine);
 			if ((count < room || rank == pass) && block.count < room)
-				add_line(machine, text, width, &block);
+				add_line(machine, verdict.line, width, &block);
 		}
 	if (block.failed)
 		return;

@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: MIT */
+#include "site/rack/verdict.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "report/events.h"
+
+/* A healthy kubelet starts only when the container images are imported. */
+#define KUBELET_PATIENCE_S 60
+
+#define SET_LINE(verdict, ...)                                                           \
+	(void)snprintf((verdict)->line, sizeof((verdict)->line), __VA_ARGS__)
+
+static void describe_stranger(const struct rack_machine *machine, char *text, size_t size)
+{
+	char line[4 * RACK_ID_SIZE];
+
+	(void)snprintf(line, sizeof(line),
+		"is in no document: match: {mac: \"%s\"}%s%s%s%s", machine->ids[RACK_MAC],
+		machine->ids[RACK_SERIAL][0] ? ", serial " : "",
+		machine->ids[RACK_SERIAL], machine->ids[RACK_UUID][0] ? ", uuid " : "",
+		machine->ids[RACK_UUID]);
+	(void)str_show(text, size, line);
+}
+
+/* The cluster takes a while to notice that a node boots again. A machine that hangs in that boot is NotReady as well,
+ * but only its console says why. */
+static bool goes_by_cluster(const struct rack_machine *machine, int64_t now)
+{
+	if (!machine->node[0] || machine->state == RACK_PREPARED)
+		return machine->node[0];
+	return now - machine->heard > RACK_SILENT_S &&
+	       (!str_has_prefix(machine->node, "NotReady") || !machine->heard ||
+		       machine->node_since > machine->heard + RACK_SILENT_S);
+}
+
+static void judge_silent(const struct rack_machine *machine, struct verdict *ret)
+{
+	const struct timeline *boot = &machine->timeline;
+	const char *stage = boot->count ? boot->stages[boot->count - 1].name : "unknown";
+
+	*ret = (struct verdict){"silent", "SILENT",
+		strcmp(stage, "kernel") == 0
+			? "Look at its console: the netboot image may lack the driver of its network card, or the switch port may need a VLAN or LACP."
+			: "Look at its console, its power and its cable.",
+		.since = machine->heard};
+	(void)snprintf(ret->text, sizeof(ret->text),
+		"Nothing was heard after the stage '%s'", stage);
+	SET_LINE(ret, "silent for more than %d minutes; before that: %s",
+		RACK_SILENT_S / 60, machine->text);
+}
+
+/* A new node takes a while to become Ready. */
+static void judge_by_cluster(
+	const struct rack_machine *machine, bool is_silent, struct verdict *ret)
+{
+	const bool is_unknown = str_has_prefix(machine->node, "unknown");
+
+	(void)str_copy(ret->text, sizeof(ret->text), machine->node);
+	ret->since = machine->node_since ? machine->node_since : machine->since;
+	if (strcmp(machine->node, "Ready") == 0) {
+		ret->state = "ready";
+	} else if (is_silent || is_unknown) {
+		ret->state = "held";
+		ret->code = is_unknown ? "NO-API" : "NOT-READY";
+		ret->remedy =
+			is_unknown
+				? "Look at the control planes, and at the way to them from the boot server."
+				: "'kubectl describe node NAME' says why.";
+	}
+}
+
+/* A kubelet with another port for its health looks to its OS like one that is down. */
+static bool lacks_kubelet(const struct rack_machine *machine, int64_t now)
+{
+	return machine->state == RACK_PREPARED && machine->kubelet_since &&
+	       now - machine->kubelet_since >= KUBELET_PATIENCE_S &&
+	       strcmp(machine->node, "Ready") != 0;
+}
+
+static void judge_by_log(const struct rack_machine *machine,
+	const struct rack_scene *scene, bool is_silent, struct verdict *ret)
+{
+	(void)str_copy(ret->text, sizeof(ret->text), machine->text);
+	if (machine->state == RACK_UNSEEN) {
+		*ret = (struct verdict){"unseen", "UNSEEN",
+			"Switch it on, with the network first in its boot order. If it is on, run 'promenade serve --ask', and compare its match.",
+			"Never seen", .line = "never seen"};
+	} else if (machine->state == RACK_PREPARED && !scene->version) {
+		ret->state = "ready";
+	} else if (is_silent && machine->state == RACK_PREPARED) {
+		*ret = (struct verdict){"silent", "NO-NODE",
+			"In the site's folder run 'kubectl --kubeconfig admin.conf get nodes' as root. If that works and lacks the machine, read 'journalctl -u kubelet' on the machine.",
+			"Prepared, but the cluster has not named it as a node",
+			machine->heard,
+			.line = "prepared, but the cluster has not named it as a node"};
+	} else if (is_silent) {
+		judge_silent(machine, ret);
+	} else if (machine->lacks_code) {
+		*ret = (struct verdict){"held", "RELEASE",
+			"Read the code on its own console, and type it here. Never type one that you read on this page.",
+			"Asks for the cluster's keys", machine->code_since,
+			.line = "asks for the cluster's keys: type the code that its console shows"};
+	} else if (machine->lacks_role && scene->awaited &&
+		   strcmp(scene->awaited, machine->name) != 0) {
+		*ret = (struct verdict){"waiting", "FIRST", "Switch that machine on.",
+			.since = machine->since};
+		(void)snprintf(ret->text, sizeof(ret->text),
+			"Waits for %s, which makes the cluster", scene->awaited);
+		SET_LINE(ret, "waits for %s, which makes the cluster: switch that on",
+			scene->awaited);
+	} else if (machine->state == RACK_HELD || machine->state == RACK_WAITING) {
+		ret->state = machine->state == RACK_HELD ? "held" : "waiting";
+		ret->code = machine->code[0]              ? machine->code
+			    : machine->state == RACK_HELD ? "FAILED"
+							  : "WAIT";
+		ret->remedy = machine->remedy;
+		if (machine->state == RACK_HELD)
+			SET_LINE(ret, "HELD: %s%s%s", ret->text, *ret->remedy ? ". " : "",
+				ret->remedy);
+	} else if (machine->percent) {
+		SET_LINE(ret, "%s, %d %%", ret->text, machine->percent);
+	}
+}
+
+static void judge(const struct rack_machine *machine, const struct rack_scene *scene,
+	struct verdict *ret)
+{
+	const bool is_silent = scene->now - machine->heard > RACK_SILENT_S;
+
+	*ret = (struct verdict){"working", "", "", .since = machine->since};
+	/* The cluster may well call it Ready. */
+	if (machine->state == RACK_PREPARED && machine->has_fallen_back) {
+		*ret = (struct verdict){"held", machine->failure,
+			"Its OS runs, but not as its role says. Correct the cause, and boot it from the network again.",
+			.since = machine->since};
+		(void)str_copy(ret->text, sizeof(ret->text), machine->warning);
+		SET_LINE(ret, REPORT_FALLBACK ": %s", ret->text);
+		return;
+	}
+	/* The cluster's word counts where the node is down: that machine says no more. */
+	if (machine->state == RACK_PREPARED && machine->update != RACK_UNSEEN &&
+		(!is_silent || !machine->node[0] ||
+			str_has_prefix(machine->node, "Ready"))) {
+		*ret = (struct verdict){machine->update == RACK_HELD ? "held" : "waiting",
+			"UPDATE",
+			"Its OS runs. See 'journalctl -u promenade-update -u promenade-settle' on the machine.",
+			.since = machine->since};
+		(void)str_copy(ret->text, sizeof(ret->text), machine->update_text);
+		SET_LINE(ret, "%s%s", machine->update == RACK_HELD ? "HELD: " : "",
+			ret->text);
+		return;
+	}
+	if (scene->version && !is_silent && lacks_kubelet(machine, scene->now)) {
+		*ret = (struct verdict){"waiting", "KUBELET",
+			"If that lasts, read 'journalctl -u kubelet' on the machine.",
+			"Its OS runs, and waits for kubelet",
+			.since = machine->kubelet_since};
+		SET_LINE(ret, "%s", machine->text);
+		return;
+	}
+	if (goes_by_cluster(machine, scene->now)) {
+		judge_by_cluster(machine, is_silent, ret);
+		return;
+	}
+	judge_by_log(machine, scene, is_silent, ret);
+}
+
+/* The code for promenade_held, or "". It outlasts the tries, and the moment in which a failure has no code yet. */
+static const char *find_alert(
+	const struct rack_machine *machine, const struct verdict *verdict)
+{
+	if (strcmp(verdict->state, "silent") == 0 ||
+		(strcmp(verdict->state, "held") == 0 &&
+			strcmp(verdict->code, "FAILED") != 0))
+		return verdict->code;
+	return strcmp(verdict->state, "ready") == 0 ? "" : machine->failure;
+}
+
+void rack_judge(const struct rack_machine *machine, const struct rack_scene *scene,
+	struct verdict *ret)
+{
+	if (machine->name[0]) {
+		judge(machine, scene, ret);
+	} else {
+		*ret = (struct verdict){"held", "", "", .since = machine->since};
+		describe_stranger(machine, ret->line, sizeof(ret->line));
+	}
+	if (!*ret->line)
+		SET_LINE(ret, "%s", ret->text);
+	ret->alert = find_alert(machine, ret);
+	ret->needs_person =
+		strcmp(ret->state, "held") == 0 || strcmp(ret->state, "silent") == 0;
+}
