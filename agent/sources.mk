@@ -111,6 +111,8 @@ SRC_pid1 := \
 SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network boot_options \
 	boot_role
+SRC_site := \
+	loop
 SRC_site/ask := \
 	ask ask_explain pxe
 SRC_site/rack := \
@@ -131,7 +133,7 @@ FOLDERS := \
 	net/wire fetch fetch/artifact fetch/unpack report check check/log check/nic kube/api kube/assets \
 	kube/etcd kube/images kube/pki steps steps/containers steps/edit steps/install steps/kernel \
 	steps/network steps/root steps/swap member/bootstrap member/control member/data member/etcd \
-	member/identity member/kubelet member/running member/steps member/upgrade member/worker pid1 boot \
+	member/identity member/kubelet member/running member/steps member/upgrade member/worker pid1 boot site \
 	site/ask site/rack site/render site/seal site/serve command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.
 OPERATOR := site/% command/command_render.o command/command_seal.o command/command_serve.o

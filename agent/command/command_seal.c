@@ -14,6 +14,7 @@
 #include "command/command_parts.h"
 #include "host/machine_key.h"
 #include "record/format.h"
+#include "site/loop.h"
 #include "site/seal/seal_follow.h"
 
 static void folders_done(struct seal_folders *folders)
@@ -102,9 +103,44 @@ static void say(void *context UNUSED, const char *text)
 	(void)fflush(stdout);
 }
 
+struct following {
+	struct seal_follower seals;
+	const char *path; /* until it has been announced */
+};
+
+static void take_request(void *context, const char *line, bool is_live)
+{
+	seal_take_request(&((struct following *)context)->seals, line, is_live);
+}
+
+static void take_code(void *context, const char *line)
+{
+	seal_take_code(&((struct following *)context)->seals, line);
+}
+
+static void announce(void *context)
+{
+	struct following *following = context;
+
+	if (following->path)
+		(void)printf("waiting for machines that ask in '%s'\n", following->path);
+	(void)fflush(stdout);
+	following->path = NULL;
+}
+
+static int follow_log(
+	const struct seal_folders *folders, const char *path, struct err *err)
+{
+	static const struct loop_part sealing = {take_request, take_code, announce, NULL};
+	struct following following = {{folders, .say = say}, path};
+	int rc = loop_run(path, &sealing, 1, &following, err);
+
+	seal_follower_done(&following.seals);
+	return rc;
+}
+
 int command_seal(const struct options *options)
 {
-	const struct seal_watcher watcher = {.say = say};
 	struct seal_folders folders CLEANUP(folders_done) = {
 		.sys = sys_default(), .from_fd = -1, .out_fd = -1};
 	struct err err = ERR_INIT;
@@ -117,8 +153,7 @@ int command_seal(const struct options *options)
 	}
 	rc = open_folders(options, &folders, &err);
 	if (rc == 0)
-		rc = options->follow
-			     ? seal_follow(&folders, options->follow, &watcher, &err)
-			     : seal_by_hand(&folders, options, &err);
+		rc = options->follow ? follow_log(&folders, options->follow, &err)
+				     : seal_by_hand(&folders, options, &err);
 	return rc < 0 ? command_fail(&err) : command_flush();
 }

@@ -6,29 +6,26 @@
 #include "base/err.h"
 #include "site/seal/seal.h"
 
-/* Who follows the log along. All but say may be NULL. */
-struct seal_watcher {
-	void (*say)(void *context, const char *text); /* a line for a person */
-	/* Each line of the log; is_live: it was not there at the start. False: it is no request for a secret. */
-	bool (*line)(void *context, const char *line, bool is_live);
-	void (*typed)(void *context); /* a person has ended a line */
-	/* A code from elsewhere than standard input, which the watcher owns, or NULL. It is asked when the
-	 * log was read to its end, and what is said until the next turn is the answer. */
-	const char *(*code)(void *context);
-	void (*released)(void *context, const char *name); /* after that was said */
-	/* About twice a second, also between two lines, once what was there at the start is read. False ends
-	 * seal_follow(). */
-	bool (*turn)(void *context);
+/* Answers the requests for secrets in an access log. The caller sets the first four members, and zeroes the rest. */
+struct seal_follower {
+	const struct seal_folders *folders;
+	void (*say)(void *context, const char *text); /* what was done or refused */
+	void (*released)(
+		void *context, const char *name); /* after that was said; or NULL */
 	void *context;
+	struct asked *asked; /* each name with each key, once */
+	size_t asked_count;
+	unsigned int told; /* a bit for each enum seal_line that was reported */
 };
 
-/* Reads the access log at path from its beginning, and goes on as it grows, also when it
- * was rotated. A worker's secrets are sealed for the first key that asks after what was
- * there at the start. A control plane is released when a person types the code of its
- * console on standard input. What is done and what is refused is said. Ends with a
- * pipe's writer, or by the watcher. Errors: errno of opening and reading. */
-int seal_follow(const struct seal_folders *folders, const char *path,
-	const struct seal_watcher *watcher, struct err *err) MUST_USE;
+/* Takes a line of the log. A worker's secrets are sealed to the first key that asks in a live line. */
+void seal_take_request(struct seal_follower *follow, const char *line, bool is_live);
+
+/* Takes the code that a person has read on a console, and releases that machine. */
+void seal_take_code(struct seal_follower *follow, const char *line);
+
+/* Frees it. */
+void seal_follower_done(struct seal_follower *follow);
 
 /* The digits of a line that a person has typed as a code, in the form of
  * machine_key_code(). False when they are not eight. */

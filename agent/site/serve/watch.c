@@ -14,6 +14,7 @@
 #include "formats/json.h"
 #include "formats/json_text.h"
 #include "record/record.h"
+#include "site/loop.h"
 #include "site/rack/rack_view.h"
 #include "site/render/cluster_record.h"
 #include "site/seal/seal_follow.h"
@@ -24,7 +25,6 @@
 /* kubelet renews its certificate of a year with 36 days left at the latest, so the certificate of a node that the
  * cluster has heard more recently has not expired (client-go, util/certificate/certificate_manager.go). */
 #define LAPSED_S (30 * 86400)
-#define SHOW_MS 200U
 #define PAGE_MS 1000U
 
 struct watch {
@@ -33,26 +33,28 @@ struct watch {
 	bool keeps_folder;
 	watch_reader *read_document;
 	struct seal_folders folders;
+	struct seal_follower seals;
+	json_t *request; /* the current line of the log */
 	struct rack rack;
 	struct nodes nodes;
 	struct certificates certificates;
 	struct strlist readmitted; /* "NAME HEARTBEAT" for each call of readmit() */
 	struct timespec changed,
 		seen; /* of the document: as it was read, and at the last turn */
-	uint64_t show_ms, page_ms;
+	uint64_t page_ms;
 	/* The last code from the page, the name that its sender has given the request, and what was said to it. */
-	char code[16], request[40], answer[1024];
+	char code[16], code_id[40], answer[1024];
 	bool has_code, is_answering;
 	/* The request that tells the first machine's address. It counts once a turn, however many there are. */
 	char address[ADDRESS_TEXT_MAX];
 	bool is_proven;
 	sigset_t ending;
-	struct err *err;
-	int rc;
 };
 
 static void watch_done(struct watch *watch)
 {
+	seal_follower_done(&watch->seals);
+	json_done(&watch->request);
 	nodes_done(&watch->nodes);
 	rack_done(&watch->rack);
 	strlist_done(&watch->readmitted);
@@ -78,32 +80,41 @@ static void note_released(void *context, const char *name)
 			name);
 }
 
-static const char *give_code(void *context)
+/* After the log, which has the request that the code is for. */
+static void answer_page(void *context)
 {
 	struct watch *watch = context;
 
-	watch->is_answering = watch->has_code;
-	watch->has_code = false;
-	return watch->is_answering ? watch->code : NULL;
+	watch->is_answering = true;
+	if (watch->has_code)
+		seal_take_code(&watch->seals, watch->code);
+	watch->has_code = watch->is_answering = false;
 }
 
 /* nginx writes the member "code" for the page's button alone, and has the status 204 only for who knows the password. */
-static void take_page_code(struct watch *watch, const json_t *request)
+static void take_page_code(void *context, const char *line UNUSED, bool is_live)
 {
-	if (json_integer_value(json_object_get(request, "status")) != 204)
+	struct watch *watch = context;
+	const json_t *request = watch->request;
+
+	if (!is_live || !watch->keeps_folder || !json_object_get(request, "code") ||
+		json_integer_value(json_object_get(request, "status")) != 204)
 		return;
 	(void)str_show(watch->code, sizeof(watch->code), json_text_at(request, "code"));
 	(void)str_show(
-		watch->request, sizeof(watch->request), json_text_at(request, "request"));
+		watch->code_id, sizeof(watch->code_id), json_text_at(request, "request"));
 	watch->answer[0] = '\0';
 	watch->has_code = true;
 	screen_say(watch->site->screen, "a code was typed on the page, from %s",
 		json_text_at(request, "from"));
 }
 
-static void note_typed(void *context)
+static void take_typed_code(void *context, const char *line)
 {
-	screen_typed(((struct watch *)context)->site->screen);
+	struct watch *watch = context;
+
+	screen_typed(watch->site->screen);
+	seal_take_code(&watch->seals, line);
 }
 
 static void note_address(struct watch *watch, const json_t *request, bool is_proven)
@@ -167,18 +178,33 @@ static bool take_secret_request(
 	       seal_is_control_plane(&watch->folders, ask.name);
 }
 
-static bool take_line(void *context, const char *line, bool is_live)
+static void seal_on_request(void *context, const char *line, bool is_live)
 {
 	struct watch *watch = context;
-	json_t *request CLEANUP(json_done) = json_loads(line, 0, NULL);
+
+	if (str_has_prefix(json_text_at(watch->request, "uri"), "/sealed/") &&
+		strcmp(json_text_at(watch->request, "method"), "GET") == 0 &&
+		take_secret_request(watch, watch->request, line, is_live))
+		seal_take_request(&watch->seals, line, is_live);
+}
+
+static void parse_line(void *context, const char *line, bool is_live UNUSED)
+{
+	struct watch *watch = context;
+
+	json_done(&watch->request);
+	watch->request = json_loads(line, 0, NULL);
+}
+
+static void track_machine(void *context, const char *line UNUSED, bool is_live)
+{
+	struct watch *watch = context;
+	const json_t *request = watch->request;
 	const char *uri = json_text_at(request, "uri");
 	struct rack_machine *machine;
 
-	if (json_object_get(request, "code")) {
-		if (is_live && watch->keeps_folder)
-			take_page_code(watch, request);
-		return false;
-	}
+	if (json_object_get(request, "code"))
+		return;
 	machine = rack_take(&watch->rack, request);
 	if (is_live && machine && machine->name[0] && machine->has_new_warning)
 		screen_say_once(watch->site->screen, "warning: %s: %s", machine->name,
@@ -189,9 +215,6 @@ static bool take_line(void *context, const char *line, bool is_live)
 		strcmp(machine->name, watch->site->first.name) == 0 &&
 		str_has_prefix(uri, "/roles/"))
 		note_address(watch, request, false);
-	return str_has_prefix(uri, "/sealed/") &&
-	       strcmp(json_text_at(request, "method"), "GET") == 0 &&
-	       take_secret_request(watch, request, line, is_live);
 }
 
 static void add_line(const struct rack_machine *machine, const char *text, int width,
@@ -231,7 +254,7 @@ static void write_page(struct watch *watch)
 
 	if (*watch->answer)
 		(void)json_object_set_new(view, "answer",
-			json_pack("{s:s, s:o}", "request", watch->request, "text",
+			json_pack("{s:s, s:o}", "request", watch->code_id, "text",
 				json_text(watch->answer)));
 	if (page_write_view(site, view, &err) < 0)
 		screen_say_once(site->screen,
@@ -372,18 +395,18 @@ static int check_served(const struct site *site, struct err *err)
 		"the process that served '%s' has ended: run this again", site->path);
 }
 
-static bool turn(void *context)
+static int check_signals(void *context, struct err *err UNUSED)
+{
+	return sigtimedwait(&((struct watch *)context)->ending, NULL,
+		       &(struct timespec){0, 0}) > 0;
+}
+
+static int update_folder(void *context, struct err *err UNUSED)
 {
 	struct watch *watch = context;
 	struct site *site = watch->site;
 	struct err minor = ERR_INIT;
 
-	watch->is_answering = false;
-	if (sigtimedwait(&watch->ending, NULL, &(struct timespec){0, 0}) > 0)
-		return false;
-	if (site->env->now_ms() < watch->show_ms)
-		return true;
-	watch->show_ms = site->env->now_ms() + SHOW_MS;
 	if (bring_up_to_date(watch, &minor) < 0)
 		screen_say(site->screen,
 			"error: %s. What was served before stays: save the document to try again",
@@ -393,24 +416,50 @@ static bool turn(void *context)
 		screen_say_once(site->screen, "error: %s", minor.text);
 	*watch->address = '\0';
 	watch->is_proven = false;
-	if (watch->servers && site->must_restart)
-		watch->rc = servers_start(watch->servers, site, watch->err);
-	else if (watch->servers)
-		watch->rc = servers_tend(watch->servers, site, watch->err);
-	else if (watch->keeps_folder && site->must_restart)
+	return 0;
+}
+
+static int tend_servers(void *context, struct err *err)
+{
+	struct watch *watch = context;
+	struct site *site = watch->site;
+	const bool must_restart = site->must_restart;
+
+	site->must_restart = false;
+	if (watch->servers)
+		return must_restart ? servers_start(watch->servers, site, err)
+				    : servers_tend(watch->servers, site, err);
+	if (!watch->keeps_folder)
+		return check_served(site, err);
+	if (must_restart)
 		screen_say(site->screen,
 			"the configuration of the servers has changed: reload yours");
-	else if (!watch->keeps_folder)
-		watch->rc = check_served(site, watch->err);
-	site->must_restart = false;
+	return 0;
+}
+
+static int refresh_views(void *context, struct err *err UNUSED)
+{
+	struct watch *watch = context;
+	struct site *site = watch->site;
+
 	nodes_turn(&watch->nodes, site, &watch->rack);
 	certificates_turn(&watch->certificates, site, &watch->rack);
 	note_releases(watch);
 	show(watch);
 	if (watch->keeps_folder && site->env->now_ms() >= watch->page_ms)
 		write_page(watch);
-	return watch->rc == 0;
+	return 0;
 }
+
+static const struct loop_part parts[] = {
+	{.line = parse_line, .tick = check_signals},
+	{.line = track_machine},
+	{.line = seal_on_request, .typed = take_typed_code},
+	{.line = take_page_code, .caught_up = answer_page},
+	{.tick = update_folder},
+	{.tick = tend_servers},
+	{.tick = refresh_views},
+};
 
 int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 	watch_reader *read_document, struct err *err)
@@ -423,9 +472,7 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 			fs_open(site->fd, RECORD_SITE_SEALED, O_DIRECTORY)},
 		.changed = site->changed,
 		.certificates.is_passive = !keeps_folder,
-		.err = err};
-	const struct seal_watcher watcher = {
-		say, take_line, note_typed, give_code, note_released, turn, &watch};
+		.seals = {&watch.folders, say, note_released, .context = &watch}};
 	char log[PATH_MAX + 32];
 
 	if (watch.folders.out_fd < 0)
@@ -439,6 +486,5 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 	(void)sigprocmask(SIG_BLOCK, &watch.ending, NULL);
 	(void)signal(SIGTTIN, SIG_IGN); /* in the background nobody types */
 	(void)snprintf(log, sizeof(log), "%s/" RECORD_SITE_LOG, site->folder);
-	TRY(seal_follow(&watch.folders, log, &watcher, err));
-	return watch.rc;
+	return loop_run(log, parts, ARRAY_LEN(parts), &watch, err);
 }

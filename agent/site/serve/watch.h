@@ -14,7 +14,7 @@ typedef int watch_reader(struct site *site, struct err *err);
 
 /* Blocks until a signal ends the process. servers is NULL where others run them. Without keeps_folder another
  * process writes the folder and the page, and this one only shows the machines and takes codes. Errors: E_CHILD when that process has ended; those of
- * servers_tend() and seal_follow(). */
+ * servers_tend() and loop_run(). */
 int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 	watch_reader *read_document, struct err *err) MUST_USE;
 
