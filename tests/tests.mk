@@ -34,6 +34,12 @@ $(BOOT_AGENT): tests/fake/sys_fault.c tests/fake/boot_seams.c $(HOST_LIB) $(BUIL
 	$(Q)$(DEPS_CC_host) $(CPPFLAGS_all) $(CFLAGS_all) $(CFLAGS_host) $(LDFLAGS_host) \
 		-Wl,--wrap=openat,--wrap=clock_gettime,--wrap=clock_settime,--wrap=time,--wrap=poll,--wrap=sleep -o $@ \
 		$(filter %.c,$^) $(BUILD)/host/command/main.o $(HOST_LIB) $(DEPS_LIBS_host)
+# The agent with role keys of a future release.
+NEXT_AGENT := $(BUILD)/host/promenade-next
+$(NEXT_AGENT): tests/fake/next_keys.py $(HOST_LIB) $(BUILD)/host/command/main.o
+	$(Q)$(PYTHON) $< >$@.c
+	$(Q)$(DEPS_CC_host) $(CPPFLAGS_all) $(CFLAGS_all) $(CFLAGS_host) $(LDFLAGS_host) \
+		-o $@ $@.c $(BUILD)/host/command/main.o $(HOST_LIB) $(DEPS_LIBS_host)
 
 # The fuzzers of tests/fuzz/run.py: the agent as clang's libFuzzer wants it. A target may bring functions of its own in
 # place of the agent's. Without PIE the addresses that entered.c writes are those that nm shows.
@@ -51,7 +57,7 @@ $(FUZZERS): $(BUILD)/fuzz/%: tests/fuzz/%.c tests/fuzz/entered.c $(FUZZ_LIB)
 	$(Q)$(DEPS_CC_fuzz) $(CPPFLAGS_all) $(DEPS_CPPFLAGS_fuzz) $(CFLAGS_all) $(CFLAGS_fuzz) -fsanitize=fuzzer \
 		-no-pie -Wl,--wrap=LLVMFuzzerTestOneInput,--wrap=getaddrinfo,-z,muldefs -o $@ $^ $(DEPS_LIBS_host)
 
-test-programs: $(TEST_PROGRAMS) $(TEST_TOOLS) $(BUILD)/host/promenade $(FAULT_AGENT) $(BOOT_AGENT) ## build all programs that the tests run
+test-programs: $(TEST_PROGRAMS) $(TEST_TOOLS) $(BUILD)/host/promenade $(FAULT_AGENT) $(BOOT_AGENT) $(NEXT_AGENT) ## build all programs that the tests run
 # What the suites run is built first; what they download is in tests/inputs.
 JOBS_MAKE = $(MAKE) --no-print-directory -j$(shell nproc)
 test-build:

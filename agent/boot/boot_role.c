@@ -228,7 +228,10 @@ int boot_take_kept_role(struct boot_role *asked, struct err *err)
 		     : role_parse(buf_text(&prepared->role), prepared->role.len, &role,
 			       &mistakes, err);
 	if (rc < 0)
-		return err_wrap(err, "the role kept from an earlier boot");
+		return err_wrap(err, "the role kept from an earlier boot%s",
+			mistakes.has_unknown
+				? ", which may be for a newer release than this image"
+				: "");
 	text.is_signed = prepared->is_signed;
 	buf_add(&text.signature, prepared->signature.bytes, prepared->signature.len);
 	if (buf_add(&text.bytes, prepared->role.bytes, prepared->role.len) < 0 ||

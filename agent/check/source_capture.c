@@ -137,6 +137,11 @@ static int take_all(struct source *source, json_t *top, struct err *err)
 	json_t *answers = json_object_get(top, "answers");
 	json_t *later = json_object_get(top, "later");
 
+	if (format && str_has_prefix(format, "promenade-facts/v") &&
+		strverscmp(format, FORMAT) > 0)
+		return err_set(err, E_NEWER,
+			"a newer release wrote it, in the format \"%.40s\": read it with that release",
+			format);
 	if (!format || strcmp(format, FORMAT) != 0)
 		return err_set(err, E_FORMAT,
 			"\"format\" is not \"" FORMAT

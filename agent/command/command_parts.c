@@ -83,6 +83,7 @@ int command_parse_facts(const struct buf *text, struct facts *ret,
 	struct source **ret_source, struct err *err)
 {
 	struct source *source CLEANUP(source_free) = NULL;
+	struct strlist unknown CLEANUP(strlist_done) = STRLIST_INIT;
 	const char *header;
 	int rc;
 
@@ -92,7 +93,13 @@ int command_parse_facts(const struct buf *text, struct facts *ret,
 		return facts_parse(buf_text(text), text->len, ret, err);
 	TRY(source_replay(text->bytes, text->len, &source, err));
 	header = source_header(source);
-	rc = facts_parse(header, strlen(header), ret, err);
+	rc = facts_parse_known(header, strlen(header), ret, &unknown, err);
+	if (unknown.count) {
+		str_make_printable(unknown.items[0]);
+		(void)fprintf(stderr,
+			"promenade: warning: a newer release made this capture; skipping %zu unknown fact(s), such as '%.60s'\n",
+			unknown.count, unknown.items[0]);
+	}
 	if (rc == 0 && ret_source) {
 		*ret_source = source;
 		source = NULL;

@@ -57,15 +57,38 @@ static int digest_of(const struct buf *text, char ret[65], struct err *err)
 	return upgrade_digest(buf_text(text), text->len, ret, err);
 }
 
+/* Only a netboot brings a newer agent, so keys that this one does not know must not prevent it. */
+static int parse_offer(
+	const struct env *env, const struct buf *text, struct role *ret, struct err *err)
+{
+	struct role_mistakes mistakes = {.count = 0};
+	struct role_unknown unknown = {.keys = ""};
+	struct err why = ERR_INIT;
+
+	if (role_parse(buf_text(text), text->len, ret, &mistakes, &why) == 0)
+		return 0;
+	if (role_parse_known(text, ret, &unknown, NULL) < 0 || unknown.seems_mistyped)
+		return err_set(err, -why.code,
+			"%.250s (if the role is for a newer release than this agent, netboot the machine once)",
+			why.text);
+	if (fs_exists(env->target_fd, RECORD_INSTANCE))
+		return err_set(err, E_NEWER,
+			"it has unknown keys (%s), and a reboot does not replace the agent of a cloud VM: correct them, or install the newer release on this VM",
+			unknown.keys);
+	log_event(LOG_LEVEL_WARN, "update", "warn",
+		"the role seems to be for a newer release; the agent of the next netboot will check these keys: %s",
+		unknown.keys);
+	return 0;
+}
+
 /* With all checks that the boot will make. */
 static int get_offer(struct node *node, struct offer *ret, struct err *err)
 {
-	struct role_mistakes mistakes = {.count = 0};
 	const struct buf *bytes = &ret->text.bytes;
 	struct role *role = &ret->role;
 
 	TRY(update_source_ask(&node->env, &node->facts, &ret->text, err));
-	if (role_parse(buf_text(bytes), bytes->len, role, &mistakes, err) < 0 ||
+	if (parse_offer(&node->env, bytes, role, err) < 0 ||
 		role_accept(role, ret->text.is_signed, &node->facts, (int64_t)time(NULL),
 			probe_serial(node->env.target_fd), err) < 0)
 		return err_wrap(err, "role from %s", ret->text.from);

@@ -202,6 +202,10 @@ int facts_render(const struct facts *facts, struct buf *ret) MUST_USE;
 int facts_parse(
 	const char *text, size_t len, struct facts *ret, struct err *err) MUST_USE;
 
+/* The same, but facts of a newer release are skipped and listed in unknown. */
+int facts_parse_known(const char *text, size_t len, struct facts *ret,
+	struct strlist *unknown, struct err *err) MUST_USE;
+
 /* True for a PCI function of the Broadcom drivers tg3, bnx2, bnx2x, bnxt_en, bnge and
  * b44, rebranded vendor ids included (node.md#broadcom). */
 bool fact_nic_is_broadcom(const struct fact_nic *nic) MUST_USE;

@@ -132,6 +132,8 @@ struct line {
 	char *value;  /* unescaped in place */
 	size_t index; /* of the item that the key names, one level at a time */
 	void *seen;   /* tree of the keys so far (tsearch) */
+	struct strlist
+		*unknown; /* gets the facts that are skipped; NULL: they are errors */
 };
 
 static int refuse_line(const struct line *line, const char *why, struct err *err)
@@ -142,6 +144,15 @@ static int refuse_line(const struct line *line, const char *why, struct err *err
 	str_make_printable(shown);
 	return err_set(
 		err, E_FORMAT, "facts: line %u: '%s': %s", line->number, shown, why);
+}
+
+static int skip_line(const struct line *line, const char *why, struct err *err)
+{
+	if (!line->unknown)
+		return refuse_line(line, why, err);
+	return strlist_add(line->unknown, line->key) < 0
+		       ? err_errno(err, ENOMEM, "read the facts")
+		       : 0;
 }
 
 static int hex_digit(char c)
@@ -341,7 +352,9 @@ static int set_field(const struct line *line, const struct fact_field *field, ch
 {
 	const char *why = read_scalar(field, line->value, base + field->offset);
 
-	return why ? refuse_line(line, why, err) : 0;
+	return why ? (field->type == FACT_NETWORK ? skip_line : refuse_line)(
+			     line, why, err)
+		   : 0;
 }
 
 /* Puts the line's value where key says, beneath the struct at base. */
@@ -369,7 +382,8 @@ static int store(struct line *line, const char *key, const struct fact_field *fi
 		rc = find_item(line, field, base, &item, err);
 		return rc < 0 ? rc : store(line, rest + 1, field->items, item, err);
 	}
-	return refuse_line(line, "unknown fact", err);
+	return skip_line(
+		line, "unknown fact: it is mistyped, or from a newer release", err);
 }
 
 static int take_line(struct line *line, char *text, struct facts *facts, struct err *err)
@@ -390,9 +404,10 @@ static int take_line(struct line *line, char *text, struct facts *facts, struct 
 	return store(line, text, facts_fields(), (char *)facts, err);
 }
 
-static int take_lines(char *text, struct facts *facts, struct err *err)
+static int take_lines(
+	char *text, struct facts *facts, struct strlist *unknown, struct err *err)
 {
-	struct line line = {.number = 0};
+	struct line line = {.unknown = unknown};
 	int rc = 0;
 
 	while (text && rc == 0) {
@@ -408,7 +423,8 @@ static int take_lines(char *text, struct facts *facts, struct err *err)
 	return rc;
 }
 
-int facts_parse(const char *text, size_t len, struct facts *ret, struct err *err)
+int facts_parse_known(const char *text, size_t len, struct facts *ret,
+	struct strlist *unknown, struct err *err)
 {
 	struct facts facts CLEANUP(facts_done) = {0};
 	char *copy CLEANUP(str_free) = NULL;
@@ -421,8 +437,13 @@ int facts_parse(const char *text, size_t len, struct facts *ret, struct err *err
 		return err_errno(err, ENOMEM, "read the facts");
 	if (len)
 		memcpy(copy, text, len);
-	TRY(take_lines(copy, &facts, err));
+	TRY(take_lines(copy, &facts, unknown, err));
 	*ret = facts;
 	facts = (struct facts){0};
 	return 0;
+}
+
+int facts_parse(const char *text, size_t len, struct facts *ret, struct err *err)
+{
+	return facts_parse_known(text, len, ret, NULL, err);
 }

@@ -96,6 +96,8 @@ SITE = [
     Row("SITE_CREDENTIALS", "credentials/", PRIVATE, "PEM, JSON", "",
         "Each machine's credential. `serve` renews a worker's credential before it expires."),
     Row("SITE_ROLES", "roles/", PUBLIC, "YAML", "", "Each machine's role, and its signature."),
+    Row("SITE_SCHEMA", "schema/", PUBLIC, "YAML", "",
+        "In `N/roles/`: the roles for running agents [of earlier releases](operating-a-cluster.md#a-new-release-of-promenade)."),
     Row("SITE_REVIEW", "review/", PUBLIC, "YAML", "", "The static pods and objects that the machines will create."),
     Row("SITE_CLUSTER", "cluster-exists", PUBLIC, "presence", "", "[The cluster exists](serve.md#no-second-cluster), so no role bootstraps it."),
     Row("SITE_FIRST", "bootstrap", PUBLIC, "one line", "", "The machine that bootstraps the cluster, and its address."),

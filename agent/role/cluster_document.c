@@ -93,7 +93,8 @@ static int parse(const char *bytes, size_t len, struct cluster_document *ret,
 	const struct tree_node *machines;
 
 	TRY(tree_read(bytes, len, &format, &ret->tree, mistakes));
-	TRY(fields_decode(&cluster_fields, format.noun, ret->tree.root, ret, mistakes));
+	TRY(fields_decode(
+		&cluster_fields, format.noun, ret->tree.root, ret, NULL, mistakes));
 	machines = tree_child(ret->tree.root, "machines");
 	if (machines && machines->kind == TREE_LIST)
 		check_machines(machines, ret, mistakes);

@@ -138,6 +138,7 @@ def c_field(document, key, row, struct):
     choices = "".join(f'{{"{word}", {constant}}}, ' for word, constant in value.choices.items())
     parts = [
         f'.key = "{key}"', f".type = {value.type}", value.field, c_default(value),
+        f".since = {origin.since}" if origin.since else "",
         ".required = true" if value.is_required else "",
         ".partial = true" if isinstance(row, LikeRole) and row.partial else "",
         f".choices = (const struct field_choice[]){{{choices}{{NULL, 0}}}}" if choices else "",
@@ -163,6 +164,18 @@ def c_tables(document, path, struct, name):
                     ", .has_present = true" if value and value.present else "",
                     ", .not_empty = true" if value and value.not_empty else ""])
     return f"{before}\n{name} = {{.fields = (const struct field[]){{\n{fields}\t{{.key = NULL}}}}{more}}};\n"
+
+
+def schema_number(role):
+    return max(2, *(row.since for row in role.keys.values()))
+
+
+def c_source(role, cluster):
+    tables = "const struct field_section "
+    return (C_HEAD + '#include "role/cluster_keys.h"\n#include "role/role_fields.h"\n' +
+            f"\nconst unsigned int role_schema = {schema_number(role)};\n" +
+            c_tables(role, "", "role", tables + "role_fields") +
+            c_tables(cluster, "", "cluster_document", tables + "cluster_fields"))
 
 
 # The schemas
@@ -298,15 +311,12 @@ def main():
     os.chdir(TOP)
     role = Document(keys.ROLE)
     cluster = Document(keys.CLUSTER, role)
-    tables = "const struct field_section "
     made = {
         "agent/role/role_keys.h": c_header(
             role, "role", "PROMENADE_ROLE_ROLE_KEYS_H", ["base/str.h", "role/role_parts.h"]),
         "agent/role/cluster_keys.h": c_header(
             cluster, "cluster_document", "PROMENADE_ROLE_CLUSTER_KEYS_H", ["role/role.h", "role/role_tree.h"]),
-        "agent/role/role_keys.c": C_HEAD + '#include "role/cluster_keys.h"\n#include "role/role_fields.h"\n' +
-        c_tables(role, "", "role", tables + "role_fields") +
-        c_tables(cluster, "", "cluster_document", tables + "cluster_fields"),
+        "agent/role/role_keys.c": c_source(role, cluster),
         "agent/role.schema.json": schema_of_document(
             role, **{"$id": "urn:promenade:role:v1"}, title="Promenade role, promenade/v1", description=keys.ABOUT_ROLE),
         "agent/cluster.schema.json": schema_of_document(

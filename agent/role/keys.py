@@ -14,6 +14,10 @@ The struct is that of the nearest map around the key that names one. In a text `
 the generated pages do. The first paragraph of a map's text says what the map is; the others are about the
 keys in it.
 
+A new key of a role needs `since=`: one more than the highest schema that has been released, which is 2 if no
+key has it. Agents with an earlier schema are served roles without that key (design.md#mixed-releases), so a role
+must be valid without it. For the same reason, a new value needs a new key.
+
 What more than one key decides is in role_check.c for the agent and in rules.py for editors."""
 import pathlib
 import runpy

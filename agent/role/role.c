@@ -10,8 +10,8 @@
 #include "role/role_mistake.h"
 #include "role/role_tree.h"
 
-static int parse(
-	const char *bytes, size_t len, struct role *ret, struct role_mistakes *mistakes)
+static int parse(const char *bytes, size_t len, struct role *ret,
+	struct role_unknown *unknown, struct role_mistakes *mistakes)
 {
 	const struct tree_format format = {
 		.noun = "a role", .api_version = "promenade/v1"};
@@ -25,20 +25,20 @@ static int parse(
 			"this is a cluster document; 'promenade render --cluster FILE' makes the roles of it");
 		return -E_ROLE;
 	}
-	TRY(fields_decode(&role_fields, format.noun, tree.root, ret, mistakes));
+	TRY(fields_decode(&role_fields, format.noun, tree.root, ret, unknown, mistakes));
 	if (!mistakes->has_unknown)
 		TRY(role_check(tree.root, ret, mistakes));
 	return mistakes->count ? -E_ROLE : 0;
 }
 
-int role_parse(const char *bytes, size_t len, struct role *ret,
-	struct role_mistakes *mistakes, struct err *err)
+static int read_role(const char *bytes, size_t len, struct role *ret,
+	struct role_unknown *unknown, struct role_mistakes *mistakes, struct err *err)
 {
 	struct role role CLEANUP(role_done) = {0};
 	int rc;
 
 	mistakes->count = 0;
-	rc = parse(bytes, len, &role, mistakes);
+	rc = parse(bytes, len, &role, unknown, mistakes);
 	if (rc < 0)
 		return role_mistakes_report(mistakes, "role", rc, err);
 	role.os.install.inherits = role.match.present &&
@@ -53,6 +53,22 @@ int role_parse(const char *bytes, size_t len, struct role *ret,
 	*ret = role;
 	role = (struct role){0};
 	return 0;
+}
+
+int role_parse(const char *bytes, size_t len, struct role *ret,
+	struct role_mistakes *mistakes, struct err *err)
+{
+	return read_role(bytes, len, ret, NULL, mistakes, err);
+}
+
+int role_parse_known(const struct buf *text, struct role *ret,
+	struct role_unknown *unknown, struct err *err)
+{
+	struct role_mistakes mistakes = {.count = 0};
+	struct role_unknown ignored = {.keys = ""};
+
+	return read_role(buf_text(text), text->len, ret, unknown ? unknown : &ignored,
+		&mistakes, err);
 }
 
 void role_done(struct role *role)

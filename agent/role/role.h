@@ -24,6 +24,16 @@
 /* The default of checks.kernel.newerThan, for machines with a Broadcom NIC. */
 #define ROLE_KERNEL_NEWER_THAN "4.8"
 
+/* The highest `since` of this release's keys, and that of the first release with `promenade update`. */
+extern const unsigned int role_schema;
+#define ROLE_SCHEMA_FIRST 2U
+
+/* The keys that role_parse_known() has skipped. */
+struct role_unknown {
+	char keys[160];      /* a list for messages; "" if there are none */
+	bool seems_mistyped; /* one is very close to a known key of its map */
+};
+
 /* One mistake; line and column count from 1. */
 struct role_mistake {
 	unsigned int line;
@@ -47,6 +57,11 @@ struct role_mistakes {
  * Errors: E_ROLE, E_TOO_BIG, -ENOMEM. */
 int role_parse(const char *bytes, size_t len, struct role *ret,
 	struct role_mistakes *mistakes, struct err *err) MUST_USE;
+
+/* As role_parse(), but skips unknown keys, which may be those of a newer release. The result is for inspection only and
+ * must never be applied. unknown starts zeroed, or is NULL. */
+int role_parse_known(const struct buf *text, struct role *ret,
+	struct role_unknown *unknown, struct err *err) MUST_USE;
 
 /* False where os.root is left out, as a system that runs already may. */
 bool role_root_is_named(const struct role_root *root) MUST_USE;

@@ -206,6 +206,12 @@ static void refuse_key(struct role_decoder *decoder, const struct field_section 
 			role_list_add(base + section->ignored, 240, shown.text);
 		return;
 	}
+	if (decoder->unknown) {
+		role_list_add(decoder->unknown->keys, sizeof(decoder->unknown->keys),
+			shown.text);
+		decoder->unknown->seems_mistyped |= nearest || strpbrk(entry->key, ":.<");
+		return;
+	}
 	decoder->mistakes->has_unknown = true;
 	if (strchr(entry->key, ':')) { /* in { } YAML takes "a:b" as a key */
 		struct role_slip slip = role_slip_of_colon(entry->key);
@@ -291,9 +297,11 @@ static void decode_section(struct role_decoder *decoder,
 }
 
 int fields_decode(const struct field_section *top, const char *noun,
-	const struct tree_node *root, void *ret, struct role_mistakes *mistakes)
+	const struct tree_node *root, void *ret, struct role_unknown *unknown,
+	struct role_mistakes *mistakes)
 {
-	struct role_decoder decoder = {.mistakes = mistakes, .top = top, .noun = noun};
+	struct role_decoder decoder = {
+		.mistakes = mistakes, .top = top, .noun = noun, .unknown = unknown};
 
 	mistakes->has_unknown = false;
 	if (root->kind != TREE_MAP) {

@@ -12,10 +12,12 @@
 /* Fills ret, the zeroed struct that the offsets of top are into, with every value that is
  * right and with the defaults of absent keys; what is wrong or missing is added to
  * mistakes and left zero. Lists of sections keep one item per entry of the document,
- * right or not. noun is the document's in messages: "a role".
+ * right or not. noun is the document's in messages: "a role". With unknown, which may be
+ * NULL, unknown keys are listed there and are not mistakes.
  * ret: caller fields_free()s, also on failure. Errors: -ENOMEM. */
 int fields_decode(const struct field_section *top, const char *noun,
-	const struct tree_node *root, void *ret, struct role_mistakes *mistakes) MUST_USE;
+	const struct tree_node *root, void *ret, struct role_unknown *unknown,
+	struct role_mistakes *mistakes) MUST_USE;
 
 /* Frees what fields_decode() put into a struct; takes a zeroed one. */
 void fields_free(const struct field_section *section, void *decoded);

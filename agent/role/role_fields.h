@@ -40,6 +40,7 @@ struct field_section;
 struct field {
 	const char *key;
 	enum field_type type;
+	unsigned char since; /* the first role schema that has it, or 0 */
 	bool required;
 	bool wide;                  /* NUMBER: uint64_t */
 	bool flag;                  /* CHOICE: bool */

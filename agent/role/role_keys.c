@@ -4,6 +4,8 @@
 #include "role/cluster_keys.h"
 #include "role/role_fields.h"
 
+const unsigned int role_schema = 2;
+
 static const struct field_section map_match = {.fields = (const struct field[]){
 	{.key = "uuid", .type = FIELD_TEXT, .check = value_uuid, .lower = true, .offset = offsetof(struct role_match, uuid)},
 	{.key = "serial", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct role_match, serial)},

@@ -11,6 +11,7 @@
 
 struct role_decoder {
 	struct role_mistakes *mistakes;
+	struct role_unknown *unknown;
 	bool out_of_memory; /* sticky: the decoding fails at its end */
 	bool partial;       /* beneath a partial section: nothing is required */
 	const struct field_section *top; /* of the whole document */

@@ -281,6 +281,7 @@ class Key:
     value: Value
     member: str  # of the struct
     text: str
+    since: int = 0  # the first role schema that has it; 0 for the keys of schema 2
 
 
 @dataclasses.dataclass(frozen=True)

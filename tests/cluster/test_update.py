@@ -171,6 +171,18 @@ class Turns(UpdateCase):
             self.assertIn("takes signed roles only", w1.run("update", status=1))
             w1.edit("etc/promenade/source/policy.conf", "require-signature yes", "require-signature no")
 
+    def test_2_role_of_a_newer_release(self):
+        w1 = self.w1
+        self.cp1.run("update")
+        with self.rolled(w1, drainSecnds=0):
+            self.assertRegex(w1.run("update", status=2), "did you mean 'drainSeconds'.*newer release")
+            self.is_free(w1)
+        with self.rolled(w1, window={"from": "02:00"}):
+            (w1.root / "etc/promenade/instance").write_text("i-1\n")
+            self.assertIn("does not replace the agent of a cloud VM", w1.run("update", status=1))
+            (w1.root / "etc/promenade/instance").unlink()
+            self.assertRegex(w1.run("update"), f"(?s)newer release.*window.*{REBOOTS}")
+
     def test_3_budget_is_not_forced(self):
         w1, api = self.w1, self.fleet.api
         self.cp1.run("update")

@@ -2,10 +2,12 @@
 """The names that users have written into files and scripts. Other suites test what each one does."""
 import json
 import re
+import sys
 
 import answers
 from stage import WORK, promenade
 from testrig import TOP
+from testrig.commands import run
 
 # Released names that the corpus of fe7e4aa does not list.
 GOALS = ("bench",)
@@ -50,11 +52,26 @@ def names(tree):
     return {kind: sorted(set(words)) for kind, words in found.items()}
 
 
+def first_schemas(tree):
+    """The `since` of each key of a role, by its path as schema_names() spells it."""
+    rows = json.loads(run(sys.executable, "-B", "-c", "import json, keys; print(json.dumps([(row.path, row.since) for row in keys.ROLE"
+                          " if getattr(row, 'since', 0)]))", cwd=tree / "agent/role"))
+    return {f".{path.replace('[]', '')}": since for path, since in rows}
+
+
+def check_new_keys(names, schema):
+    """`promenade update` of the release must be served roles without the keys and values that it does not know."""
+    later = [path for path, since in first_schemas(TOP).items() if since > schema]
+    unmarked = [name for name in names if not any(re.match(rf"{re.escape(path)}($|[.=])", re.sub(
+        r"^\.network\.(bonds|bridges|vlans)", ".network.ethernets", name)) for path in later)]
+    assert not unmarked, f"these need a key with since={schema + 1} in agent/role/keys.py: {sorted(unmarked)}"
+
+
 def record(tree):
     """The keys of the schemas are thousands, so they go into the archive."""
     found = names(tree)
     (WORK / "keys.json").write_text(json.dumps({kind: found.pop(kind) for kind in list(found) if "schema" in kind}))
-    return found
+    return {**found, "schema number": max([2, *first_schemas(tree).values()])}
 
 
 def check_parser(commands):
@@ -71,5 +88,8 @@ def check(expected):
     found = names(TOP)
     check_parser(expected["commands"])
     answers.require_all("the Makefile goals", GOALS, found["Makefile goals"])
-    for kind, words in {**expected, **json.loads((WORK / "keys.json").read_text())}.items():
+    schema, keys = expected.pop("schema number", 2), json.loads((WORK / "keys.json").read_text())
+    if ".cluster.update" in keys["role schema"]:
+        check_new_keys(set(found["role schema"]) - set(keys["role schema"]), schema)
+    for kind, words in {**expected, **keys}.items():
         answers.require_all(f"the {kind}", words, found[kind])

@@ -103,6 +103,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 		check_mistakes(&mistakes, rc, &err);
 	else
 		check_role(&role);
+	if (rc < 0 && role_parse_known(BUF_VIEW(bytes, len), &role, NULL, &err) == 0)
+		check_role(&role);
 	rc = cluster_document_parse((const char *)bytes, len, &document, &mistakes, &err);
 	if (rc < 0)
 		check_mistakes(&mistakes, rc, &err);

@@ -19,13 +19,14 @@ import machines
 import page
 import policy_files
 import process
+import releases
 import safekeeping
 import stage
 import terminal
 from testrig import namespace, tally
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
-         for module in (artifacts, bootstrap, expiry, folder, machines, page, policy_files, process, safekeeping, terminal)
+         for module in (artifacts, bootstrap, expiry, folder, machines, page, policy_files, process, releases, safekeeping, terminal)
          for name, function in vars(module).items() if name.startswith("case_")}
 
 

@@ -166,10 +166,9 @@ static bool is_of_other_machine(int fd, const struct facts *facts)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	struct role role CLEANUP(role_done) = {.name = NULL};
-	struct role_mistakes mistakes = {.count = 0};
 
 	return record_read(fd, RECORD_ROLE, &text, NULL) == 0 &&
-	       role_parse(buf_text(&text), text.len, &role, &mistakes, NULL) == 0 &&
+	       role_parse_known(&text, &role, NULL, NULL) == 0 &&
 	       plan_match_role(facts, &role, NULL) == -E_ROLE_MATCH;
 }
 

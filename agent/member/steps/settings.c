@@ -123,10 +123,9 @@ static bool read_accepted(const struct env *env, char ret[URL_SERVER_SIZE])
 {
 	struct role accepted CLEANUP(role_done) = {.name = NULL};
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct role_mistakes mistakes = {.count = 0};
 
 	return record_read(env->target_fd, RECORD_ROLE, &text, NULL) == 0 &&
-	       role_parse(buf_text(&text), text.len, &accepted, &mistakes, NULL) == 0 &&
+	       role_parse_known(&text, &accepted, NULL, NULL) == 0 &&
 	       accepted.cluster.endpoint &&
 	       str_copy(ret, URL_SERVER_SIZE, accepted.cluster.endpoint);
 }

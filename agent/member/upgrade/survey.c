@@ -23,12 +23,10 @@
 void version_read_earlier(const struct env *env, struct role *ret)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct role_mistakes mistakes = {.count = 0};
 
 	if (record_read(env->target_fd, RECORD_ROLE_OF_VERSION, &text, NULL) == 0 ||
 		record_read(env->target_fd, RECORD_ROLE, &text, NULL) == 0)
-		IGNORE_RESULT(
-			role_parse(buf_text(&text), text.len, ret, &mistakes, NULL));
+		IGNORE_RESULT(role_parse_known(&text, ret, NULL, NULL));
 }
 
 /* False if the machine is not a member. */

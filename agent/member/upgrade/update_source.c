@@ -147,6 +147,7 @@ static int read_source(struct source *source, struct err *err)
 		else if (strcmp(word, "noproxy") == 0)
 			source->env.no_proxy = line;
 	}
+	strlist_printf(&source->headers, "X-Promenade-Schema: %u", role_schema);
 	if (strlist_add(&source->headers, RUNNING_HEADER) < 0 || source->urls.failed)
 		return err_errno(err, ENOMEM, "read '" REQUEST_PATH "'");
 	if (!source->urls.count)

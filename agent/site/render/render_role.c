@@ -10,6 +10,8 @@
 #include "crypto/key_sign.h"
 #include "formats/json.h"
 #include "formats/url.h"
+#include "record/record.h"
+#include "role/role_fields.h"
 #include "role/yaml.h"
 #include "site/render/render_parts.h"
 
@@ -295,6 +297,54 @@ static int write_role(
 	return yaml_write(role, ret);
 }
 
+/* Removes the keys that an agent with this schema does not know, and returns how many. */
+static size_t drop_later_keys(
+	json_t *map, const struct field_section *section, unsigned int schema)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < json_array_size(map); i++)
+		count += drop_later_keys(json_array_get(map, i), section, schema);
+	for (const struct field *field = section->fields; field->key; field++) {
+		json_t *value = json_object_get(map, field->key);
+
+		if (value && field->since > schema)
+			count += json_object_del(map, field->key) == 0;
+		else if (value && field->section && !field->check_key)
+			count += drop_later_keys(value, field->section, schema);
+		else if (value &&
+			 field->section) /* maps with names that the user chooses */
+			for (void *at = json_object_iter(value); at;
+				at = json_object_iter_next(value, at))
+				count += drop_later_keys(json_object_iter_value(at),
+					field->section, schema);
+	}
+	return count;
+}
+
+/* They are written even when no key is dropped, so that none is left over from an earlier run. */
+static int add_earlier_schemas(struct render *render, json_t *role, const char *path)
+{
+	static const char remark[] =
+		"warning: the roles have keys that earlier releases do not know. Serve the copies in 'schema/N/roles' to their 'promenade update', starting with 'schema/2/roles': see \"A new release of Promenade\" in operating-a-cluster.md";
+
+	for (unsigned int schema = role_schema - 1; schema >= ROLE_SCHEMA_FIRST;
+		schema--) {
+		struct buf text CLEANUP(buf_done) = BUF_INIT;
+		char copy[120];
+
+		if (drop_later_keys(role, &role_fields, schema) &&
+			!strlist_has(&render->files->remarks, remark))
+			strlist_add(&render->files->remarks, remark);
+		(void)snprintf(
+			copy, sizeof(copy), RECORD_SITE_SCHEMA "/%u/%s", schema, path);
+		yaml_write(role, &text);
+		TRY(add_signature(render, copy, &text));
+		TRY(render_add(render, copy, &text));
+	}
+	return 0;
+}
+
 static int add_role(struct render *render, const struct cluster_machine *machine,
 	const struct tree_node *node)
 {
@@ -320,7 +370,8 @@ static int add_role(struct render *render, const struct cluster_machine *machine
 		return err_errno(render->err, ENOMEM, "render '%s'", path);
 	TRY(check_role(render, machine, node, &text));
 	TRY(add_signature(render, path, &text));
-	return render_add(render, path, &text);
+	TRY(render_add(render, path, &text));
+	return add_earlier_schemas(render, role, path);
 }
 
 /* All control planes would set their data aside, and wait for a machine that is not there. */

@@ -419,18 +419,26 @@ static int publish(const struct site *site, const struct render_files *files, bo
 	struct strlist *kept, struct err *err)
 {
 	for (size_t m = 0; m < site->document.machine_count; m++) {
-		char path[PATH_SIZE], own[96], served[PATH_SIZE + 8];
+		char path[PATH_SIZE], own[96], served[PATH_SIZE + 32];
 		size_t len = (size_t)snprintf(own, sizeof(own), "roles/%s.yaml",
 			site->document.machines[m].name);
 
 		TRY(name_role(site, &site->document.machines[m], kept, path, err));
 		for (size_t i = 0; i < files->count; i++) {
-			const char *rest = files->items[i].path + len;
+			const char *name = files->items[i].path;
+			const char *role = str_has_prefix(name, RECORD_SITE_SCHEMA "/")
+						   ? strstr(name, "roles/")
+						   : name;
 
-			if (!str_has_prefix(files->items[i].path, own) ||
-				(*rest && strcmp(rest, ".sig") != 0))
+			if (!str_has_prefix(role, own) ||
+				(role[len] && strcmp(role + len, ".sig") != 0))
 				continue;
-			(void)snprintf(served, sizeof(served), "%s%s", path, rest);
+			/* A role for a single address must not be public, and no running agent asks for it. */
+			if (role != name && str_has_prefix(path, SERVED "for/"))
+				continue;
+			(void)snprintf(served, sizeof(served), SERVED "%.*s%s%s",
+				(int)(role - name), name, &path[strlen(SERVED)],
+				role + len);
 			if (strlist_add(kept, served) < 0)
 				return err_errno(err, ENOMEM, "serve the roles");
 			if (!is_dry)
@@ -543,6 +551,7 @@ int site_put_roles(struct site *site, const struct render_files *files, struct e
 			"made the cluster's CAs in '%s/pki': keep that folder safe and backed up. For kubectl: --kubeconfig %s/admin.conf",
 			site->folder, site->folder);
 	TRY(sweep(site, SERVED "for", &kept, err));
+	TRY(sweep(site, SERVED RECORD_SITE_SCHEMA, &kept, err));
 	return sweep(site, SERVED "roles", &kept, err);
 }
 

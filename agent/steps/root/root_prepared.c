@@ -111,10 +111,9 @@ static int judge_role(struct search *search, int fd, struct found *here, struct 
 {
 	const struct facts *facts = search->ask->facts;
 	struct role role CLEANUP(role_done) = {.name = NULL};
-	struct role_mistakes mistakes = {.count = 0};
 	const struct fact_partition *root = NULL;
 	struct root_prepared *os = &here->os;
-	int rc = role_parse(buf_text(&os->role), os->role.len, &role, &mistakes, NULL);
+	int rc = role_parse_known(&os->role, &role, NULL, NULL);
 
 	if (is_of_image(search->ask, fd, &role))
 		return err_set(err, E_ROOT, "it has come with the image");
