@@ -7,6 +7,8 @@
 #ifndef PROMENADE_BASE_ERR_H
 #define PROMENADE_BASE_ERR_H
 
+#include <errno.h>
+
 #include "base/compiler.h"
 
 /* Each code with its class. promenade(8) has the remedies, in the same order. */
@@ -78,6 +80,11 @@ int err_set(struct err *err, int code, const char *fmt, ...) PRINTF(3, 4);
 
 /* As err_set() with ": " and strerror(code) appended; code is an errno. */
 int err_errno(struct err *err, int code, const char *fmt, ...) PRINTF(3, 4);
+
+/* Records that memory ran out in the calling function, and is -ENOMEM. */
+#define ERR_OOM(err) ((void)err_errno(err, ENOMEM, "%s", __func__), -ENOMEM)
+/* The same if an allocation has failed, and otherwise 0. */
+#define OOM_IF(has_failed, err) ((has_failed) ? ERR_OOM(err) : 0)
 
 /* Puts "context: " in front of the text; the code stays, and a text that grows too long is
  * cut at its end. Returns err->code; without err, which had the code, -E_BUG. */

@@ -95,8 +95,7 @@ int fs_read_fd(int fd, const char *name, size_t max, struct buf *ret, struct err
 			return err_set(err, E_TOO_BIG,
 				"read '%s': larger than the %zu bytes allowed", name,
 				max);
-		if (buf_add(&buf, chunk, (size_t)n) < 0)
-			return err_errno(err, ENOMEM, "read '%s'", name);
+		TRY(OOM_IF(buf_add(&buf, chunk, (size_t)n) < 0, err));
 	}
 	*ret = buf;
 	buf = (struct buf)BUF_INIT;

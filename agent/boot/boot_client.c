@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "boot/boot_client.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "build_info.h"
@@ -27,8 +26,8 @@ int boot_open_client(struct boot_client *client, struct boot_network *network,
 	bool mtls = policy->client_pem.len > 0;
 
 	strlist_done(&client->headers);
-	if (fetch_identity_headers(&network->machine->facts, &client->headers) < 0)
-		return err_errno(err, ENOMEM, "make the identity headers");
+	TRY(OOM_IF(fetch_identity_headers(&network->machine->facts, &client->headers) < 0,
+		err));
 	client->config = (struct fetch_config){
 		.ca_pem = policy->ca_pem.len ? policy->ca_pem.bytes : NULL,
 		.ca_len = policy->ca_pem.len,

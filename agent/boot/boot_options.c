@@ -45,15 +45,16 @@ static int read_words(
 {
 	const char *report = cmdline_last(cmdline, "promenade.report");
 
-	if (cmdline_all(cmdline, "promenade.role", &options->role_urls) < 0 ||
-		cmdline_all(cmdline, "promenade.ntp", &options->ntp) < 0 ||
-		read_network(cmdline, options) < 0)
-		return err_errno(err, ENOMEM, "read the kernel command line");
+	TRY(OOM_IF(cmdline_all(cmdline, "promenade.role", &options->role_urls) < 0 ||
+			   cmdline_all(cmdline, "promenade.ntp", &options->ntp) < 0 ||
+			   read_network(cmdline, options) < 0,
+		err));
 	options->report_url = strdup(report ? report : "");
-	if (!options->report_url ||
-		copy_last(cmdline, "promenade.proxy", &options->proxy) < 0 ||
-		copy_last(cmdline, "promenade.noproxy", &options->no_proxy) < 0)
-		return err_errno(err, ENOMEM, "read the kernel command line");
+	TRY(OOM_IF(
+		!options->report_url ||
+			copy_last(cmdline, "promenade.proxy", &options->proxy) < 0 ||
+			copy_last(cmdline, "promenade.noproxy", &options->no_proxy) < 0,
+		err));
 	read_rolewait(cmdline, options);
 	if (cmdline_last(cmdline, "promenade.debug"))
 		log_set_level(LOG_LEVEL_DEBUG);

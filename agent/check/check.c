@@ -139,7 +139,7 @@ int check_run(struct source *source, const struct check_rules *rules,
 	machine = kernel ? check_add(ret, CHECK_MACHINE, "machine") : NULL;
 	if (!machine) {
 		check_report_done(ret);
-		return err_errno(err, ENOMEM, "check the node");
+		return ERR_OOM(err);
 	}
 	check_machine(source, rules, machine);
 	if (!inventory.readable)
@@ -150,7 +150,7 @@ int check_run(struct source *source, const struct check_rules *rules,
 	check_conclude(ret);
 	if (rc < 0 || ret->out_of_memory) {
 		check_report_done(ret);
-		return err_errno(err, ENOMEM, "check the node");
+		return ERR_OOM(err);
 	}
 	return 0;
 }

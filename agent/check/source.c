@@ -86,8 +86,7 @@ int source_live(struct env *env, struct source **ret, struct err *err)
 {
 	struct source *source = calloc(1, sizeof(*source));
 
-	if (!source)
-		return err_errno(err, ENOMEM, "look at the machine");
+	TRY(OOM_IF(!source, err));
 	source->env = env;
 	*ret = source;
 	return 0;

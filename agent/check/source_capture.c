@@ -114,7 +114,7 @@ static int take_answer(struct source *source, const char *key, const json_t *val
 	if (answer.key && answer.text && source_keep(source, &answer) == 0)
 		return 0;
 	answer_done(&answer);
-	return err_errno(err, ENOMEM, "read a capture");
+	return ERR_OOM(err);
 }
 
 static int take_answers(
@@ -150,8 +150,7 @@ static int take_all(struct source *source, json_t *top, struct err *err)
 		return err_set(
 			err, E_FORMAT, "\"answers\" or \"later\" is not a JSON object");
 	source->header = strdup(header ? header : "");
-	if (!source->header)
-		return err_errno(err, ENOMEM, "read a capture");
+	TRY(OOM_IF(!source->header, err));
 	source->has_later = later != NULL;
 	TRY(take_answers(source, answers, false, err));
 	return later ? take_answers(source, later, true, err) : 0;
@@ -168,8 +167,7 @@ int source_replay(const char *text, size_t len, struct source **ret, struct err 
 	if (!top)
 		return err_set(err, E_FORMAT, "line %d: %s", why.line, why.text);
 	source = calloc(1, sizeof(*source));
-	if (!source)
-		return err_errno(err, ENOMEM, "read a capture");
+	TRY(OOM_IF(!source, err));
 	rc = take_all(source, top, err);
 	if (rc < 0) {
 		source_free(&source);

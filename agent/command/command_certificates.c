@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* `promenade certificates`: lists the node's certificates, or renews those of a control plane. */
-#include <errno.h>
 #include <string.h>
 #include <time.h>
 
@@ -92,7 +91,7 @@ static int list_certificates(const char *root, struct buf *out, struct err *err)
 			"'/etc/kubernetes' has no certificates: this machine is not in a cluster");
 	for (size_t i = 0; i < list.count; i++)
 		buf_printf(out, "%s\n", expiry_describe(&list.items[i], NULL, now, text));
-	return out->failed ? err_errno(err, ENOMEM, "list the certificates") : 0;
+	return OOM_IF(out->failed, err);
 }
 
 int command_certificates(const struct options *options)

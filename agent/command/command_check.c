@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* `promenade check` and `facts`: what the machine is and whether it is healthy, here and
  * now or from a capture. */
-#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -147,8 +146,7 @@ static int write_capture(
 
 	if (look->source)
 		TRY(run_checks(look, err));
-	if (source_capture(look->source, header, &captured) < 0)
-		return err_errno(err, ENOMEM, "make the capture");
+	TRY(OOM_IF(source_capture(look->source, header, &captured) < 0, err));
 	return command_write_path(&look->env, path, &captured, err);
 }
 
@@ -158,8 +156,7 @@ static int read_facts(struct look *look, const struct options *options, struct b
 	TRY(look_at(look, options, err));
 	if (!options->facts)
 		TRY(survey_capture(&look->env, &look->facts.member, err));
-	if (facts_render(&look->facts, ret) < 0)
-		return err_errno(err, ENOMEM, "render the facts");
+	TRY(OOM_IF(facts_render(&look->facts, ret) < 0, err));
 	return options->out ? write_capture(look, buf_text(ret), options->out, err) : 0;
 }
 

@@ -2,7 +2,6 @@
 /* `promenade etcd`: on a control plane that runs, by a person or by promenade-etcd.timer. */
 #include "command/command_etcd.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -245,7 +244,7 @@ static int run_defragment(
 			service_tell(service, REPORT_WARN, "a member is left out: %s",
 				err->text);
 		else if (strlist_add(&urls, local.urls.items[i]) < 0)
-			return err_errno(err, ENOMEM, "list etcd's members");
+			return ERR_OOM(err);
 	}
 	if (!urls.count)
 		return err_wrap(err, "no member with a quorum answers");

@@ -85,9 +85,7 @@ static int find_role(const struct env *env, const struct facts *facts, struct bu
 	int rc;
 
 	if (fs_exists(env->target_fd, FOLDER "/role.yaml"))
-		return buf_add_str(ret, FOLDER "/role.yaml") < 0
-			       ? err_errno(err, ENOMEM, "find the role")
-			       : 0;
+		return OOM_IF(buf_add_str(ret, FOLDER "/role.yaml") < 0, err);
 	rc = fs_read(env->target_fd, FOLDER "/role.url", URL_MAX, &template, err);
 	if (rc == -ENOENT || (rc == 0 && !template.len))
 		return err_set(err, E_USAGE,

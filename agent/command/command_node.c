@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* `promenade apply`, `plan` and `validate`: the same engine and steps as in the
  * initramfs, on a mounted root or on "/". */
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -51,9 +50,7 @@ static int preview(struct node *node, const struct options *options, struct buf 
 	TRY(node_prepare(node, options, err));
 	if (!options->facts)
 		return run_preview(&node->context, ret, &todo, err);
-	return plan_render(&node->plan, ret) < 0
-		       ? err_errno(err, ENOMEM, "print the plan")
-		       : 0;
+	return OOM_IF(plan_render(&node->plan, ret) < 0, err);
 }
 
 /* What the machine itself would show where it cannot install. */

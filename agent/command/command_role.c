@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "command/command_role.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "base/fs.h"
@@ -32,8 +31,9 @@ int command_http_open(struct env *env, const struct options *options,
 {
 	if (options->ca)
 		TRY(command_read_path(options->ca, CA_MAX, &ret->ca, err));
-	if ((!options->ca || options->system_cas) && add_system_cas(env, &ret->ca) < 0)
-		return err_errno(err, ENOMEM, "read the system's CAs");
+	TRY(OOM_IF((!options->ca || options->system_cas) &&
+			   add_system_cas(env, &ret->ca) < 0,
+		err));
 	ret->config = (struct fetch_config){.trust = FETCH_TRUST_PERSON,
 		.ca_pem = ret->ca.bytes,
 		.ca_len = ret->ca.len,

@@ -215,13 +215,13 @@ int command_status(const struct options *options)
 		rc = env_set_target(&env, options->root, &err);
 	if (rc == 0 && strcmp(options->root, "/") == 0 &&
 		wait_list(env.run_fd, env.now_ms(), &waits) < 0)
-		rc = err_errno(&err, ENOMEM, "read what is awaited");
+		rc = ERR_OOM(&err);
 	if (rc == 0)
 		rc = read_journal(&env, options->root, &journal, &err);
 	/* A worker that ends at its start has written none. */
 	if (rc == -ENOENT && waits.count)
 		rc = 0;
 	if (rc == 0 && render(&env, journal.bytes, &waits, options, &out) < 0)
-		rc = err_errno(&err, ENOMEM, "render the journal");
+		rc = ERR_OOM(&err);
 	return rc < 0 ? command_fail(&err) : command_print(&out);
 }

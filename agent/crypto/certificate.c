@@ -286,8 +286,7 @@ static int sign(struct der *der, size_t from, const struct key *key, struct err 
 	mbedtls_pk_context *pk =
 		(mbedtls_pk_context *)&key->pk; /* const but for caches */
 
-	if (der->failed)
-		return err_errno(err, ENOMEM, "sign a certificate");
+	TRY(OOM_IF(der->failed, err));
 	if (psa_hash_compute(kind->hash, (const uint8_t *)der->out.bytes + from,
 		    der->out.len - from, hash, sizeof(hash), &hash_len) != PSA_SUCCESS ||
 		mbedtls_pk_sign(pk, kind->md, hash, hash_len, signature,
@@ -344,9 +343,7 @@ static int finish(
 	der_close(der);
 	if (!der_finish(der))
 		return err_set(err, E_BUG, "issue a %s: it cannot be encoded", label);
-	if (pem_add(ret_pem, label, der->out.bytes, der->out.len) < 0)
-		return err_errno(err, ENOMEM, "issue a %s", label);
-	return 0;
+	return OOM_IF(pem_add(ret_pem, label, der->out.bytes, der->out.len) < 0, err);
 }
 
 static int check_spec(const char *common_name, const char *organization, struct err *err)

@@ -66,8 +66,7 @@ static int add_block(mbedtls_x509_crt *chain, const struct pem_block *block,
 	char why[120];
 	int rc;
 
-	if (buf_add(&text, block->text, block->len) < 0)
-		return err_errno(err, ENOMEM, "read '%s'", name);
+	TRY(OOM_IF(buf_add(&text, block->text, block->len) < 0, err));
 	rc = mbedtls_x509_crt_parse(
 		chain, (const unsigned char *)text.bytes, text.len + 1);
 	if (rc == 0)
@@ -220,8 +219,7 @@ int certificate_read(const void *pem, size_t len, const char *name,
 	mbedtls_x509_crt_init(&crt);
 	TRY(read_chain(&crt, &text, 1, err));
 	rc = fill_info(&crt, &info);
-	if (rc == -ENOMEM)
-		return err_errno(err, ENOMEM, "read '%s'", name);
+	TRY(OOM_IF(rc == -ENOMEM, err));
 	if (rc < 0)
 		return err_set(err, -rc,
 			"read '%s': a certificate has a name that is too long or no text",

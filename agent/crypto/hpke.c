@@ -250,7 +250,7 @@ int hpke_seal(const uint8_t recipient[HPKE_PUBLIC_LEN],
 	explicit_bzero(&to, sizeof(to));
 	if (rc > 0)
 		return err_set(err, E_BUG, "seal: the crypto library refuses");
-	return rc < 0 ? err_errno(err, ENOMEM, "seal") : 0;
+	return OOM_IF(rc < 0, err);
 }
 
 int hpke_open(const struct hpke_recipient *recipient, const struct hpke_context *context,
@@ -266,7 +266,7 @@ int hpke_open(const struct hpke_recipient *recipient, const struct hpke_context 
 	if (rc > 0)
 		return err_set(err, E_SEALED,
 			"it is sealed to another key or for another name, or damaged");
-	return rc < 0 ? err_errno(err, ENOMEM, "open what is sealed") : 0;
+	return OOM_IF(rc < 0, err);
 }
 
 bool hpke_aes_block(

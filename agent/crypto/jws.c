@@ -66,16 +66,13 @@ int jws_sign(const struct jws_token *token, const void *content, size_t len,
 
 	buf_add_str(&input, ".");
 	base64url_add(&input, content, len);
-	if (rc < 0 || input.failed)
-		return err_errno(err, ENOMEM, "sign cluster-info");
+	TRY(OOM_IF(rc < 0 || input.failed, err));
 	if (!hmac_sha256(token->secret, strlen(token->secret), &input, mac))
 		return err_set(
 			err, E_BUG, "sign cluster-info: the crypto library refuses");
 	/* Nothing between the dots: the content is detached. */
 	buf_printf(ret, "%.*s..", (int)header, input.bytes);
-	return base64url_add(ret, mac, sizeof(mac)) < 0
-		       ? err_errno(err, ENOMEM, "sign cluster-info")
-		       : 0;
+	return OOM_IF(base64url_add(ret, mac, sizeof(mac)) < 0, err);
 }
 
 int jws_verify(const struct jws_token *token, const char *signature, const void *content,

@@ -69,8 +69,7 @@ int key_generate(enum key_kind kind, struct key **ret, struct err *err)
 {
 	struct key *key CLEANUP(key_free) = key_new();
 
-	if (!key)
-		return err_errno(err, ENOMEM, "make a key");
+	TRY(OOM_IF(!key, err));
 	if (!generate_into(key, kind))
 		return err_set(err, E_BUG, "make a key: the crypto library refuses");
 	*ret = key;
@@ -107,8 +106,7 @@ static int key_from_block(
 			"read '%s': the private key is encrypted; take the passphrase off with 'openssl pkey -in KEY -out PLAIN'",
 			name);
 	rc = parse_block(key, block);
-	if (rc == -ENOMEM)
-		return err_errno(err, ENOMEM, "read '%s'", name);
+	TRY(OOM_IF(rc == -ENOMEM, err));
 	if (rc == MBEDTLS_ERR_PK_UNKNOWN_PK_ALG ||
 		rc == MBEDTLS_ERR_PK_UNKNOWN_NAMED_CURVE || (rc == 0 && !read_kind(key)))
 		return err_set(err, E_UNSUPPORTED,
@@ -129,8 +127,7 @@ int key_parse(
 	struct pem_block block;
 	int rc;
 
-	if (!key)
-		return err_errno(err, ENOMEM, "read '%s'", name);
+	TRY(OOM_IF(!key, err));
 	do {
 		rc = len ? pem_next(&at, (const char *)pem + len, name, &block, err) : 0;
 	} while (rc > 0 && !pem_is_key(&block));
@@ -157,7 +154,7 @@ int key_pem(const struct key *key, struct buf *ret, struct err *err)
 	if (rc != 0)
 		return err_set(err, E_BUG,
 			"write a private key as PEM: the crypto library refuses");
-	return ret->failed ? err_errno(err, ENOMEM, "write a private key as PEM") : 0;
+	return OOM_IF(ret->failed, err);
 }
 
 int key_spki(const mbedtls_pk_context *pk, unsigned char spki[KEY_SPKI_MAX],
@@ -179,9 +176,7 @@ int key_public_pem(const struct key *key, struct buf *ret, struct err *err)
 	if (len <= 0)
 		return err_set(err, E_BUG,
 			"write a public key as PEM: the crypto library refuses");
-	if (pem_add(ret, "PUBLIC KEY", at, (size_t)len) < 0)
-		return err_errno(err, ENOMEM, "write a public key as PEM");
-	return 0;
+	return OOM_IF(pem_add(ret, "PUBLIC KEY", at, (size_t)len) < 0, err);
 }
 
 bool key_equal(const struct key *a, const struct key *b)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "crypto/key_sign.h"
 
-#include <errno.h>
 #include <mbedtls/pk.h>
 #include <psa/crypto.h>
 
@@ -23,6 +22,5 @@ int key_sign(const struct key *key, const void *bytes, size_t len, struct buf *r
 		mbedtls_pk_sign(pk, MBEDTLS_MD_SHA256, digest, digest_len, signature,
 			sizeof(signature), &signature_len KEY_RANDOM) != 0)
 		return err_set(err, E_BUG, "the crypto library does not sign");
-	return buf_add(ret, signature, signature_len) < 0 ? err_errno(err, ENOMEM, "sign")
-							  : 0;
+	return OOM_IF(buf_add(ret, signature, signature_len) < 0, err);
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "crypto/password.h"
 
-#include <errno.h>
 #include <psa/crypto.h>
 #include <string.h>
 
@@ -17,7 +16,7 @@ int password_make(struct buf *ret, struct err *err)
 		return err_set(err, E_BUG, "make a password: there are no random bytes");
 	rc = base64url_add(ret, bytes, sizeof(bytes));
 	explicit_bzero(bytes, sizeof(bytes));
-	return rc < 0 ? err_errno(err, ENOMEM, "make a password") : 0;
+	return OOM_IF(rc < 0, err);
 }
 
 int password_add_hash(const char *password, struct buf *ret, struct err *err)
@@ -30,7 +29,5 @@ int password_add_hash(const char *password, struct buf *ret, struct err *err)
 			strlen(password), digest, sizeof(digest), &len) != PSA_SUCCESS)
 		return err_set(err, E_BUG, "hash a password: the library has no SHA-1");
 	buf_add_str(ret, "{SHA}");
-	return base64_add(ret, digest, len) < 0
-		       ? err_errno(err, ENOMEM, "hash a password")
-		       : 0;
+	return OOM_IF(base64_add(ret, digest, len) < 0, err);
 }

@@ -49,8 +49,7 @@ static int sort_blocks(const char *text, size_t len, const char *name,
 				"read '%s': more than %u PEM blocks", name,
 				PEM_BLOCKS_MAX);
 		rc = sort_block(bundle, &block, name, err);
-		if (rc == -ENOMEM)
-			return err_errno(err, ENOMEM, "read '%s'", name);
+		TRY(OOM_IF(rc == -ENOMEM, err));
 		if (rc < 0)
 			return rc;
 	}

@@ -34,8 +34,7 @@ int verify_sha256_new(struct verify_sha256 **ret, struct err *err)
 {
 	struct verify_sha256 *sha = calloc(1, sizeof(*sha));
 
-	if (!sha)
-		return err_errno(err, ENOMEM, "start a digest");
+	TRY(OOM_IF(!sha, err));
 	sha->hardware = sha256_x86_works();
 	sha->psa = psa_hash_operation_init();
 	if (sha->hardware) {
@@ -111,8 +110,7 @@ static int keys_add(struct verify_keys *keys, const struct pem_block *block,
 
 	if (items)
 		keys->items = items;
-	if (!items || buf_add(&text, block->text, block->len) < 0)
-		return err_errno(err, ENOMEM, "read '%s'", name);
+	TRY(OOM_IF(!items || buf_add(&text, block->text, block->len) < 0, err));
 	mbedtls_pk_init(&items[keys->count]);
 	keys->count = number;
 	if (mbedtls_pk_parse_public_key(&items[number - 1],
@@ -135,8 +133,7 @@ int verify_keys_new(const void *pem, size_t len, const char *name,
 	struct pem_block block;
 	int rc;
 
-	if (!keys)
-		return err_errno(err, ENOMEM, "read '%s'", name);
+	TRY(OOM_IF(!keys, err));
 	if (psa_crypto_init() != PSA_SUCCESS)
 		return err_set(err, E_BUG, "read '%s': the crypto library refuses", name);
 	while ((rc = pem_next(&at, end, name, &block, err)) > 0)

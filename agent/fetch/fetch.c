@@ -22,8 +22,7 @@ int fetch_new(struct env *env, const struct fetch_config *config, struct fetch *
 	if (config->unverified && (config->authorization || config->client_key_pem))
 		return err_set(err, E_BUG, "a secret for a server that is not verified");
 	fetch = calloc(1, sizeof(*fetch));
-	if (!fetch)
-		return err_errno(err, ENOMEM, "start the HTTP client");
+	TRY(OOM_IF(!fetch, err));
 	fetch->env = env;
 	fetch->config = *config;
 	if (curl_global_init(CURL_GLOBAL_ALL) != CURLE_OK ||
@@ -85,9 +84,7 @@ static int small_body(struct fetch_exchange *exchange, const void *bytes, size_t
 		small->written += len;
 		return request->write(request->context, bytes, len, &exchange->err);
 	}
-	if (buf_add(&small->body, bytes, len) < 0)
-		return err_errno(&exchange->err, ENOMEM, "keep the answer");
-	return 0;
+	return OOM_IF(buf_add(&small->body, bytes, len) < 0, &exchange->err);
 }
 
 /* How far it got. Over plain HTTP anybody may have answered. */

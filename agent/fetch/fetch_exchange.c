@@ -379,8 +379,7 @@ static int start_hop(struct fetch_exchange *exchange, struct err *err)
 	int rc;
 
 	TRY(url_check(exchange, err));
-	if (build_headers(exchange) < 0)
-		return err_errno(err, ENOMEM, "fetch");
+	TRY(OOM_IF(build_headers(exchange) < 0, err));
 	memset(&exchange->head, 0, sizeof(exchange->head));
 	exchange->text[0] = '\0';
 	exchange->connected = false;
@@ -389,9 +388,9 @@ static int start_hop(struct fetch_exchange *exchange, struct err *err)
 	rc = set_hop(exchange);
 	if (rc != 0)
 		return option_error(rc, err);
-	if (curl_multi_add_handle(exchange->fetch->multi, exchange->easy) != CURLM_OK)
-		return err_errno(err, ENOMEM, "fetch");
-	return 0;
+	return OOM_IF(
+		curl_multi_add_handle(exchange->fetch->multi, exchange->easy) != CURLM_OK,
+		err);
 }
 
 int fetch_exchange_start(struct fetch_exchange *exchange, struct err *err)
@@ -409,8 +408,7 @@ int fetch_exchange_start(struct fetch_exchange *exchange, struct err *err)
 	exchange->redirects = 0;
 	exchange->err = (struct err)ERR_INIT;
 	exchange->started_ms = exchange->fetch->env->now_ms();
-	if (!exchange->easy || !exchange->url)
-		return err_errno(err, ENOMEM, "fetch");
+	TRY(OOM_IF(!exchange->easy || !exchange->url, err));
 	rc = set_exchange(exchange);
 	if (rc != 0)
 		return option_error(rc, err);
@@ -453,8 +451,7 @@ static int follow_redirect(struct fetch_exchange *exchange, struct err *err)
 		return err_set(err, E_HTTP,
 			"'%s': redirects to '%s'; only https:// is followed", from, to);
 	copy = strdup(next);
-	if (!copy)
-		return err_errno(err, ENOMEM, "fetch '%s'", from);
+	TRY(OOM_IF(!copy, err));
 	(void)curl_multi_remove_handle(exchange->fetch->multi, exchange->easy);
 	free(exchange->url);
 	exchange->url = copy;

@@ -207,7 +207,7 @@ static void slot_start(struct slot *slot)
 	slot->start_ms = env_of(slot)->now_ms();
 	slot->head_done = false;
 	slot->state = SLOT_RUNNING;
-	rc = headers->failed ? err_errno(&stream->err, ENOMEM, "fetch '%s'", stream->name)
+	rc = headers->failed ? ERR_OOM(&stream->err)
 			     : fetch_exchange_start(&slot->exchange, &stream->err);
 	if (rc < 0)
 		slot_end(slot, rc);
@@ -430,8 +430,7 @@ static void slot_init(struct slot *slot, struct loop *loop, struct fetch_stream 
 	slot->exchange.body = stream_body;
 	slot->exchange.owner = slot;
 	if (!slot->urls)
-		slot_end(slot,
-			err_errno(&stream->err, ENOMEM, "fetch '%s'", stream->name));
+		slot_end(slot, ERR_OOM(&stream->err));
 }
 
 /* Gives free slots to streams, starts those whose pause is over. False: all are done. */

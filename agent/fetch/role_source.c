@@ -36,9 +36,9 @@ static int check_trust(const struct policy *policy, const struct buf *signature,
 		rc = policy_check_signature(policy, signature, &role->bytes, err);
 		role->is_signed = rc == 0;
 	}
-	if (role->is_signed &&
-		buf_add(&role->signature, signature->bytes, signature->len) < 0)
-		return err_errno(err, ENOMEM, "keep the signature of the role");
+	TRY(OOM_IF(role->is_signed && buf_add(&role->signature, signature->bytes,
+					      signature->len) < 0,
+		err));
 	if (rc == 0)
 		rc = policy_allows(
 			policy, role->origin, role->host, role->is_signed, err);
@@ -101,8 +101,7 @@ static int fetch_signature(const struct role_request *request, const char *url,
 	if (request->policy->keys.count == 0)
 		return 0;
 	/* Before the query, as matchbox has it. */
-	if (buf_printf(&sig_url, "%.*s.sig%s", path, url, url + path) < 0)
-		return err_errno(err, ENOMEM, "name the signature");
+	TRY(OOM_IF(buf_printf(&sig_url, "%.*s.sig%s", path, url, url + path) < 0, err));
 	get.url = sig_url.bytes;
 	rc = fetch_small(request->fetch, &get, &answer, err);
 	if (rc < 0) {

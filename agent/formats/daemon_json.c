@@ -25,8 +25,7 @@ static int load(const struct buf *text, json_t **ret, struct err *err)
 	IGNORE_RESULT(str_trim_bytes(bytes, &used));
 	root = used ? json_loadb(bytes, len, JSON_REJECT_DUPLICATES, &why)
 		    : json_object();
-	if (!root && !used)
-		return err_errno(err, ENOMEM, "read JSON");
+	TRY(OOM_IF(!root && !used, err));
 	if (!root) {
 		str_make_printable(why.text);
 		return err_set(err, E_FORMAT,
@@ -336,14 +335,16 @@ int daemon_json_merge(const struct buf *text, const struct daemon_json_wish *wis
 
 	TRY(load(text, &root, err));
 	TRY(refuse_types(root, err));
-	if (buf_add(&out, buf_text(text), text->len) < 0 ||
-		find_object(&out, &open) < 0 ||
-		(driver && (set_driver(&out, open, driver, changes) < 0 ||
-				   filter_storage_opts(&out, open, driver, changes) < 0 ||
-				   set_store(&out, open, driver, changes) < 0)) ||
-		(cgroup && set_cgroup(&out, open, cgroup, changes) < 0) ||
-		changes->failed)
-		return err_errno(err, ENOMEM, "merge JSON");
+	TRY(OOM_IF(
+		buf_add(&out, buf_text(text), text->len) < 0 ||
+			find_object(&out, &open) < 0 ||
+			(driver && (set_driver(&out, open, driver, changes) < 0 ||
+					   filter_storage_opts(
+						   &out, open, driver, changes) < 0 ||
+					   set_store(&out, open, driver, changes) < 0)) ||
+			(cgroup && set_cgroup(&out, open, cgroup, changes) < 0) ||
+			changes->failed,
+		err));
 	*ret = out;
 	out = (struct buf)BUF_INIT;
 	return 0;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "formats/toml.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -60,8 +59,7 @@ static int refuse_twice(const struct toml *toml, struct err *err)
 	char name[200];
 	int rc = 0;
 
-	if (!sorted)
-		return err_errno(err, ENOMEM, "read TOML");
+	TRY(OOM_IF(!sorted, err));
 	for (size_t i = 0; i < toml->count; i++)
 		if (toml->statements[i].kind != TOML_ARRAY_TABLE &&
 			!toml->statements[i].in_array)
@@ -234,8 +232,7 @@ static int splice(struct toml *toml, size_t start, size_t end, const struct buf 
 	buf_add(&out.text, buf_text(text), start);
 	buf_add(&out.text, buf_text(middle), middle->len);
 	buf_add(&out.text, buf_text(text) + end, text->len - end);
-	if (middle->failed || out.text.failed)
-		return err_errno(err, ENOMEM, "edit TOML");
+	TRY(OOM_IF(middle->failed || out.text.failed, err));
 	TRY(toml_parse(&out, err));
 	toml_done(toml);
 	*toml = out;

@@ -368,7 +368,6 @@ int toml_scan(struct toml *toml, struct err *err)
 		rc = add_with_members(toml, &statement);
 		if (rc == -EINVAL)
 			return refuse_line(s.line, err);
-		if (rc < 0)
-			return err_errno(err, ENOMEM, "read TOML");
+		TRY(OOM_IF(rc < 0, err));
 	}
 }

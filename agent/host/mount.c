@@ -137,8 +137,7 @@ static int list_points(struct env *env, const char *path, bool devices_only,
 		if (rc > 0 && (!devices_only || str_has_prefix(point.source, "/dev/")))
 			rc = array_append(
 				&points.items, &points.count, &point, sizeof(point));
-		if (rc < 0)
-			return err_errno(err, ENOMEM, "list the mounts of '%s'", path);
+		TRY(OOM_IF(rc < 0, err));
 	}
 	*ret = points;
 	points = (struct mount_points){NULL, 0};

@@ -2,7 +2,6 @@
 #include "host/policy.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -75,8 +74,7 @@ int policy_check_signature(const struct policy *policy, const struct buf *signat
 
 	for (size_t i = 0; i < policy->keys.count; i++)
 		buf_printf(&pem, "%s\n", policy->keys.items[i]);
-	if (pem.failed)
-		return err_errno(err, ENOMEM, "read the policy's keys");
+	TRY(OOM_IF(pem.failed, err));
 	TRY(verify_keys_new(buf_text(&pem), pem.len, "/" POLICY_DIR "/keys", &keys, err));
 	return verify_signature_check(keys, bytes->bytes, bytes->len, &detached, err);
 }

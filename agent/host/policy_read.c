@@ -235,8 +235,7 @@ static int take_file(
 	else if (!decode_text(&raw, &text) && reader->review)
 		return err_set(
 			err, E_FORMAT, "'%s' has a NUL byte: save it as UTF-8", path);
-	if (text.failed)
-		return err_errno(err, ENOMEM, "read '%s'", path);
+	TRY(OOM_IF(text.failed, err));
 	if (reader->review && kind->take != take_client && has_private_key(&text))
 		return err_set(err, E_TRUST,
 			"'%s' holds a private key, and everybody can fetch the policy: move that key out of the policy directory",
@@ -281,9 +280,9 @@ int policy_read(int fd, struct policy_review *review, struct policy *ret, struct
 	const struct policy *policy = &reader.policy;
 
 	TRY(read_directory(&reader, "", err));
-	if (policy->ca_pem.failed || policy->keys.failed || policy->conf.failed ||
-		policy->role_servers.failed || policy->os_cmdline.failed)
-		return err_errno(err, ENOMEM, "read the policy");
+	TRY(OOM_IF(policy->ca_pem.failed || policy->keys.failed || policy->conf.failed ||
+			   policy->role_servers.failed || policy->os_cmdline.failed,
+		err));
 	if (review && policy->require_signature && !policy->keys.count)
 		return err_set(err, E_TRUST,
 			"policy.conf has 'require-signature yes', but there is no key to verify roles with: add the public key as keys/NAME.pem, or give 'promenade serve' the private one by --key");

@@ -82,8 +82,7 @@ int cmdline_parse(const char *text, struct cmdline *ret, struct err *err)
 	/* Quotes only join words, so that this is enough; one more, as 0 may give NULL.
 	 */
 	cmdline.words = calloc(count_words(text) + 1, sizeof(*cmdline.words));
-	if (!cmdline.text || !cmdline.words)
-		return err_errno(err, ENOMEM, "split the kernel command line");
+	TRY(OOM_IF(!cmdline.text || !cmdline.words, err));
 	p = cmdline.text + strspn(cmdline.text, SPACE);
 	while (*p) {
 		p = take_word(p, &cmdline.words[cmdline.count++]);

@@ -150,9 +150,7 @@ static int skip_line(const struct line *line, const char *why, struct err *err)
 {
 	if (!line->unknown)
 		return refuse_line(line, why, err);
-	return strlist_add(line->unknown, line->key) < 0
-		       ? err_errno(err, ENOMEM, "read the facts")
-		       : 0;
+	return OOM_IF(strlist_add(line->unknown, line->key) < 0, err);
 }
 
 static int hex_digit(char c)
@@ -296,9 +294,7 @@ static int add_to_list(const struct line *line, struct strlist *list, struct err
 {
 	if (line->index != list->count || line->index >= ITEMS_MAX)
 		return refuse_line(line, "items must be numbered from 0, in order", err);
-	if (strlist_add(list, line->value) < 0)
-		return err_errno(err, ENOMEM, "read the facts");
-	return 0;
+	return OOM_IF(strlist_add(list, line->value) < 0, err);
 }
 
 /* The item at line->index of the array, which grows by one where that is its length. */
@@ -312,8 +308,7 @@ static int find_item(const struct line *line, const struct fact_field *field, ch
 		return refuse_line(line, "items must be numbered from 0, in order", err);
 	if (line->index == count) {
 		items = realloc(items, (count + 1) * field->size);
-		if (!items)
-			return err_errno(err, ENOMEM, "read the facts");
+		TRY(OOM_IF(!items, err));
 		memset(items + count * field->size, 0, field->size);
 		count++;
 		memcpy(base + field->offset, &items, sizeof(items));
@@ -334,8 +329,7 @@ static int check_new(struct line *line, struct err *err)
 {
 	const char *const *node = tsearch(line->key, &line->seen, compare_keys);
 
-	if (!node)
-		return err_errno(err, ENOMEM, "read the facts");
+	TRY(OOM_IF(!node, err));
 	return *node == line->key
 		       ? 0
 		       : refuse_line(
@@ -433,8 +427,7 @@ int facts_parse_known(const char *text, size_t len, struct facts *ret,
 		return err_set(
 			err, E_FORMAT, "facts: holds a NUL byte: not a facts file");
 	copy = calloc(1, len + 1);
-	if (!copy)
-		return err_errno(err, ENOMEM, "read the facts");
+	TRY(OOM_IF(!copy, err));
 	if (len)
 		memcpy(copy, text, len);
 	TRY(take_lines(copy, &facts, unknown, err));

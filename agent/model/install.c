@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/install.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -56,8 +55,7 @@ static int hash_lines(const struct facts *facts, const struct strlist *lines,
 	buf_printf(&text, "promenade install %s\n",
 		facts->uuid[0] ? facts->uuid : facts->serial);
 	buf_add_list(&text, lines, "\n");
-	if (text.failed || lines->failed)
-		return err_errno(err, ENOMEM, "list what is on a disk");
+	TRY(OOM_IF(text.failed || lines->failed, err));
 	return verify_sha256_of(text.bytes, text.len, ret, err);
 }
 
@@ -465,8 +463,7 @@ static int refuse_absent(
 	struct buf unclaimed CLEANUP(buf_done) = BUF_INIT;
 	const char *name = given_name(install);
 
-	if (facts_add_unclaimed(facts, "storage", &unclaimed) < 0)
-		return err_errno(err, ENOMEM, "look for the disk");
+	TRY(OOM_IF(facts_add_unclaimed(facts, "storage", &unclaimed) < 0, err));
 	return err_set(err, E_ROOT,
 		"no disk here %s%s; %s%sname one of this machine's in os.install.disk",
 		name ? "is " : "fits the rule", name ? name : "", buf_text(&unclaimed),
@@ -507,8 +504,7 @@ static int check_guess(const struct facts *facts, const struct role_install *ins
 	struct buf doubt CLEANUP(buf_done) = BUF_INIT;
 	char name[160];
 
-	if (facts_add_unclaimed(facts, "storage", &doubt) < 0)
-		return err_errno(err, ENOMEM, "look for the disk");
+	TRY(OOM_IF(facts_add_unclaimed(facts, "storage", &doubt) < 0, err));
 	if (doubt.len)
 		return err_set(err, E_INSTALL,
 			"a rule must see all disks, and %s; or name %s in os.install.disk",

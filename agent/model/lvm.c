@@ -475,7 +475,7 @@ static int read_volume(const struct lvm_copy *group, const struct lvm_node *lv,
 	buf_done(&ret->table);
 	if (rc == -E_FORMAT)
 		return err_set(err, E_ROOT, "its metadata is damaged");
-	return rc == -ENOMEM ? err_errno(err, ENOMEM, "read LVM's metadata") : rc;
+	return rc == -ENOMEM ? ERR_OOM(err) : rc;
 }
 
 int lvm_next_volume(

@@ -66,8 +66,7 @@ int plan_match_role(const struct facts *facts, const struct role *role, struct e
 	for (size_t i = 0; i < facts->nic_count; i++)
 		if (facts->nics[i].mac[0])
 			strlist_add(&macs, facts->nics[i].mac);
-	if (macs.failed)
-		return err_errno(err, ENOMEM, "list MAC addresses");
+	TRY(OOM_IF(macs.failed, err));
 	return role_match_machine(role, facts->uuid, facts->serial, &macs, err);
 }
 

@@ -2,7 +2,6 @@
 /* The part of the plan that finds the role's root among the disks, or says why it cannot. */
 #include "model/plan.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -236,8 +235,7 @@ static int refuse_absent_root(
 	struct buf unclaimed CLEANUP(buf_done) = BUF_INIT;
 	char members[360], seen[240];
 
-	if (facts_add_unclaimed(facts, "storage", &unclaimed) < 0)
-		return err_errno(err, ENOMEM, "look for root %s", asked);
+	TRY(OOM_IF(facts_add_unclaimed(facts, "storage", &unclaimed) < 0, err));
 	describe_volumes(facts, seen, sizeof(seen));
 	if (!storage_list_members(facts, members, sizeof(members)))
 		members[0] = '\0';
@@ -347,7 +345,7 @@ int plan_find_os(const struct facts *facts, const struct role_os *os,
 			rc = array_append(&view.disks, &view.disk_count, &facts->disks[d],
 				sizeof(*own));
 	if (rc < 0)
-		rc = err_errno(err, ENOMEM, "look for the root");
+		rc = ERR_OOM(err);
 	else if (!role_root_is_named(&root) || !own->partition_count)
 		rc = refuse_image(&view, own, err);
 	else

@@ -240,8 +240,7 @@ static int expand(struct expansion *expansion, struct err *err)
 		if (taken < 0)
 			return taken;
 	}
-	if (expansion->url.failed)
-		return err_errno(err, ENOMEM, "expand the role URL");
+	TRY(OOM_IF(expansion->url.failed, err));
 	end_parameter(expansion);
 	if (expansion->url.len > TEMPLATE_URL_MAX)
 		return err_set(err, E_TOO_BIG, "role URL '%s': longer than %u bytes",

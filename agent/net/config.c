@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "net/config.h"
 
-#include <errno.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <string.h>
@@ -175,9 +174,10 @@ int config_write_resolver(const struct env *env, const struct nlmsg_link *link,
 		buf_printf(&text, "search %s\n", config->search);
 	/* Short, so that the second server is asked within the time of a fetch; without any the
 	 * C library asks this machine. */
-	if (buf_add_str(&text, config->dns_count ? "options timeout:2 attempts:3\n"
-						 : "options timeout:1 attempts:1\n") < 0)
-		return err_errno(err, ENOMEM, "write '/%s'", RESOLVER_FILE);
+	TRY(OOM_IF(buf_add_str(&text, config->dns_count
+					      ? "options timeout:2 attempts:3\n"
+					      : "options timeout:1 attempts:1\n") < 0,
+		err));
 	content.bytes = text.bytes;
 	content.len = text.len;
 	return fs_replace(env->sys, env->run_fd, RESOLVER_FILE, &content, err);
@@ -222,7 +222,7 @@ int config_to_lease(const struct nlmsg_link *link, const struct net_config *conf
 	if (lease.dns.failed || lease.ntp.failed) {
 		strlist_done(&lease.dns);
 		strlist_done(&lease.ntp);
-		return err_errno(err, ENOMEM, "describe the lease");
+		return ERR_OOM(err);
 	}
 	*ret = lease;
 	return 0;

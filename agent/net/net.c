@@ -38,8 +38,7 @@ int net_new(struct env *env, const struct net_request *request, struct net **ret
 	int code;
 
 	net = calloc(1, sizeof(*net));
-	if (!net)
-		return err_errno(err, ENOMEM, "prepare the network");
+	TRY(OOM_IF(!net, err));
 	net->env = env;
 	net->request = *request;
 	/* The rest is for a lease on another link. */

@@ -45,8 +45,7 @@ int record_write(const struct sys_ops *sys, int fd, const char *path,
 
 	if (!content.mode)
 		return err_set(err, E_BUG, "'%s' is not in the table of records", path);
-	if (text->failed)
-		return err_errno(err, ENOMEM, "write '%s'", path);
+	TRY(OOM_IF(text->failed, err));
 	return fs_replace(sys, fd, path, &content, err);
 }
 

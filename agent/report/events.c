@@ -38,8 +38,7 @@ int report_new(struct env *env, struct report **ret, struct err *err)
 {
 	struct report *report = calloc(1, sizeof(*report));
 
-	if (!report)
-		return err_errno(err, ENOMEM, "start the reporter");
+	TRY(OOM_IF(!report, err));
 	report->env = env;
 	report->fd = -1;
 	report->child = -1;
@@ -160,8 +159,7 @@ int report_open(struct report *report, const struct fetch_config *config, const 
 	if (is_sent_to(report, url))
 		return 0;
 	copy = strdup(url);
-	if (!copy)
-		return err_errno(err, ENOMEM, "start the reporter");
+	TRY(OOM_IF(!copy, err));
 	free(report->url);
 	report->url = copy;
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
@@ -310,10 +308,10 @@ int report_post_files(struct report *report, const struct fetch_config *config,
 	struct fetch_request request = {
 		.url = url, .limit = 65536, .body_type = "application/json"};
 
-	if (format_event(report, &json, event->step, event->description, "finish",
-		    json_pack("{s:s, s:O*}", "result", "WARN", "files", event->files)) <
-		0)
-		return err_errno(err, ENOMEM, "report %s", event->step);
+	TRY(OOM_IF(format_event(report, &json, event->step, event->description, "finish",
+			   json_pack("{s:s, s:O*}", "result", "WARN", "files",
+				   event->files)) < 0,
+		err));
 	request.body_bytes = json.bytes;
 	request.body_len = json.len;
 	return report_post(report->env, config, &request, err);

@@ -63,8 +63,7 @@ void phone_home(struct env *env, const struct fetch_config *config, const char *
 
 	request.body_bytes = form.bytes;
 	request.body_len = form.len;
-	rc = rc < 0 ? err_errno(&err, ENOMEM, "phone home")
-		    : report_post(env, config, &request, &err);
+	rc = rc < 0 ? ERR_OOM(&err) : report_post(env, config, &request, &err);
 	if (rc < 0)
 		log_event(LOG_LEVEL_WARN, "report", "warn", "phone home: %s, ignoring",
 			err.text);

@@ -2,7 +2,6 @@
 #include "role/cluster_review.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -436,7 +435,7 @@ int review_cluster(const struct cluster_document *document, const char *link,
 			control_planes, control_planes / 2 + 1, control_planes - 1);
 	if (control_planes > 1 && !document->resolve_endpoint)
 		check_endpoint(document, control_planes, ret);
-	return ret->failed ? err_errno(err, ENOMEM, "review the cluster file") : 0;
+	return OOM_IF(ret->failed, err);
 }
 
 /* The ranges in a role that joins may be defaults, and not those of its cluster. */
@@ -447,9 +446,9 @@ int review_role(const struct role *role, const struct buf *text, struct strlist 
 	struct review review = review_of(&cluster->networking, IN_ROLE, ret);
 	struct tree tree CLEANUP(tree_done) = {NULL, NULL};
 
-	if (tree_read(buf_text(text), text->len, &(struct tree_format){.noun = "a role"},
-		    &tree, mistakes) < 0)
-		return err_errno(err, ENOMEM, "review the role");
+	TRY(OOM_IF(tree_read(buf_text(text), text->len,
+			   &(struct tree_format){.noun = "a role"}, &tree, mistakes) < 0,
+		err));
 	review.mistakes = mistakes;
 	review.node = tree_child(tree_child(tree.root, "cluster"), "networking");
 	TRY(check_sizes(&review, cluster->version, err));
@@ -464,5 +463,5 @@ int review_role(const struct role *role, const struct buf *text, struct strlist 
 		&review, cluster->virtual_address.address, "'virtualAddress'", NULL);
 	compare_endpoints(&review, cluster->endpoint, &cluster->endpoints);
 	compare_list(&review, &cluster->control_planes, "'controlPlanes'");
-	return ret->failed ? err_errno(err, ENOMEM, "review the role") : 0;
+	return OOM_IF(ret->failed, err);
 }

@@ -68,8 +68,7 @@ int role_mistakes_report(
 {
 	const struct role_mistake *first = &mistakes->items[0];
 
-	if (rc == -ENOMEM)
-		return err_errno(err, ENOMEM, "read the %s", document);
+	TRY(OOM_IF(rc == -ENOMEM, err));
 	role_mistakes_sort(mistakes);
 	if (mistakes->count == 1)
 		return err_set(err, -rc, "%s: line %u, column %u: %s", document,

@@ -64,7 +64,7 @@ int yaml_read_as(const struct tree_format *format, const char *bytes, size_t len
 			mistakes.items[0].column, mistakes.items[0].text);
 	}
 	*ret = rc < 0 ? NULL : yaml_of_node(tree.root);
-	return *ret ? 0 : err_errno(err, ENOMEM, "read '%s'", name);
+	return *ret ? 0 : ERR_OOM(err);
 }
 
 int yaml_read(
@@ -119,8 +119,7 @@ int yaml_read_all(
 
 		if (!is_empty(bytes, size)) {
 			TRY(yaml_read(bytes, size, name, &document, err));
-			if (json_array_append_new(all, document) < 0)
-				return err_errno(err, ENOMEM, "read '%s'", name);
+			TRY(OOM_IF(json_array_append_new(all, document) < 0, err));
 		}
 		/* The line "---" itself, with a comment behind it. */
 		while (size < len && bytes[size] != '\n')
@@ -129,5 +128,5 @@ int yaml_read_all(
 		len -= size;
 	}
 	*ret = json_incref(all);
-	return *ret ? 0 : err_errno(err, ENOMEM, "read '%s'", name);
+	return *ret ? 0 : ERR_OOM(err);
 }

@@ -42,7 +42,7 @@ static int list_step(const struct step_context *context, const struct step *step
 	struct artifact_list *ret, struct err *err)
 {
 	context->steps->ops[step->kind]->fetches(context, ret);
-	return ret->paths.failed ? err_errno(err, ENOMEM, "list the downloads") : 0;
+	return OOM_IF(ret->paths.failed, err);
 }
 
 int artifact_step_check(struct step_context *context, const struct step *step,
@@ -75,8 +75,7 @@ int artifact_step_remove_parts(const struct step_context *context, struct err *e
 	strlist_add(&near, "/lib/modules/any");
 	for (size_t i = 0; i < made.count; i++)
 		strlist_add(&near, made.things[i].path);
-	if (near.failed || artifact_list_plan(context, &plan) < 0)
-		return err_errno(err, ENOMEM, "list the downloads");
+	TRY(OOM_IF(near.failed || artifact_list_plan(context, &plan) < 0, err));
 	for (size_t i = 0; i < near.count; i++)
 		TRY(artifact_remove_parts(context->env, near.items[i], &plan.paths, err));
 	return 0;
@@ -92,8 +91,7 @@ static int check_space(struct step_context *context, struct err *err)
 		return 0;
 	/* An earlier role's may fill the disk. */
 	TRY(artifact_step_remove_parts(context, err));
-	if (artifact_list_plan(context, &all) < 0)
-		return err_errno(err, ENOMEM, "list the downloads");
+	TRY(OOM_IF(artifact_list_plan(context, &all) < 0, err));
 	rc = artifacts_check_space(
 		context->env, context->fetch, all.items, all.count, err);
 	context->has_space = rc == 0;
@@ -142,9 +140,10 @@ static int record_artifacts(const struct step_context *context, const char *step
 		TRY(keep_original(context->env, &made, thing.path, err));
 		(void)str_copy(thing.step, sizeof(thing.step), step);
 		(void)str_copy(thing.sha256, sizeof(thing.sha256), list->items[i].sha256);
-		if (made_expect_parents(context->env, &made, &thing, thing.path) < 0 ||
-			made_expect(context->env, &made, &thing) < 0)
-			return err_errno(err, ENOMEM, "record '%s'", thing.path);
+		TRY(OOM_IF(made_expect_parents(context->env, &made, &thing, thing.path) <
+					   0 ||
+				   made_expect(context->env, &made, &thing) < 0,
+			err));
 	}
 	return made.count == before ? 0 : made_write(context->env, &made, err);
 }

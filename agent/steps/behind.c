@@ -77,9 +77,7 @@ int behind_pack(const struct step_context *context, const struct fact_partition 
 	add_text(ret, "var/lib/dracut/hooks/pre-pivot/99-promenade.sh",
 		unit_text("behind-dracut.sh"));
 	cpio_add(ret, "TRAILER!!!", 0, "", 0);
-	return ret->failed || unit.failed
-		       ? err_errno(err, ENOMEM, "pack the role for the initramfs")
-		       : 0;
+	return OOM_IF(ret->failed || unit.failed, err);
 }
 
 /* True for the disk of boot, and for those of the array that boot is on. */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "steps/checks.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -48,8 +47,7 @@ static int run_checks_once(struct step_context *context, struct err *err)
 	if (!checks->source)
 		TRY(source_live(context->env, &checks->source, err));
 	TRY(run_checks(context, false, err));
-	if (check_list(&checks->report, CHECK_WARN, &checks->told) < 0)
-		return err_errno(err, ENOMEM, "list the warnings of the checks");
+	TRY(OOM_IF(check_list(&checks->report, CHECK_WARN, &checks->told) < 0, err));
 	checks->taken = true;
 	return 0;
 }
@@ -165,9 +163,7 @@ static int judge_kind(const struct step_context *context, enum check_kind kind,
 		if (subject->level == CHECK_UNKNOWN)
 			add_results(context, subject, CHECK_UNKNOWN, ret);
 	}
-	return ret->refusals.failed || ret->warnings.failed
-		       ? err_errno(err, ENOMEM, "list the results of the checks")
-		       : 0;
+	return OOM_IF(ret->refusals.failed || ret->warnings.failed, err);
 }
 
 static void set_verdict(const struct verdict *verdict, enum check_kind kind, int code,
@@ -220,9 +216,7 @@ static int tell_new_warnings(
 		report_finish(context->report, event, REPORT_WARN, lines.items[i]);
 		strlist_add(told, lines.items[i]);
 	}
-	return failed || told->failed
-		       ? err_errno(err, ENOMEM, "list the warnings of the checks")
-		       : 0;
+	return OOM_IF(failed || told->failed, err);
 }
 
 int checks_judge_target(struct step_context *context, struct err *err)

@@ -37,9 +37,10 @@ static int files_compute(struct step_context *context, struct edits *ret, struct
 				file->path, why);
 			continue;
 		}
-		if (edits_add_file(ret, file->path, &content,
-			    file->mode ? file->mode : 0644, "file of the role") < 0)
-			return err_errno(err, ENOMEM, "file '%s'", file->path);
+		TRY(OOM_IF(
+			edits_add_file(ret, file->path, &content,
+				file->mode ? file->mode : 0644, "file of the role") < 0,
+			err));
 		edits_find(ret, file->path)->exact = file->mode != 0;
 		edits_find(ret, file->path)->secret =
 			file->mode && (file->mode & 077) == 0;

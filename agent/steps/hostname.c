@@ -344,8 +344,7 @@ static int add_hosts(struct step_context *context, struct edits *edits, struct e
 				   "::1\tlocalhost ip6-localhost ip6-loopback\n");
 	else if (rc < 0)
 		return rc;
-	if (text.failed)
-		return err_errno(err, ENOMEM, "edit '" HOSTS "'");
+	TRY(OOM_IF(text.failed, err));
 	find_names(context, &names);
 	hosts = read_hosts(buf_text(&text), &names);
 	if (hosts.has_name ||

@@ -76,8 +76,7 @@ static int list_wanted(struct step_context *context, struct strlist *ret, struct
 		}
 		failed = failed || edits.failed;
 	}
-	return failed || ret->failed ? err_errno(err, ENOMEM, "list what the role names")
-				     : 0;
+	return OOM_IF(failed || ret->failed, err);
 }
 
 /* True when the role has the step that made the thing, or the engine. */
@@ -153,9 +152,7 @@ static int take_back(const struct step_context *context, const struct made *made
 	int rc, can_undo = 0;
 
 	if (strcmp(thing->sha256, MADE_DIR) == 0)
-		return made_add(&ret->dirs, thing) < 0
-			       ? err_errno(err, ENOMEM, "record '%s'", thing->path)
-			       : 0;
+		return OOM_IF(made_add(&ret->dirs, thing) < 0, err);
 	rc = look_at(env, made, thing->path, &at, hex, err);
 	if (rc < 0 && rc != -ENOENT)
 		return rc;
@@ -253,9 +250,7 @@ static int find_leftovers(
 			ret->gone.failed = true;
 	}
 	(void)str_copy(ret->made.settled, sizeof(ret->made.settled), role);
-	return ret->gone.failed || ret->back.failed || ret->kept.failed
-		       ? err_errno(err, ENOMEM, "record what the role names")
-		       : 0;
+	return OOM_IF(ret->gone.failed || ret->back.failed || ret->kept.failed, err);
 }
 
 static int leftovers_check(struct step_context *context, const struct step *step UNUSED,
@@ -312,8 +307,7 @@ static int remove_dirs(struct env *env, struct leftovers *leftovers, struct err 
 		if (errno != ENOTEMPTY && errno != EEXIST && errno != EBUSY &&
 			errno != EROFS)
 			return err_errno(err, errno, "remove '%s'", thing->path);
-		if (made_add(&leftovers->made, thing) < 0)
-			return err_errno(err, ENOMEM, "record '%s'", thing->path);
+		TRY(OOM_IF(made_add(&leftovers->made, thing) < 0, err));
 	}
 	return 0;
 }

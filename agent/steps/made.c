@@ -83,8 +83,7 @@ static int read_file(
 	if (rc < 0 && rc != -ENOENT)
 		return rc;
 	for (char *rest = text.bytes, *line; rest && (line = strsep(&rest, "\n"));)
-		if (parse_line(made, line) < 0)
-			return err_errno(err, ENOMEM, "read '%s'", path);
+		TRY(OOM_IF(parse_line(made, line) < 0, err));
 	return 0;
 }
 
@@ -103,8 +102,7 @@ static int recover(const struct env *env, struct made *made, struct err *err)
 		return 0;
 	for (size_t i = 0; i < made->count && rc == 0; i++)
 		rc = made_add(&all, &made->things[i]);
-	if (rc < 0)
-		return err_errno(err, ENOMEM, "read '" RECORD_MADE_COPY "'");
+	TRY(OOM_IF(rc < 0, err));
 	made_done(made);
 	*made = all;
 	all = (struct made){NULL, 0, ""};
@@ -210,8 +208,7 @@ int made_write(const struct env *env, const struct made *made, struct err *err)
 	}
 	if (made->settled[0])
 		buf_printf(&text, "settled %s\n", made->settled);
-	if (text.failed)
-		return err_errno(err, ENOMEM, "write '" RECORD_MADE "'");
+	TRY(OOM_IF(text.failed, err));
 	if (!has_v2 && fs_exists(env->target_fd, RECORD_MADE_COPY))
 		TRY(fs_remove(env->sys, env->target_fd, RECORD_MADE_COPY, err));
 	if (has_v2 && made->settled[0])

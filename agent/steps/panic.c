@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "steps/panic.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "base/log.h"
@@ -34,8 +33,7 @@ static int post_panic(struct report *report, const struct fetch_config *config,
 {
 	json_t *files CLEANUP(json_done) = files_json(panic);
 
-	if (!files)
-		return err_errno(err, ENOMEM, "report an earlier panic");
+	TRY(OOM_IF(!files, err));
 	return report_post_files(report, config, url,
 		&(struct report_files){
 			.step = "panic",

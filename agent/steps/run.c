@@ -172,9 +172,9 @@ static int act(struct run *run, const struct step *step, struct step_report *rep
 		return err->code;
 	run->gate_refused = true;
 	tell_end(run, REPORT_FAIL, name, "refused", report->reason);
-	if (run->refused &&
-		strlist_printf(run->refused, "%s: %s", name, report->reason) < 0)
-		return err_errno(err, ENOMEM, "note what '%s' refuses", name);
+	TRY(OOM_IF(run->refused && strlist_printf(run->refused, "%s: %s", name,
+					   report->reason) < 0,
+		err));
 	if (!verdict->refused) {
 		verdict->refused = true;
 		verdict->err = *err;

@@ -98,8 +98,7 @@ static int list_services(
 	for (const struct unit *own = unit_table; own->name; own++)
 		room++;
 	ret->items = calloc(room, sizeof(*ret->items));
-	if (!ret->items)
-		return err_errno(err, ENOMEM, "list the services");
+	TRY(OOM_IF(!ret->items, err));
 	add_service(ret, "systemd-modules-load.service",
 		"/etc/modules-load.d/promenade.conf");
 	add_service(ret, "systemd-sysctl.service", "/etc/sysctl.d/90-promenade.conf");

@@ -56,8 +56,7 @@ static int check_places(struct step_context *context, const struct step *step,
 	struct err why = ERR_INIT;
 	int rc;
 
-	if (list_places(context, step, &ret->edits, &places) < 0)
-		return err_errno(err, ENOMEM, "list the changes");
+	TRY(OOM_IF(list_places(context, step, &ret->edits, &places) < 0, err));
 	rc = root_check_visible(context->env, context->facts, &places, &why);
 	if (rc == 0)
 		return 0;
@@ -81,8 +80,9 @@ static int compare_step(struct step_context *context, const struct step *step,
 		strlist_add(&ret->warnings, ret->edits.warnings.items[i]);
 	if (ops->check)
 		TRY(ops->check(context, step, ret, err));
-	if (ret->changes.failed || ret->warnings.failed || ret->edits.warnings.failed)
-		return err_errno(err, ENOMEM, "list the changes");
+	TRY(OOM_IF(
+		ret->changes.failed || ret->warnings.failed || ret->edits.warnings.failed,
+		err));
 	if (ret->reason[0])
 		return 0;
 	if (ret->changes.count)
@@ -99,10 +99,9 @@ int step_compute(struct step_context *context, const struct step_ops *ops,
 	ret->step = ops->name;
 	if (ops->compute)
 		TRY(ops->compute(context, ret, err));
-	return edits_leave_store(context->env, ret) < 0 ||
-			       trial_leave_refused(context->env, ret) < 0
-		       ? err_errno(err, ENOMEM, "list the changes")
-		       : 0;
+	return OOM_IF(edits_leave_store(context->env, ret) < 0 ||
+			      trial_leave_refused(context->env, ret) < 0,
+		err);
 }
 
 int step_check(struct step_context *context, const struct step *step,
@@ -120,8 +119,7 @@ int step_apply(struct step_context *context, const struct step *step,
 	const struct step_ops *ops = context->steps->ops[step->kind];
 	struct strlist places CLEANUP(strlist_done) = STRLIST_INIT;
 
-	if (list_places(context, step, &report->edits, &places) < 0)
-		return err_errno(err, ENOMEM, "list the changes");
+	TRY(OOM_IF(list_places(context, step, &report->edits, &places) < 0, err));
 	TRY(root_open_places(context->env, &places, err));
 	/* First: an engine that sees a network without its plugins fails every pod. */
 	if (ops->fetches)
@@ -145,8 +143,7 @@ int step_verify(struct step_context *context, const struct step *step,
 	edits_warn(&report->edits, &report->warnings);
 	if (report->state == STEP_WARN)
 		strlist_add(&report->warnings, report->reason);
-	if (report->warnings.failed)
-		return err_errno(err, ENOMEM, "list the warnings");
+	TRY(OOM_IF(report->warnings.failed, err));
 	if (report->state != STEP_TODO && report->state != STEP_REFUSED)
 		return 0;
 	return err_set(err, E_VERIFY,

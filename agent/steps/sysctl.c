@@ -4,7 +4,6 @@
  * those that pods need. A file that is read later may set a parameter to another value. That
  * file stays, because a person has put it there, and each boot warns of it.
  */
-#include <errno.h>
 #include <string.h>
 
 #include "steps/kernel/kernel_parts.h"
@@ -121,10 +120,9 @@ static int sysctl_compute(
 	add_lines(ret, SYSCTL_PATH, &keys, "kernel parameters");
 	add_lines(ret, ALLOWED_PATH, &allowed, "loads modules that the OS blocks");
 	add_lines(ret, MODULES_PATH, &modules, "modules loaded at boot");
-	return sysctl_list_undone(context->env, &keys, node->engine != ROLE_ENGINE_NONE,
-		       &ret->warnings) < 0
-		       ? err_errno(err, ENOMEM, "read the kernel parameters of the OS")
-		       : 0;
+	return OOM_IF(sysctl_list_undone(context->env, &keys,
+			      node->engine != ROLE_ENGINE_NONE, &ret->warnings) < 0,
+		err);
 }
 
 const struct step_ops step_sysctl_ops = {

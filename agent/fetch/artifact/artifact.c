@@ -354,7 +354,7 @@ int artifacts_apply(struct env *env, struct fetch *fetch,
 {
 	struct job *jobs = calloc(count + 1, sizeof(*jobs));
 	struct fetch_stream *streams = calloc(count + 1, sizeof(*streams));
-	int rc = jobs && streams ? 0 : err_errno(err, ENOMEM, "fetch artifacts");
+	int rc = jobs && streams ? 0 : ERR_OOM(err);
 
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		jobs[i].env = env;

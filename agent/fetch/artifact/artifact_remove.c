@@ -96,8 +96,7 @@ int artifact_remove_parts(
 	char text[4096];
 
 	(void)snprintf(text, sizeof(text), "%.*s.*" ARTIFACT_STAGING "*", folder, path);
-	if (fs_glob(env->target_fd, text, &parts) < 0)
-		return err_errno(err, ENOMEM, "look for parts beside '%s'", path);
+	TRY(OOM_IF(fs_glob(env->target_fd, text, &parts) < 0, err));
 	for (size_t i = 0; i < parts.count; i++) {
 		const char *name = strrchr(parts.items[i], '/') + 2; /* after the dot */
 

@@ -133,8 +133,7 @@ int artifacts_check_space(struct env *env, struct fetch *fetch,
 	size_t volume_count = 0;
 	int rc = 0;
 
-	if (!volumes)
-		return err_errno(err, ENOMEM, "look for room for the downloads");
+	TRY(OOM_IF(!volumes, err));
 	for (size_t i = 0; i < count; i++) {
 		struct volume *volume;
 		struct need need;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "fetch/unpack/unpack_member.h"
 
-#include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -66,8 +65,7 @@ static int read_member(struct archive *tar, const char *archive,
 			return err_set(err, E_TOO_BIG,
 				"read '%s' of '%s': more than %zu bytes", member->name,
 				archive, max);
-		if (buf_add(&bytes, chunk, (size_t)got) < 0)
-			return err_errno(err, ENOMEM, "read '%s'", archive);
+		TRY(OOM_IF(buf_add(&bytes, chunk, (size_t)got) < 0, err));
 	}
 	if (got < 0)
 		return err_set(err, E_ARCHIVE, "read '%s' of '%s': %s", member->name,
@@ -114,7 +112,7 @@ int unpack_names(int fd, const char *archive, struct strlist *ret, struct err *e
 		return err_set(err, E_ARCHIVE,
 			"'%s' is a damaged tar archive, or cut short: save it anew",
 			archive);
-	return ret->failed ? err_errno(err, ENOMEM, "read '%s'", archive) : 0;
+	return OOM_IF(ret->failed, err);
 }
 
 static int layer_error(

@@ -120,15 +120,13 @@ int module_loader_new(struct env *env, struct module_loader **ret, struct err *e
 	struct module_loader *loader CLEANUP(module_loader_free) =
 		calloc(1, sizeof(*loader));
 
-	if (!loader)
-		return err_errno(err, ENOMEM, "make a module loader");
+	TRY(OOM_IF(!loader, err));
 	loader->env = env;
 	/* Before anything is looked at. A container may have no such socket: then devices
 	 * that appear later are missed. */
 	loader->uevent_fd = uevent_open();
 	loader->kmod = open_running_tree(env);
-	if (!loader->kmod)
-		return err_errno(err, ENOMEM, "read the list of kernel modules");
+	TRY(OOM_IF(!loader->kmod, err));
 	*ret = loader;
 	loader = NULL;
 	return 0;
@@ -177,10 +175,9 @@ static int insert_one(
 			err, ENOENT, "module '%s': the image has no such file", name);
 	TRY(module_insert(pass->loader->env, path, options ? options : "", err));
 	log_event(LOG_LEVEL_DEBUG, "modules", "inserted", "%s", name);
-	if (strlist_add(&pass->loader->inserted, name) < 0 ||
-		(pass->loaded && strlist_add(pass->loaded, name) < 0))
-		return err_errno(err, ENOMEM, "module '%s'", name);
-	return 0;
+	return OOM_IF(strlist_add(&pass->loader->inserted, name) < 0 ||
+			      (pass->loaded && strlist_add(pass->loaded, name) < 0),
+		err);
 }
 
 static int load_with_needs(const struct pass *pass, struct kmod_module *module,
@@ -368,8 +365,7 @@ static int load_until_quiet(const struct pass *pass, struct err *err)
 
 	do {
 		before = pass->loader->inserted.count;
-		if (load_all(pass) < 0)
-			return err_errno(err, ENOMEM, "load modules");
+		TRY(OOM_IF(load_all(pass) < 0, err));
 	} while (pass->loader->inserted.count > before);
 	return 0;
 }
@@ -421,8 +417,8 @@ int module_load_arrived(struct module_loader *loader, struct strlist *ret_loaded
 			lost = true;
 		if (event == UEVENT_LOST || event == UEVENT_DISK)
 			loader->disks_changed = true;
-		if (event == UEVENT_MODALIAS && load_alias(&pass, modalias) < 0)
-			return err_errno(err, ENOMEM, "load modules");
+		TRY(OOM_IF(event == UEVENT_MODALIAS && load_alias(&pass, modalias) < 0,
+			err));
 	}
 	return lost ? load_until_quiet(&pass, err) : 0;
 }

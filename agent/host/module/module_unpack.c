@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "host/module/module_unpack.h"
 
-#include <errno.h>
-
 #include <archive.h>
 #include <archive_entry.h>
 
@@ -34,8 +32,7 @@ int unpack_image(int fd, const char *name, size_t max, struct buf *ret, struct e
 	char chunk[READ_BYTES];
 	la_ssize_t got;
 
-	if (!archive)
-		return err_errno(err, ENOMEM, "unpack '%s'", name);
+	TRY(OOM_IF(!archive, err));
 	if (open_raw(archive, fd) < 0)
 		return err_set(err, E_ARCHIVE, "unpack '%s': %s", name,
 			archive_error_string(archive));
@@ -43,8 +40,7 @@ int unpack_image(int fd, const char *name, size_t max, struct buf *ret, struct e
 		if ((size_t)got > max - image.len)
 			return err_set(err, E_TOO_BIG, "unpack '%s': more than %zu bytes",
 				name, max);
-		if (buf_add(&image, chunk, (size_t)got) < 0)
-			return err_errno(err, ENOMEM, "unpack '%s'", name);
+		TRY(OOM_IF(buf_add(&image, chunk, (size_t)got) < 0, err));
 	}
 	if (got < 0)
 		return err_set(err, E_ARCHIVE, "unpack '%s': %s", name,

@@ -575,8 +575,7 @@ static int list_disks(struct env *env, struct facts *facts, struct err *err)
 	for (size_t i = 0; i < names.count; i++) {
 		if (!is_disk(env, names.items[i]))
 			continue;
-		if (add_disk(env, names.items[i], facts) < 0)
-			return err_errno(err, ENOMEM, "list disk '%s'", names.items[i]);
+		TRY(OOM_IF(add_disk(env, names.items[i], facts) < 0, err));
 	}
 	block_find_logs(facts, NULL);
 	md_name_arrays(facts);

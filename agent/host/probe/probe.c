@@ -147,8 +147,7 @@ int probe_swaps(struct env *env, struct facts *facts, struct err *err)
 	/* The first line is the header "Filename Type Size Used Priority". */
 	for (const char *p = strchr(buf_text(&text), '\n'); p && p[1];
 		p = strchr(p + 1, '\n'))
-		if (add_swap(facts, p + 1) < 0)
-			return err_errno(err, ENOMEM, "list swaps");
+		TRY(OOM_IF(add_swap(facts, p + 1) < 0, err));
 	return 0;
 }
 

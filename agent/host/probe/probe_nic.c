@@ -193,7 +193,7 @@ int probe_nics(struct env *env, struct facts *facts, struct err *err)
 	free(facts->nics);
 	facts->nics = NULL;
 	facts->nic_count = 0;
-	if (add_netdevs(env, facts) < 0 || add_functions_without_netdev(env, facts) < 0)
-		return err_errno(err, ENOMEM, "list NICs");
-	return 0;
+	return OOM_IF(add_netdevs(env, facts) < 0 ||
+			      add_functions_without_netdev(env, facts) < 0,
+		err);
 }

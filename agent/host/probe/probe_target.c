@@ -181,11 +181,11 @@ int probe_target(struct env *env, struct facts *facts, struct err *err)
 	if (env->target_fd < 0)
 		return err_set(err, E_ROOT, "look at the installed OS: not mounted");
 	TRY(probe_os_release(env->target_fd, &target, err));
-	if (probe_kernels(env->target_fd,
-		    fs_exists(env->target_fd, NIXOS_MODULES) ? NIXOS_MODULES
-							     : "lib/modules",
-		    facts->kernel, &target) < 0)
-		return err_errno(err, ENOMEM, "list the kernels of the installed OS");
+	TRY(OOM_IF(probe_kernels(env->target_fd,
+			   fs_exists(env->target_fd, NIXOS_MODULES) ? NIXOS_MODULES
+								    : "lib/modules",
+			   facts->kernel, &target) < 0,
+		err));
 	target.overlay =
 		target.newest_kernel[0]
 			? probe_module(env->target_fd, target.newest_kernel, "overlay")

@@ -2,7 +2,6 @@
 /* Controllers whose disks or links will never appear: PCI functions that have no driver and
  * for which the running kernel has no module. A controller whose driver failed or is not
  * loaded yet is none of them. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -57,9 +56,9 @@ int probe_unclaimed(struct env *env, struct facts *facts, struct err *err)
 		if (!str_copy(one.bdf, sizeof(one.bdf), names.items[i]) ||
 			!is_unclaimed(env, &one))
 			continue;
-		if (array_append(&facts->unclaimed, &facts->unclaimed_count, &one,
-			    sizeof(one)) < 0)
-			return err_errno(err, ENOMEM, "list PCI functions");
+		TRY(OOM_IF(array_append(&facts->unclaimed, &facts->unclaimed_count, &one,
+				   sizeof(one)) < 0,
+			err));
 	}
 	return 0;
 }

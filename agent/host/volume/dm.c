@@ -29,9 +29,9 @@ static int call(struct env *env, unsigned long command, struct dm_ioctl *header,
 	header->version[0] = DM_VERSION_MAJOR;
 	header->data_start = sizeof(*header);
 	header->data_size = (uint32_t)(sizeof(*header) + (rest ? rest->len : 0));
-	if (buf_add(&request, header, sizeof(*header)) < 0 ||
-		(rest && buf_add(&request, rest->bytes, rest->len) < 0))
-		return err_errno(err, ENOMEM, "map '%s'", header->name);
+	TRY(OOM_IF(buf_add(&request, header, sizeof(*header)) < 0 ||
+			   (rest && buf_add(&request, rest->bytes, rest->len) < 0),
+		err));
 	if (env->sys->ioctl(fd, command, request.bytes) < 0)
 		return err_errno(err, errno, "device-mapper: '%s'", header->name);
 	memcpy(header, request.bytes, sizeof(*header));

@@ -98,8 +98,7 @@ static int map_disk(struct env *env, const struct facts *facts,
 	char name[100], uuid[120], path[100], number[24];
 	struct dm_device device = {.name = name, .uuid = uuid};
 
-	if (list_paths(facts, disk, env, &table) < 0)
-		return err_errno(err, ENOMEM, "list the paths to '%s'", disk->path);
+	TRY(OOM_IF(list_paths(facts, disk, env, &table) < 0, err));
 	TRY(module_load(env, "dm-multipath", err));
 	TRY(module_load(env, "dm-service-time", err));
 	(void)str_copy(name, sizeof(name), map);

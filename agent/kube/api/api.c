@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/api/api.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,7 +40,7 @@ int api_endpoints(
 	for (size_t i = 0; i < cluster->endpoints.count; i++)
 		if (!strlist_has(ret, cluster->endpoints.items[i]))
 			strlist_add(ret, cluster->endpoints.items[i]);
-	return ret->failed ? err_errno(err, ENOMEM, "list the API servers") : 0;
+	return OOM_IF(ret->failed, err);
 }
 
 struct call_config api_config(const struct role_cluster *cluster,
@@ -59,8 +58,7 @@ int api_new(struct env *env, const struct call_config *config, struct api **ret,
 {
 	struct api *api CLEANUP(api_free) = calloc(1, sizeof(*api));
 
-	if (!api)
-		return err_errno(err, ENOMEM, "start the API client");
+	TRY(OOM_IF(!api, err));
 	api->env = env;
 	TRY(caller_new(env, config, "API server", api_status_error, &api->caller, err));
 	*ret = api;
@@ -87,8 +85,7 @@ static int exchange_json(struct api *api, struct call *call, const json_t *body,
 
 	if (body) {
 		text = api_json_dump(body);
-		if (!text)
-			return err_errno(err, ENOMEM, "write JSON");
+		TRY(OOM_IF(!text, err));
 		call->body = text;
 		call->len = strlen(text);
 	}
@@ -153,9 +150,7 @@ static int add_to_item(void *context, const void *bytes, size_t len, struct err 
 	if (answer->len + len > ITEM_MAX)
 		return err_set(err, E_TOO_BIG,
 			"an object of the list is larger than %u bytes", ITEM_MAX);
-	return secret_add(answer, bytes, len) < 0
-		       ? err_errno(err, ENOMEM, "read the list")
-		       : 0;
+	return OOM_IF(secret_add(answer, bytes, len) < 0, err);
 }
 
 /* Reads a page of one item, which may exceed CALL_ANSWER_MAX. */
@@ -182,9 +177,9 @@ static int get_page(struct api *api, const char *path, const char *token, json_t
 	for (unsigned int items = PAGE_ITEMS; items && rc == -E_TOO_BIG; items /= 3) {
 		struct buf page CLEANUP(buf_done) = BUF_INIT;
 
-		if (buf_printf(&page, "%s%climit=%u&continue=%s", path,
-			    strchr(path, '?') ? '&' : '?', items, token) < 0)
-			return err_errno(err, ENOMEM, "make the path");
+		TRY(OOM_IF(buf_printf(&page, "%s%climit=%u&continue=%s", path,
+				   strchr(path, '?') ? '&' : '?', items, token) < 0,
+			err));
 		rc = items > 1 ? api_get(api, page.bytes, ret, err)
 			       : get_large_item(api, page.bytes, ret, err);
 	}
@@ -307,8 +302,8 @@ static int apply_object(struct api *api, const json_t *object, struct err *err)
 		.settle_ms = SETTLE_MS};
 
 	TRY(api_object_path(api, object, &path, err));
-	if (buf_add_str(&path, "?fieldManager=" FIELD_MANAGER "&force=true") < 0)
-		return err_errno(err, ENOMEM, "make the path");
+	TRY(OOM_IF(buf_add_str(&path, "?fieldManager=" FIELD_MANAGER "&force=true") < 0,
+		err));
 	call.path = path.bytes;
 	TRY(exchange_json(api, &call, object, &answer, err));
 	return api_expect_kind(answer, json_text_at(object, "kind"), call.path, err);

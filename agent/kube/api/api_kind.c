@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/api/api_kind.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -111,8 +110,7 @@ int api_kind_segment(struct buf *path, const char *segment, struct err *err)
 			buf_add(path, p, 1);
 		else
 			buf_printf(path, "%%%02X", (unsigned int)(unsigned char)*p);
-	return path->failed ? err_errno(err, ENOMEM, "make the path of '%.100s'", segment)
-			    : 0;
+	return OOM_IF(path->failed, err);
 }
 
 int api_kind_root(const char *api_version, struct buf *ret, struct err *err)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/api/call.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -103,8 +102,9 @@ static int start_fetch(struct caller *caller, struct err *err)
 	};
 
 	if (config->token) {
-		if (buf_printf(&caller->authorization, "Bearer %s", config->token) < 0)
-			return err_errno(err, ENOMEM, "call the %s", caller->server);
+		TRY(OOM_IF(buf_printf(&caller->authorization, "Bearer %s",
+				   config->token) < 0,
+			err));
 		fetch.authorization = caller->authorization.bytes;
 	}
 	fetch.limits.connect_ms = config->limits.connect_ms;
@@ -121,8 +121,7 @@ int caller_new(struct env *env, const struct call_config *config, const char *se
 
 	TRY(check_config(config, server, err));
 	caller = calloc(1, sizeof(*caller));
-	if (!caller)
-		return err_errno(err, ENOMEM, "call the %s", server);
+	TRY(OOM_IF(!caller, err));
 	caller->env = env;
 	caller->config = *config;
 	caller->server = server;
@@ -225,8 +224,7 @@ static int attempt(
 
 	while (len && endpoint[len - 1] == '/')
 		len--;
-	if (buf_printf(&url, "%.*s%s", (int)len, endpoint, call->path) < 0)
-		return err_errno(err, ENOMEM, "call the %s", caller->server);
+	TRY(OOM_IF(buf_printf(&url, "%.*s%s", (int)len, endpoint, call->path) < 0, err));
 	request.url = url.bytes;
 	rc = fetch_small(caller->fetch, &request, &answer, err);
 	run->retry_after_s = answer.retry_after_s;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/api/client.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "base/fs.h"
@@ -29,8 +28,7 @@ int client_open(struct env *env, const char *path, char *const *urls, size_t cou
 	TRY(read_named(env, config->key_path, &config->key_pem, err));
 	for (size_t i = 0; i < (count ? count : 1); i++)
 		strlist_add(&client->urls, count ? urls[i] : config->server);
-	if (client->urls.failed)
-		return err_errno(err, ENOMEM, "list the API servers");
+	TRY(OOM_IF(client->urls.failed, err));
 	call.ca_pem = config->ca_pem.bytes;
 	call.client_cert_pem = config->certificate_pem.bytes;
 	call.client_key_pem = config->key_pem.bytes;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/api/discovery.h"
 
-#include <errno.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
@@ -67,9 +66,7 @@ static int read_ca(
 	ca.pem = config.ca_pem.bytes;
 	ca.len = config.ca_pem.len;
 	TRY(certificate_pin_check(&ca, pins, err));
-	if (buf_add(ret, config.ca_pem.bytes, config.ca_pem.len) < 0)
-		return err_errno(err, ENOMEM, "keep the CA");
-	return 0;
+	return OOM_IF(buf_add(ret, config.ca_pem.bytes, config.ca_pem.len) < 0, err);
 }
 
 int discovery_ca(struct env *env, const struct call_config *config,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/api/shared_config.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -112,7 +111,7 @@ static int add_api_names(const json_t *config, struct strlist *names, struct err
 			!strlist_has(names, name))
 			strlist_add(names, name);
 	}
-	return names->failed ? err_errno(err, ENOMEM, "list the API server's names") : 0;
+	return OOM_IF(names->failed, err);
 }
 
 int shared_config_adopt(const json_t *config, struct cluster_params *params,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/assets/blueprint.h"
 
-#include <errno.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,7 +41,7 @@ static int expand(struct expander *expander, const json_t *value, json_t **ret);
 
 static int no_memory(struct expander *expander)
 {
-	return err_errno(expander->err, ENOMEM, "expand '%s'", expander->file);
+	return ERR_OOM(expander->err);
 }
 
 /* Appends what *text, which begins with "${", stands for, and moves *text behind it. */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/assets/kubelet_config.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -102,10 +101,9 @@ int kubelet_config_write(json_t *config, unsigned int minor,
 	if (minor >= INSTANCE_MINOR && local->runtime_endpoint)
 		buf_printf(ret_instance, "containerRuntimeEndpoint: \"%s\"\n",
 			local->runtime_endpoint);
-	if (ret_instance->failed || localize(config, minor, local) < 0 ||
-		yaml_write(config, ret_config) < 0)
-		return err_errno(err, ENOMEM, "make kubelet's configuration");
-	return 0;
+	return OOM_IF(ret_instance->failed || localize(config, minor, local) < 0 ||
+			      yaml_write(config, ret_config) < 0,
+		err);
 }
 
 int kubelet_config_alone(const struct role_kubelet *kubelet,
@@ -122,12 +120,12 @@ int kubelet_config_alone(const struct role_kubelet *kubelet,
 		params_init(&params, OLDEST_VERSION, err) < 0 ||
 		kubelet_config_base(&params, &config, err) < 0) {
 		json_decref(dns);
-		return err_errno(err, ENOMEM, "make kubelet's configuration");
+		return ERR_OOM(err);
 	}
-	if (json_object_set_new(config, "clusterDNS", dns) < 0 ||
-		json_object_set_new(config, "clusterDomain",
-			json_string(kubelet->cluster_domain)) < 0)
-		return err_errno(err, ENOMEM, "make kubelet's configuration");
+	TRY(OOM_IF(json_object_set_new(config, "clusterDNS", dns) < 0 ||
+			   json_object_set_new(config, "clusterDomain",
+				   json_string(kubelet->cluster_domain)) < 0,
+		err));
 	if (!kubelet->cluster_dns.count)
 		IGNORE_RESULT(json_object_del(config, "clusterDNS"));
 	return kubelet_config_write(config, params.minor, local, ret, &instance, err);

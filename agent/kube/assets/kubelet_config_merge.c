@@ -190,10 +190,10 @@ int kubelet_config_merge(int dirfd, const char *path, enum kubelet_config_rule r
 	merged = json_deep_copy(found);
 	if (merged)
 		drop_stale(merged, ours, rule);
-	if (!merged || merge(merged, ours, rule == KUBELET_CONFIG_OF_CLUSTER) < 0 ||
-		write_checked(buf_text(&text), found, merged, ret) < 0)
-		return err_errno(err, ENOMEM, "merge '%s'", path);
-	return 0;
+	return OOM_IF(
+		!merged || merge(merged, ours, rule == KUBELET_CONFIG_OF_CLUSTER) < 0 ||
+			write_checked(buf_text(&text), found, merged, ret) < 0,
+		err);
 }
 
 int kubelet_config_repair(int dirfd, const char *path,
@@ -212,10 +212,10 @@ int kubelet_config_repair(int dirfd, const char *path,
 			 : !kubelet_config_needs_resolved(found))
 		return 0;
 	repaired = json_deep_copy(found);
-	if ((has_resolved ? json_object_set_new(repaired, "resolvConf",
-				    json_string(KUBELET_RESOLVED_CONF))
-			  : json_object_del(repaired, "resolvConf")) < 0 ||
-		write_checked(buf_text(&text), found, repaired, ret) < 0)
-		return err_errno(err, ENOMEM, "repair '%s'", path);
+	TRY(OOM_IF((has_resolved ? json_object_set_new(repaired, "resolvConf",
+					   json_string(KUBELET_RESOLVED_CONF))
+				 : json_object_del(repaired, "resolvConf")) < 0 ||
+			   write_checked(buf_text(&text), found, repaired, ret) < 0,
+		err));
 	return 1;
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/assets/manifests.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -80,10 +79,7 @@ int manifest_write(const struct cluster_params *params, enum component component
 	json_t *pod CLEANUP(json_done) = NULL;
 
 	TRY(manifest_make(params, component, &pod, err));
-	if (yaml_write(pod, ret) < 0)
-		return err_errno(
-			err, ENOMEM, "write the static pod '%s'", names[component]);
-	return 0;
+	return OOM_IF(yaml_write(pod, ret) < 0, err);
 }
 
 int manifest_read(int dirfd, const char *top, enum component component, json_t **ret,
@@ -123,9 +119,7 @@ int manifest_command(const struct cluster_params *params, enum component compone
 	{
 		strlist_add(ret, json_string_value(word));
 	}
-	return ret->failed ? err_errno(err, ENOMEM, "make the command of '%s'",
-				     names[component])
-			   : 0;
+	return OOM_IF(ret->failed, err);
 }
 
 void command_set(struct strlist *command, const char *name, const char *value)

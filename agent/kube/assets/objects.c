@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/assets/objects.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -18,7 +17,7 @@
 
 static int no_memory(struct err *err)
 {
-	return err_errno(err, ENOMEM, "make the objects of the cluster");
+	return ERR_OOM(err);
 }
 
 static int add_blueprint(json_t *objects, enum blueprint blueprint,

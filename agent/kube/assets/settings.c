@@ -42,8 +42,9 @@ int settings_init(struct settings *ret, const struct cluster_params *params,
 		.mounts = json_object(),
 		.env = json_object(),
 		.hosts = json_object()};
-	if (!ret->flags || !ret->overruled || !ret->mounts || !ret->env || !ret->hosts)
-		return err_errno(err, ENOMEM, "collect the cluster's settings");
+	TRY(OOM_IF(!ret->flags || !ret->overruled || !ret->mounts || !ret->env ||
+			   !ret->hosts,
+		err));
 	return manifest_make(params, component, &ret->standard, err);
 }
 

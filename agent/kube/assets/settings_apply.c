@@ -358,7 +358,5 @@ int settings_apply(const struct settings *settings, json_t *pod,
 	struct edit edit = {pod, manifest_container(pod), ret_paths, ret_adopted};
 
 	TRY(check_adoptable(settings, err));
-	return adopt(settings, &edit) < 0
-		       ? err_errno(err, ENOMEM, "adopt the cluster's settings")
-		       : 0;
+	return OOM_IF(adopt(settings, &edit) < 0, err);
 }

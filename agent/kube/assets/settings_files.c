@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* Finding the further files and the sockets that an API server's configuration files refer to. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -119,8 +118,7 @@ int settings_follow_references(int root_fd, json_t *pod, const struct strlist *a
 		char word[64];
 
 		(void)snprintf(word, sizeof(word), "--%s", file.flag);
-		if (strlist_has(adopted, word) && follow_file(&file) < 0)
-			return err_errno(err, ENOMEM, "adopt the files of %s", word);
+		TRY(OOM_IF(strlist_has(adopted, word) && follow_file(&file) < 0, err));
 	}
 	return 0;
 }

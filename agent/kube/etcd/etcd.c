@@ -25,8 +25,7 @@ int etcd_new(struct env *env, const struct call_config *config, struct etcd **re
 {
 	struct etcd *etcd CLEANUP(etcd_free) = calloc(1, sizeof(*etcd));
 
-	if (!etcd)
-		return err_errno(err, ENOMEM, "start the etcd client");
+	TRY(OOM_IF(!etcd, err));
 	etcd->env = env;
 	etcd->endpoints = config->endpoints;
 	TRY(caller_new(env, config, "etcd member", etcd_json_error, &etcd->caller, err));
@@ -56,8 +55,7 @@ int etcd_post(struct etcd *etcd, const char *endpoint, const char *path, json_t 
 		.once = endpoint != NULL};
 
 	json_decref(body);
-	if (!text)
-		return err_errno(err, ENOMEM, "call etcd");
+	TRY(OOM_IF(!text, err));
 	call.body = text;
 	call.len = strlen(text);
 	TRY(caller_run(etcd->caller, &call, &answer, err));
@@ -288,8 +286,7 @@ static int compare_views(struct etcd *etcd, const struct strlist *urls, struct e
 		bool has_other_id;
 
 		view->url = urls->items[i];
-		if (read_view(etcd, view) < 0)
-			return err_errno(err, ENOMEM, "compare etcd's members");
+		TRY(OOM_IF(read_view(etcd, view) < 0, err));
 		has_other_id = first.cluster_id && next.cluster_id &&
 			       first.cluster_id != next.cluster_id;
 		if (has_other_id || (next.peers.len && strcmp(first.peers.bytes,

@@ -192,7 +192,7 @@ int etcd_database_read(
 	}
 	etcd_members_done(&reader.found.members);
 	return rc == -ENOMEM
-		       ? err_errno(err, ENOMEM, "list etcd's members")
+		       ? ERR_OOM(err)
 		       : err_set(err, E_FORMAT, "it is no database of etcd, or damaged");
 }
 

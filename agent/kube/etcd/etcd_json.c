@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/etcd/etcd_json.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -194,8 +193,7 @@ int etcd_json_members(const json_t *answer, struct etcd_members *ret, struct err
 			"the answer names %zu members; this agent takes at most %u",
 			count, ETCD_MEMBERS_MAX);
 	members.items = calloc(count, sizeof(*members.items));
-	if (!members.items)
-		return err_errno(err, ENOMEM, "list etcd's members");
+	TRY(OOM_IF(!members.items, err));
 	while (members.count < count) {
 		size_t i = members.count++;
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/etcd/etcd_lock.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "crypto/base64.h"
@@ -27,9 +26,9 @@ static int claim_key(const struct etcd_lock *lock, bool is_free, struct err *err
 	json_t *answer CLEANUP(json_done) = NULL;
 	json_t *condition;
 
-	if (base64_add(&key, lock->key, strlen(lock->key)) < 0 ||
-		base64_add(&name, lock->name, strlen(lock->name)) < 0)
-		return err_errno(err, ENOMEM, "take the lock '%s'", lock->key);
+	TRY(OOM_IF(base64_add(&key, lock->key, strlen(lock->key)) < 0 ||
+			   base64_add(&name, lock->name, strlen(lock->name)) < 0,
+		err));
 	condition = json_pack("{s:s, s:s, s:s}", "key", key.bytes, "target",
 		is_free ? "CREATE" : "VALUE", is_free ? "createRevision" : "value",
 		is_free ? "0" : name.bytes);

@@ -105,7 +105,7 @@ int member_initial_cluster(const struct etcd_members *members, uint64_t own_id,
 			"etcd no longer lists the member %" PRIx64
 			" that it had given this machine",
 			own_id);
-	return ret->failed ? err_errno(err, ENOMEM, "list etcd's members") : 0;
+	return OOM_IF(ret->failed, err);
 }
 
 /* etcd's issues 19557 and 20793: since 3.5.1, fixed for members that are replaced one by

@@ -4,7 +4,6 @@
  * images/archive/reference.go). */
 #include "kube/images/image_archive.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "fetch/unpack/unpack_member.h"
@@ -119,8 +118,7 @@ int image_archive_parse(const struct buf *index, const struct buf *manifest,
 			"'%s' is no archive of images: at its top is neither manifest.json nor oci-layout with index.json; pack all that is in the image's folder: tar -C FOLDER -cf FILE .",
 			path);
 	}
-	if (ret->failed || warnings->failed)
-		return err_errno(err, ENOMEM, "list the images of '%s'", path);
+	TRY(OOM_IF(ret->failed || warnings->failed, err));
 	if (ret->count + warnings->count == before)
 		return err_set(err, E_ARCHIVE, "'%s' holds no image", path);
 	return 0;

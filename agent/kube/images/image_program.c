@@ -240,9 +240,7 @@ static int find_image(struct lookup *lookup, struct err *err)
 	arch = json_text_at(config, "architecture");
 	if (*arch && strcmp(arch, lookup->wanted->goarch) != 0)
 		return refuse_platform(lookup, err);
-	return lookup->layers.failed ? err_errno(err, ENOMEM, "list the layers of '%s'",
-					       lookup->wanted->image)
-				     : 0;
+	return OOM_IF(lookup->layers.failed, err);
 }
 
 int image_program_check(int fd, const char *archive, const struct image_program *wanted,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/pki/authorities.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "crypto/pem.h"
@@ -36,8 +35,7 @@ static int create_authority(struct authority *authority, const char *name,
 		.not_after = now + VALID_S};
 
 	TRY(key_generate(kind, &authority->key, err));
-	if (strlist_add(&dns, name) < 0)
-		return err_errno(err, ENOMEM, "make a CA");
+	TRY(OOM_IF(strlist_add(&dns, name) < 0, err));
 	return certificate_issue(
 		&spec, authority->key, NULL, &authority->certificate_pem, err);
 }
@@ -69,9 +67,7 @@ int authorities_part_pem(const struct authorities *authorities,
 		return key_pem(authority->key, ret, err);
 	if (part->kind == PART_SA_KEY)
 		return key_pem(authorities->service_account, ret, err);
-	if (secret_add(ret, text->bytes, text->len) < 0)
-		return err_errno(err, ENOMEM, "write '%s'", part->key);
-	return 0;
+	return OOM_IF(secret_add(ret, text->bytes, text->len) < 0, err);
 }
 
 /* Copies the text as it is when its first block is of the kind that belongs there. */
@@ -89,9 +85,7 @@ static int copy_text(struct buf *place, const struct authorities_part *part,
 		return err_set(err, E_FORMAT, "read '%s': it does not begin with '%s'",
 			part->key, label);
 	buf_done(place);
-	if (buf_add(place, pem, len) < 0)
-		return err_errno(err, ENOMEM, "read '%s'", part->key);
-	return 0;
+	return OOM_IF(buf_add(place, pem, len) < 0, err);
 }
 
 int authorities_part_take(struct authorities *authorities,

@@ -68,8 +68,7 @@ int kubeadm_certs_open(const struct kubeadm_certs_key *key, const struct buf *bl
 			"open '%s': %zu bytes are too few for an encrypted file", name,
 			blob->len);
 	/* This only makes room: the text is shorter than the blob. */
-	if (secret_add(&text, blob->bytes, blob->len) < 0)
-		return err_errno(err, ENOMEM, "open '%s'", name);
+	TRY(OOM_IF(secret_add(&text, blob->bytes, blob->len) < 0, err));
 	id = import_key(key);
 	status = psa_aead_decrypt(id, PSA_ALG_GCM, bytes, NONCE_LEN, NULL, 0,
 		bytes + NONCE_LEN, blob->len - NONCE_LEN, (uint8_t *)text.bytes, text.len,
@@ -101,9 +100,7 @@ static int read_value(const json_t *value, const struct kubeadm_certs_key *key,
 			"read '%s': its value in data is not base64", name);
 	if (rc == 0 && key && bytes.len)
 		return kubeadm_certs_open(key, &bytes, name, ret, err);
-	if (rc < 0 || secret_add(ret, bytes.bytes, bytes.len) < 0)
-		return err_errno(err, ENOMEM, "read '%s'", name);
-	return 0;
+	return OOM_IF(rc < 0 || secret_add(ret, bytes.bytes, bytes.len) < 0, err);
 }
 
 static int read_part(const json_t *data, const struct kubeadm_certs_key *key,
@@ -142,10 +139,10 @@ static int write_part(const struct authorities *authorities,
 	struct buf text CLEANUP(secret_done) = BUF_INIT;
 
 	TRY(authorities_part_pem(authorities, part, &pem, err));
-	if (base64_add(&text, pem.bytes, pem.len) < 0 ||
-		json_object_set_new(data, part->key, json_string(text.bytes)) < 0)
-		return err_errno(err, ENOMEM, "write '%s'", part->key);
-	return 0;
+	return OOM_IF(
+		base64_add(&text, pem.bytes, pem.len) < 0 ||
+			json_object_set_new(data, part->key, json_string(text.bytes)) < 0,
+		err);
 }
 
 int kubeadm_certs_write(
@@ -155,8 +152,7 @@ int kubeadm_certs_write(
 		"apiVersion", "v1", "kind", "Secret", "metadata", "name", "kubeadm-certs",
 		"namespace", "kube-system", "type", "Opaque", "data");
 
-	if (!secret)
-		return err_errno(err, ENOMEM, "write the cluster's CAs");
+	TRY(OOM_IF(!secret, err));
 	for (size_t i = 0; i < AUTHORITIES_PARTS; i++)
 		TRY(write_part(authorities, &authorities_parts[i],
 			json_object_get(secret, "data"), err));

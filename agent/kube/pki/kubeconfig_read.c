@@ -28,8 +28,7 @@ static int read_data(const json_t *map, const char *key, const char *name,
 	const char *text = json_text_at(map, key);
 	int rc = base64_decode(text, strlen(text), ret);
 
-	if (rc == -ENOMEM)
-		return err_errno(err, ENOMEM, "read '%s'", name);
+	TRY(OOM_IF(rc == -ENOMEM, err));
 	return rc < 0 ? err_set(err, E_FORMAT, "read '%s': '%s' is not base64", name, key)
 		      : 0;
 }

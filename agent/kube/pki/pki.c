@@ -2,7 +2,6 @@
 /* Making the files of the entries that pki_examine() has found missing or wrong. */
 #include "kube/pki/pki.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -34,7 +33,7 @@ static struct pki_file *add_file(struct pki_files *files, const char *name,
 
 static int no_memory(struct err *err, const struct pki_row *row)
 {
-	return err_errno(err, ENOMEM, "make '%s'", row->name);
+	return ERR_OOM(err);
 }
 
 /* A certificate for a row. ret->key stays empty if the row keeps its key. */

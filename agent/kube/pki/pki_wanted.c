@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The table, and what each row must say on one node: names, addresses, groups. */
 #include <arpa/inet.h>
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -340,9 +339,9 @@ int pki_wanted_of(const struct pki_spec *spec, const struct pki_row *row,
 	if (row->kind == PKI_KUBECONFIG || row->kind == PKI_KUBELET_CONF)
 		add_trusted(spec, row, &wanted.trusted);
 	wanted.is_external = keeps_external(spec, row);
-	if (wanted.trusted.failed || wanted.dns.failed || wanted.addresses.failed ||
-		wanted.organizations.failed)
-		return err_errno(err, ENOMEM, "make the node's certificates");
+	TRY(OOM_IF(wanted.trusted.failed || wanted.dns.failed ||
+			   wanted.addresses.failed || wanted.organizations.failed,
+		err));
 	/* kubeadm sorts names, but not addresses (RemoveDuplicateAltNames). */
 	strlist_sort(&wanted.dns);
 	*ret = wanted;

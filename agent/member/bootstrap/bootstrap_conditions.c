@@ -37,9 +37,9 @@ int bootstrap_check_clock(const struct control_plane_config *config, struct err 
 
 	if (config->env->initramfs || !config->fetch || !url)
 		return 0;
-	if (buf_add(&front, url, scheme + strcspn(url + scheme, "/?#")) < 0 ||
-		buf_add_str(&front, "/") < 0)
-		return err_errno(err, ENOMEM, "check the clock");
+	TRY(OOM_IF(buf_add(&front, url, scheme + strcspn(url + scheme, "/?#")) < 0 ||
+			   buf_add_str(&front, "/") < 0,
+		err));
 	request.url = front.bytes;
 	rc = fetch_small(config->fetch, &request, &answer, err);
 	buf_done(&answer.body);
@@ -143,8 +143,7 @@ int bootstrap_read_backup_note(
 
 	if (!cluster->backup.url || !config->fetch)
 		return 0;
-	if (bootstrap_backup_url(cluster, BOOTSTRAP_BACKUP_NOTE, &url) < 0)
-		return err_errno(err, ENOMEM, "look for a backup");
+	TRY(OOM_IF(bootstrap_backup_url(cluster, BOOTSTRAP_BACKUP_NOTE, &url) < 0, err));
 	request.url = url.bytes;
 	IGNORE_RESULT(
 		fetch_small(config->fetch, &request, &answer, &(struct err)ERR_INIT));

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* Creating the objects of a new cluster: its own, and those of the role's manifests. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -57,7 +56,7 @@ static int fetch_manifests(struct bootstrap *bootstrap, struct err *err)
 	}
 	rc = artifacts && files ? artifacts_apply(config->env, config->fetch, artifacts,
 					  count, NULL, err)
-				: err_errno(err, ENOMEM, "get the manifests");
+				: ERR_OOM(err);
 	free(files);
 	free(artifacts);
 	return rc;
@@ -73,9 +72,7 @@ static int read_manifest(const struct env *env, const struct role_archive *from,
 	further_path(from, path);
 	TRY(fs_read(env->target_fd, path, MANIFEST_BYTES_MAX, &text, err));
 	TRY(yaml_read_all(buf_text(&text), text.len, from->source.url, &found, err));
-	if (json_array_extend(objects, found) < 0)
-		return err_errno(err, ENOMEM, "read '%s'", from->source.url);
-	return 0;
+	return OOM_IF(json_array_extend(objects, found) < 0, err);
 }
 
 static int add_manifests(struct bootstrap *bootstrap, json_t *objects, struct err *err)
@@ -93,9 +90,9 @@ static int add_manifests(struct bootstrap *bootstrap, json_t *objects, struct er
 	for (int late = 0; late < 2; late++) {
 		json_array_foreach(all, i, object)
 		{
-			if (comes_first(object) == !late &&
-				json_array_append(objects, object) < 0)
-				return err_errno(err, ENOMEM, "order the manifests");
+			TRY(OOM_IF(comes_first(object) == !late &&
+					   json_array_append(objects, object) < 0,
+				err));
 		}
 	}
 	return 0;
@@ -111,17 +108,18 @@ static int add_origin(struct bootstrap *bootstrap, json_t *objects, struct err *
 
 	if (gmtime_r(&now, &utc))
 		(void)strftime(stamp, sizeof(stamp), "%Y-%m-%dT%H:%M:%SZ", &utc);
-	if (json_array_append_new(objects,
-		    json_pack(
-			    "{s:s, s:s, s:{s:s, s:s}, s:{s:s, s:s, s:s, s:s, s:s, s:s}}",
-			    "apiVersion", "v1", "kind", "ConfigMap", "metadata", "name",
-			    "promenade-bootstrap", "namespace", "kube-system", "data",
-			    "machine", claim->machine, "node", claim->node, "time", stamp,
-			    "version", bootstrap->node.params.version, "etcdImage",
-			    bootstrap->node.params.images.etcd, "apiServerImage",
-			    bootstrap->node.params.images.api_server)) < 0)
-		return err_errno(err, ENOMEM, "make the objects of the cluster");
-	return 0;
+	return OOM_IF(
+		json_array_append_new(objects,
+			json_pack(
+				"{s:s, s:s, s:{s:s, s:s}, s:{s:s, s:s, s:s, s:s, s:s, s:s}}",
+				"apiVersion", "v1", "kind", "ConfigMap", "metadata",
+				"name", "promenade-bootstrap", "namespace", "kube-system",
+				"data", "machine", claim->machine, "node", claim->node,
+				"time", stamp, "version", bootstrap->node.params.version,
+				"etcdImage", bootstrap->node.params.images.etcd,
+				"apiServerImage",
+				bootstrap->node.params.images.api_server)) < 0,
+		err);
 }
 
 static int make_objects(struct bootstrap *bootstrap, json_t **ret, struct err *err)

@@ -45,9 +45,9 @@ static int write_local_certificate(struct bootstrap *bootstrap, struct err *err)
 
 	strlist_add(&addresses, node->params.localhost);
 	TRY(authority_issue(&node->authorities.ca, KEY_EC_P256, &spec, &pair, err));
-	if (addresses.failed ||
-		secret_add(&pair.key, pair.certificate.bytes, pair.certificate.len) < 0)
-		return err_errno(err, ENOMEM, "write '" LOCAL_CERTIFICATE "'");
+	TRY(OOM_IF(addresses.failed || secret_add(&pair.key, pair.certificate.bytes,
+					       pair.certificate.len) < 0,
+		err));
 	content.bytes = pair.key.bytes;
 	content.len = pair.key.len;
 	return fs_replace(env->sys, env->target_fd, LOCAL_CERTIFICATE, &content, err);
@@ -97,8 +97,7 @@ static int start_server(struct bootstrap *bootstrap, enum component component,
 
 	TRY(manifest_command(&bootstrap->node.params, component, &command, err));
 	localize_command(bootstrap, component, &command);
-	if (command.failed)
-		return err_errno(err, ENOMEM, "start %s", program.name);
+	TRY(OOM_IF(command.failed, err));
 	return temporary_start(bootstrap->node.config->env, &program, ret, err);
 }
 
@@ -111,8 +110,7 @@ static int make_clients(struct bootstrap *bootstrap, struct err *err)
 
 	strlist_printf(&bootstrap->etcd_urls, "https://%s:2379", host);
 	strlist_printf(&bootstrap->api_urls, "https://%s:6443", host);
-	if (bootstrap->etcd_urls.failed || bootstrap->api_urls.failed)
-		return err_errno(err, ENOMEM, "connect to the servers");
+	TRY(OOM_IF(bootstrap->etcd_urls.failed || bootstrap->api_urls.failed, err));
 	/* One attempt for each call: between them, the process is checked. */
 	etcd.limits = (struct call_limits){.connect_ms = 5000,
 		.request_ms = 10000,

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* Taking over a control plane that kubeadm has made. Its static pods and data stay as they are. */
-#include <errno.h>
 #include <string.h>
 
 #include "base/fs.h"
@@ -43,8 +42,8 @@ int control_plane_adopt(const struct control_plane_config *config, struct err *e
 	}
 	for (size_t i = 0; i < info.addresses.count; i++)
 		strlist_add(&info.dns, info.addresses.items[i]);
-	if (info.dns.failed || control_plane_keys_found(&node, claim.pins) != 0)
-		return err_errno(err, ENOMEM, "take over the control plane");
+	TRY(OOM_IF(info.dns.failed || control_plane_keys_found(&node, claim.pins) != 0,
+		err));
 	TRY(control_plane_clients(&node, err));
 	TRY(join_record_done(config->env, &claim, node.pin, &info.dns, err));
 	return control_plane_renew(config, err);

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* The files that a control plane has on the target, and its Node. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -258,8 +257,7 @@ int control_plane_register(
 	const struct node_object object = object_of(node);
 	json_t *marks CLEANUP(json_done) = objects_control_plane_marks(&node->params);
 
-	if (!marks)
-		return err_errno(err, ENOMEM, "mark the Node");
+	TRY(OOM_IF(!marks, err));
 	TRY(node_object_register(api, &object, err));
 	return node_object_mark(api, object.name, marks, err);
 }

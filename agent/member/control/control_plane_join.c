@@ -6,7 +6,6 @@
  */
 #include "member/control/control_plane_join.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -71,8 +70,7 @@ static int keep_files(struct cp_join *join, struct err *err)
 
 	if (fs_exists(fd, RECORD_CONTROL_PLANE))
 		TRY(record_read(fd, RECORD_CONTROL_PLANE, &record, err));
-	if (record_values(&record, "apiName", &join->node.api_names) < 0)
-		return err_errno(err, ENOMEM, "read '" RECORD_CONTROL_PLANE "'");
+	TRY(OOM_IF(record_values(&record, "apiName", &join->node.api_names) < 0, err));
 	return control_plane_write_pki(&join->node, err);
 }
 

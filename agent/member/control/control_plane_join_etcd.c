@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Becoming a member of etcd, in steps that may be repeated after a kill
  * (cluster.md#etcd). */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,13 +37,12 @@ static int add_etcd_urls(struct cp_join *join, const char *path,
 	(void)snprintf(
 		own, sizeof(own), "https://%s:2379", join->node.params.advertise_host);
 	TRY(api_get(join->api, path, &list, err));
-	if (urls_of(list, &urls) < 0)
-		return err_errno(err, ENOMEM, "list the URLs");
+	TRY(OOM_IF(urls_of(list, &urls) < 0, err));
 	for (size_t i = 0; i < urls.count; i++)
 		if (strcmp(urls.items[i], own) != 0 &&
 			!strlist_has(&join->etcd_urls, urls.items[i]))
 			strlist_add(&join->etcd_urls, urls.items[i]);
-	return join->etcd_urls.failed ? err_errno(err, ENOMEM, "list the URLs") : 0;
+	return OOM_IF(join->etcd_urls.failed, err);
 }
 
 /* From etcd's Pods, as kubeadm does. kubelet lists them some seconds after their start,
@@ -145,9 +143,9 @@ int cp_join_find_recovered(struct cp_join *join, struct err *err)
 		if (!has_recovered(join, url))
 			continue;
 		strlist_done(&join->etcd_urls);
-		if (strlist_add(&join->etcd_urls, url) < 0 ||
-			keep_api_urls(join, url) < 0)
-			return err_errno(err, ENOMEM, "list the URLs");
+		TRY(OOM_IF(strlist_add(&join->etcd_urls, url) < 0 ||
+				   keep_api_urls(join, url) < 0,
+			err));
 		return 0;
 	}
 	return 1;
@@ -338,7 +336,7 @@ static int note_members(
 		for (size_t k = 0; k < member->client_urls.count; k++)
 			strlist_add(&join->voters, member->client_urls.items[k]);
 	}
-	return join->voters.failed ? err_errno(err, ENOMEM, "list etcd's voters") : 0;
+	return OOM_IF(join->voters.failed, err);
 }
 
 /* Without the note, the id of an earlier recovery would be a new one to this machine alone. */

@@ -287,9 +287,7 @@ static int check_secret(struct check *check, const json_t *item, struct err *err
 			kind, *kind ? ":" : "", name);
 	}
 	if (can_read(check->providers, kind, name, &value))
-		return buf_add(&check->next, "", 1) < 0
-			       ? err_errno(err, ENOMEM, "list the Secrets")
-			       : 0;
+		return OOM_IF(buf_add(&check->next, "", 1) < 0, err);
 	(void)snprintf(evidence, sizeof(evidence),
 		"'%.100s' in etcd needs the provider %s%s%s", buf_text(&check->next),
 		*kind ? kind : "identity", *kind ? " with the key " : "", name);
@@ -326,8 +324,7 @@ static int connect_etcd(struct check *check, struct err *err)
 	TRY(api_get(join->api,
 		"/api/v1/namespaces/kube-system/pods?labelSelector=component%3Detcd",
 		&pods, err));
-	if (member_urls_of_pods(pods, &check->urls) < 0)
-		return err_errno(err, ENOMEM, "list the URLs");
+	TRY(OOM_IF(member_urls_of_pods(pods, &check->urls) < 0, err));
 	call.limits.deadline_ms = join->node.config->role->cluster.timeouts.etcd * 1000U;
 	return etcd_new(join->node.config->env, &call, &check->etcd, err);
 }

@@ -43,7 +43,7 @@ static void survey_done(struct survey *survey)
 
 static int out_of_memory(struct err *err)
 {
-	return err_errno(err, ENOMEM, "collect the cluster's settings");
+	return ERR_OOM(err);
 }
 
 /* After a recovery the objects are as old as the snapshot. A machine that has its own static pods
@@ -541,8 +541,7 @@ int cp_join_write_pods(const struct cp_join *join, struct err *err)
 		if (!join->pods[i])
 			continue;
 		(void)manifest_path(i, false, path);
-		if (yaml_write(join->pods[i], &text) < 0)
-			return err_errno(err, ENOMEM, "write '%s'", path);
+		TRY(OOM_IF(yaml_write(join->pods[i], &text) < 0, err));
 		TRY(keep_previous(env, path, &text, err));
 		TRY(fs_replace(env->sys, env->target_fd, path,
 			&(struct fs_content){text.bytes, text.len, 0600}, err));

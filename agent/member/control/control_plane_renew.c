@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* Renews the certificate files of a control plane, at a boot or for member/running/rotation.h. */
-#include <errno.h>
 #include <stdio.h>
 
 #include "member/control/control_plane_join.h"
@@ -15,10 +14,9 @@ static int read_record(struct control_plane *node, struct strlist *pins, struct 
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	TRY(join_record_read(node->config->env, &text, err));
-	if (record_values(&text, "caCertHash", pins) < 0 ||
-		record_values(&text, "apiName", &node->api_names) < 0)
-		return err_errno(err, ENOMEM, "read the record of this control plane");
-	return 0;
+	return OOM_IF(record_values(&text, "caCertHash", pins) < 0 ||
+			      record_values(&text, "apiName", &node->api_names) < 0,
+		err);
 }
 
 /* The role may name a version that this agent does not know, and the cluster may even run it. The
@@ -77,7 +75,7 @@ int control_plane_renew_look(const struct control_plane_config *config,
 			strlist_printf(ret_warnings,
 				"'/etc/kubernetes/%s.crt' is not from the cluster's CA, so you must renew it yourself. To get one from that CA, move it and its key to a backup directory",
 				pki_entry_name(i));
-	return ret_changes->failed ? err_errno(err, ENOMEM, "check the certificates") : 0;
+	return OOM_IF(ret_changes->failed, err);
 }
 
 int control_plane_can_renew(const struct control_plane_config *config, struct err *err)

@@ -139,7 +139,6 @@ int join_record_done(const struct env *env, const struct claim *claim, const cha
 	buf_printf(&more, "caCertHash=%s\n", pin);
 	for (size_t i = 0; i < names->count; i++)
 		buf_printf(&more, "apiName=%s\n", names->items[i]);
-	if (more.failed)
-		return err_errno(err, ENOMEM, "write '" RECORD_CONTROL_PLANE "'");
+	TRY(OOM_IF(more.failed, err));
 	return claim_write(env, RECORD_CONTROL_PLANE, claim, more.bytes, err);
 }

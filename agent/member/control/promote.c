@@ -71,8 +71,7 @@ static int read_notes(const struct env *env, struct notes *notes, struct err *er
 	if (!str_to_u64(number, UINT32_MAX / 1000, &seconds))
 		seconds = 0;
 	notes->timeout_s = (unsigned int)seconds;
-	if (record_values(&text, "endpoint", &notes->voters.urls) < 0)
-		return err_errno(err, ENOMEM, "read '" RECORD_PROMOTE "'");
+	TRY(OOM_IF(record_values(&text, "endpoint", &notes->voters.urls) < 0, err));
 	if (!notes->member || !notes->timeout_s || !notes->voters.urls.count)
 		return err_set(err, E_FORMAT,
 			"'" RECORD_PROMOTE

@@ -170,8 +170,8 @@ static int identify_all(const struct control_plane *node, struct probes *probes,
 	for (size_t i = 0; i < probes->count && !*ret->url; i++) {
 		struct probe *probe = &probes->items[i];
 
-		if (probe->found == PORT_OPEN && identify(node, fetch, probe) < 0)
-			return err_errno(err, ENOMEM, "look for the cluster");
+		TRY(OOM_IF(probe->found == PORT_OPEN && identify(node, fetch, probe) < 0,
+			err));
 		if (probe->found == PORT_OURS)
 			(void)url_of_server(probe->host, probe->port, ret->url);
 	}

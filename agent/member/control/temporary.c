@@ -116,8 +116,7 @@ int temporary_start(struct env *env, const struct temporary_program *what,
 {
 	struct temporary *program CLEANUP(temporary_free) = calloc(1, sizeof(*program));
 
-	if (!program)
-		return err_errno(err, ENOMEM, "start %s", what->name);
+	TRY(OOM_IF(!program, err));
 	program->env = env;
 	program->name = what->name;
 	TRY(spawn(program, what, err));

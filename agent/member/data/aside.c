@@ -79,8 +79,7 @@ static int move_aside(
 		TRY(aside_rename(env, path, paths.member, EXCHANGE, err));
 	log_event(LOG_LEVEL_NOTICE, "cluster", "aside", "etcd's earlier data are in '%s'",
 		path);
-	if (list_aside(env, &all) < 0)
-		return err_errno(err, ENOMEM, "list '" ASIDE_DIR "'", paths.data);
+	TRY(OOM_IF(list_aside(env, &all) < 0, err));
 	for (size_t i = 0; i + ASIDE_KEEP < all.count; i++)
 		TRY(fs_remove_tree(env->sys, env->target_fd, all.items[i], err));
 	return 0;
@@ -119,8 +118,7 @@ int aside_write_pod(
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	if (yaml_write(pod, &text) < 0)
-		return err_errno(err, ENOMEM, "write '%s'", path);
+	TRY(OOM_IF(yaml_write(pod, &text) < 0, err));
 	return fs_replace(env->sys, env->target_fd, path,
 		&(struct fs_content){text.bytes, text.len, 0600}, err);
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/data/local_etcd.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -39,8 +38,7 @@ int local_etcd_read_log(const struct env *env, struct etcd_log *ret, struct err 
 
 	*ret = (struct etcd_log){0, 0};
 	(void)snprintf(pattern, sizeof(pattern), "%s/wal/*.wal", etcd_paths(env).member);
-	if (fs_glob(env->target_fd, pattern, &paths) < 0)
-		return err_errno(err, ENOMEM, "list etcd's log");
+	TRY(OOM_IF(fs_glob(env->target_fd, pattern, &paths) < 0, err));
 	for (size_t i = 0; i < paths.count; i++) {
 		struct buf file CLEANUP(buf_done) = BUF_INIT;
 
@@ -88,9 +86,7 @@ static int list_urls(struct local_etcd *local, struct err *err)
 			strlist_add(&local->urls, url_at_port(member->peer_urls.items[0],
 							  URL_ETCD_PORT, url));
 	}
-	if (strlist_add(&local->urls, local->client_url) < 0)
-		return err_errno(err, ENOMEM, "list etcd's members");
-	return 0;
+	return OOM_IF(strlist_add(&local->urls, local->client_url) < 0, err);
 }
 
 static void disconnect(struct local_etcd *local)
@@ -157,5 +153,5 @@ int local_etcd_api_urls(const struct env *env, const struct local_etcd *local,
 	for (size_t i = 0; i < local->urls.count; i++)
 		strlist_add(ret, url_at_port(local->urls.items[i],
 					 *port ? port : URL_API_PORT, url));
-	return ret->failed ? err_errno(err, ENOMEM, "list the API servers") : 0;
+	return OOM_IF(ret->failed, err);
 }

@@ -28,7 +28,7 @@ static const char *const shared_flags[] = {"auto-compaction-mode",
 
 static int out_of_memory(struct err *err)
 {
-	return err_errno(err, ENOMEM, "write etcd's static pod");
+	return ERR_OOM(err);
 }
 
 static bool is_mounted(const struct env *env, const char *path)

@@ -77,9 +77,10 @@ static int write_lines(void *context, const void *bytes, size_t len, struct err 
 	for (const char *at = bytes, *end = at + len; at < end;) {
 		const char *stop = memchr(at, '\n', (size_t)(end - at));
 
-		if (sink->line.len > CALL_ANSWER_MAX ||
-			buf_add(&sink->line, at, (size_t)((stop ? stop : end) - at)) < 0)
-			return err_errno(err, ENOMEM, "read the snapshot");
+		TRY(OOM_IF(sink->line.len > CALL_ANSWER_MAX ||
+				   buf_add(&sink->line, at,
+					   (size_t)((stop ? stop : end) - at)) < 0,
+			err));
 		if (!stop)
 			break;
 		TRY(write_line(sink, err));
@@ -212,8 +213,7 @@ static int publish(const struct env *env, const struct role *role, struct backup
 	} while (fs_exists(env->target_fd, path));
 	TRY(aside_rename(env, WORK_FILE, path, 0, err));
 	describe(env, path, ret);
-	if (list_ours(env, role, &all) < 0)
-		return err_errno(err, ENOMEM, "list '" BACKUP_DIR "'");
+	TRY(OOM_IF(list_ours(env, role, &all) < 0, err));
 	for (size_t i = 0; i + role->cluster.backup.keep < all.count; i++)
 		if (strcmp(all.items[i], path) != 0)
 			TRY(fs_remove(env->sys, env->target_fd, all.items[i], err));
@@ -267,8 +267,7 @@ static int put(struct fetch *fetch, const struct role *role, const char *name,
 	struct fetch_answer answer = {.status = 0};
 	int rc;
 
-	if (bootstrap_backup_url(&role->cluster, name, &url) < 0)
-		return err_errno(err, ENOMEM, "upload '%s'", name);
+	TRY(OOM_IF(bootstrap_backup_url(&role->cluster, name, &url) < 0, err));
 	request.url = url.bytes;
 	rc = fetch_small(fetch, &request, &answer, err);
 	buf_done(&answer.body);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/etcd/encryption.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -284,7 +283,5 @@ int encryption_configure(
 			fs_go_up(dir) && *dir)
 			rc = mount_path(pod, name, dir, false);
 	}
-	return rc < 0 || host_path_set_flag(pod, FLAG, file) < 0
-		       ? err_errno(err, ENOMEM, "give the API server --" FLAG)
-		       : 0;
+	return OOM_IF(rc < 0 || host_path_set_flag(pod, FLAG, file) < 0, err);
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/etcd/members.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -120,7 +119,7 @@ int members_check_one_cluster(
 		if (!strlist_has(&urls, url))
 			strlist_add(&urls, url);
 	}
-	return urls.failed ? err_errno(err, ENOMEM, "list etcd's members")
+	return urls.failed ? ERR_OOM(err)
 			   : etcd_check_one_cluster(local->client, &urls, err);
 }
 
@@ -154,9 +153,7 @@ static int read_voters(const struct env *env, struct local_etcd *ret, struct err
 	struct buf notes CLEANUP(buf_done) = BUF_INIT;
 
 	TRY(record_read(env->target_fd, RECORD_PROMOTE, &notes, err));
-	return record_values(&notes, "endpoint", &ret->urls) < 0
-		       ? err_errno(err, ENOMEM, "list etcd's voters")
-		       : 0;
+	return OOM_IF(record_values(&notes, "endpoint", &ret->urls) < 0, err);
 }
 
 /* For a learner whose data do not name it. It has a name once it has run, and etcd panics where
@@ -305,9 +302,10 @@ int members_remove(
 		if (member == leaving || member->learner)
 			continue;
 		voters++;
-		if (follows(local->client, member, &ours) &&
-			strlist_add(&staying.urls, member->client_urls.items[0]) < 0)
-			return err_errno(err, ENOMEM, "list etcd's voters");
+		TRY(OOM_IF(follows(local->client, member, &ours) &&
+				   strlist_add(&staying.urls,
+					   member->client_urls.items[0]) < 0,
+			err));
 	}
 	if (2 * staying.urls.count <= voters)
 		return err_set(err, E_CONFLICT,

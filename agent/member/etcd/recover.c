@@ -175,9 +175,10 @@ static int commit_log(const struct env *env, struct err *err)
 	struct buf file CLEANUP(buf_done) = BUF_INIT;
 	struct etcd_log_end end = {.index = 0};
 
-	if (fs_glob(env->target_fd, below(work_of(env).copy, "/member/wal/*.wal").text,
-		    &paths) < 0)
-		return err_errno(err, ENOMEM, "list etcd's log");
+	TRY(OOM_IF(
+		fs_glob(env->target_fd,
+			below(work_of(env).copy, "/member/wal/*.wal").text, &paths) < 0,
+		err));
 	for (size_t i = 0; i < paths.count; i++) {
 		buf_done(&file);
 		TRY(fs_read(env->target_fd, paths.items[i], 1U << 30, &file, err));
@@ -190,8 +191,7 @@ static int commit_log(const struct env *env, struct err *err)
 	if (end.index <= end.commit)
 		return 0;
 	file.len = end.len;
-	if (etcd_log_add_commit(&end, &file) < 0)
-		return err_errno(err, ENOMEM, "complete etcd's log");
+	TRY(OOM_IF(etcd_log_add_commit(&end, &file) < 0, err));
 	return fs_replace(env->sys, env->target_fd, paths.items[paths.count - 1],
 		&(struct fs_content){file.bytes, file.len, 0600}, err);
 }
@@ -331,9 +331,8 @@ static int write_pods(const struct control_plane *node,
 		char path[MANIFEST_PATH_SIZE];
 
 		TRY(manifest_make(&node->params, (enum component)i, &pod, err));
-		if (i == COMPONENT_ETCD && etcd_pod_set_data(pod, paths.data) < 0)
-			return err_errno(
-				err, ENOMEM, "keep etcd's data in '%s'", paths.data);
+		TRY(OOM_IF(i == COMPONENT_ETCD && etcd_pod_set_data(pod, paths.data) < 0,
+			err));
 		if (i == COMPONENT_API_SERVER && *encryption->file)
 			TRY(encryption_configure(env, encryption->file, pod, err));
 		TRY(aside_write_pod(

@@ -144,8 +144,7 @@ static int start(const struct scratch *scratch, const char *name,
 	struct env *env = scratch->env;
 	char log[64];
 
-	if (command->failed)
-		return err_errno(err, ENOMEM, "start %s", name);
+	TRY(OOM_IF(command->failed, err));
 	(void)snprintf(log, sizeof(log), TEMPORARY_LOG_DIR "/%s.log", name);
 	TRY(fs_remove(env->sys, env->target_fd, log, err));
 	return temporary_start(env,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/etcd/tend.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -99,10 +98,11 @@ static int restore_marks(struct api *api, const struct role *role,
 	if (json_object_get(labels, ROLE_LABEL))
 		return 0;
 	with_taints = !has_any(labels, wanted) && !chooses_taints(&role->node.kubelet);
-	if (has_any(labels, wanted) &&
-		(json_object_clear(wanted) < 0 ||
-			json_object_set_new(wanted, ROLE_LABEL, json_string("")) < 0))
-		return err_errno(err, ENOMEM, "label the Node");
+	TRY(OOM_IF(
+		has_any(labels, wanted) && (json_object_clear(wanted) < 0 ||
+						   json_object_set_new(wanted, ROLE_LABEL,
+							   json_string("")) < 0),
+		err));
 	if (!with_taints)
 		(void)json_object_del(marks, "spec");
 	TRY(node_object_mark(api, role->name, marks, err));

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/etcd/wal.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "base/fs.h"
@@ -24,8 +23,7 @@ static int check_log(const struct env *env, const char *from, struct err *err)
 
 	(void)snprintf(pattern, sizeof(pattern), "%s/*.wal", from);
 	(void)snprintf(to, sizeof(to), "%s/wal", etcd_paths(env).member);
-	if (fs_glob(env->target_fd, pattern, &files) < 0)
-		return err_errno(err, ENOMEM, "list '%s'", from);
+	TRY(OOM_IF(fs_glob(env->target_fd, pattern, &files) < 0, err));
 	if (!files.count)
 		return err_set(err, E_UNSUPPORTED,
 			"etcd's --wal-dir '%.100s' has no write-ahead log, or is not mounted. Stop kubelet and etcd, copy the log to '%.100s', and remove that flag from etcd's static pod. If the log is lost, remove the flag and name a snapshot in cluster.recover",
@@ -66,8 +64,7 @@ static int clear_flag(const struct env *env, struct err *err)
 				0 ||
 			!*etcd_pod_flag(pod, "wal-dir"))
 			continue;
-		if (host_path_set_flag(pod, "wal-dir", "") < 0)
-			return err_errno(err, ENOMEM, "write '%s'", path);
+		TRY(OOM_IF(host_path_set_flag(pod, "wal-dir", "") < 0, err));
 		TRY(aside_write_pod(env, path, pod, err));
 	}
 	return fs_remove(env->sys, env->target_fd, claim_marker(env, MARKER).path, err);

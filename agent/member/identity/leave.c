@@ -126,8 +126,7 @@ static int start_member(const struct leave *leave, struct local_etcd *local,
 	/* The pod's flag is the path inside of its container. */
 	if (command.count)
 		command_set(&command, "data-dir", etcd_paths(leave->env).data);
-	if (command.failed || !command.count)
-		return err_errno(err, ENOMEM, "start etcd");
+	TRY(OOM_IF(command.failed || !command.count, err));
 	TRY(temporary_loopback_up(leave->env, err));
 	TRY(temporary_start(leave->env,
 		&(struct temporary_program){

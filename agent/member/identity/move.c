@@ -56,9 +56,7 @@ static int read_note(const struct env *env, struct note *ret, struct err *err)
 	ret->interrupted = *flag == '1';
 	record_value(&text, "restored", flag, sizeof(flag));
 	ret->restored = *flag == '1';
-	return record_values(&text, "address", &ret->addresses) < 0
-		       ? err_errno(err, ENOMEM, "read '" RECORD_MOVE "'")
-		       : 0;
+	return OOM_IF(record_values(&text, "address", &ret->addresses) < 0, err);
 }
 
 static int write_note(const struct env *env, const struct note *note, struct err *err)
@@ -69,8 +67,7 @@ static int write_note(const struct env *env, const struct note *note, struct err
 		note->restored);
 	for (size_t i = 0; i < note->addresses.count; i++)
 		buf_printf(&text, "address=%s\n", note->addresses.items[i]);
-	if (text.failed || note->addresses.failed)
-		return err_errno(err, ENOMEM, "write '" RECORD_MOVE "'");
+	TRY(OOM_IF(text.failed || note->addresses.failed, err));
 	return record_write(env->sys, env->target_fd, RECORD_MOVE, &text, err);
 }
 
@@ -99,8 +96,7 @@ static int replace_all(struct buf *text, const struct strlist *addresses,
 
 		(void)snprintf(bracketed, sizeof(bracketed), "[%s]", address);
 		how.from = how.with_port && strchr(address, ':') ? bracketed : address;
-		if (host_replace(buf_text(text), &how, &changed) < 0)
-			return err_errno(err, ENOMEM, "replace the address %s", address);
+		TRY(OOM_IF(host_replace(buf_text(text), &how, &changed) < 0, err));
 		secret_done(text);
 		*text = changed;
 		changed = (struct buf)BUF_INIT;
@@ -117,8 +113,7 @@ static int move_file(const struct env *env, const char *path, const struct note 
 	if (!fs_exists(env->target_fd, path))
 		return 0;
 	TRY(fs_read(env->target_fd, path, FS_TEXT_MAX, &before, err));
-	if (secret_add(&text, buf_text(&before), before.len) < 0)
-		return err_errno(err, ENOMEM, "read '%s'", path);
+	TRY(OOM_IF(secret_add(&text, buf_text(&before), before.len) < 0, err));
 	TRY(replace_all(&text, &note->addresses, how, err));
 	if (strcmp(buf_text(&text), buf_text(&before)) == 0)
 		return 0;
@@ -248,9 +243,9 @@ static int read_stored(struct api *api, const char *path, const char *key,
 
 	if (rc < 0)
 		return rc == -E_NOT_FOUND ? 0 : rc;
-	return buf_add_str(ret, json_text_at(json_object_get(map, "data"), key)) < 0
-		       ? err_errno(err, ENOMEM, "read '%s'", path)
-		       : 0;
+	return OOM_IF(
+		buf_add_str(ret, json_text_at(json_object_get(map, "data"), key)) < 0,
+		err);
 }
 
 /* Adds the host of the endpoint in the restored data. */
@@ -265,9 +260,7 @@ static int add_restored_host(struct api *api, struct note *note, struct err *err
 			0 ||
 		!url_host(config.server, host))
 		return 0;
-	return strlist_add(&note->addresses, host) < 0
-		       ? err_errno(err, ENOMEM, "read cluster-info")
-		       : 0;
+	return OOM_IF(strlist_add(&note->addresses, host) < 0, err);
 }
 
 static int write_stored(struct api *api, const struct stored *map, struct err *err)
@@ -276,7 +269,7 @@ static int write_stored(struct api *api, const struct stored *map, struct err *e
 		json_pack("{s:{s:s}}", "data", map->key, buf_text(&map->text));
 
 	return patch ? api_patch(api, API_PATCH_MERGE, map->path, patch, NULL, err)
-		     : err_errno(err, ENOMEM, "write '%s'", map->path);
+		     : ERR_OOM(err);
 }
 
 /* kube-proxy reads its kubeconfig once. Its pods are deleted, because a rolling update would wait
@@ -298,8 +291,7 @@ static int update_endpoint(struct api *api, const struct note *note, const char 
 		struct stored *map = &all.maps[i];
 
 		TRY(read_stored(api, map->path, map->key, &before, err));
-		if (buf_add_str(&map->text, buf_text(&before)) < 0)
-			return err_errno(err, ENOMEM, "read '%s'", map->path);
+		TRY(OOM_IF(buf_add_str(&map->text, buf_text(&before)) < 0, err));
 		TRY(replace_all(&map->text, &note->addresses, how, err));
 		map->differs = strcmp(buf_text(&map->text), buf_text(&before)) != 0;
 		differs |= map->differs;

@@ -97,13 +97,14 @@ static int repair_config(struct step_context *context, struct edits *edits,
 	if (map_is_of_role(context->role, path))
 		return 0;
 	rc = kubelet_config_repair(context->env->target_fd, path, &local, &text, err);
-	if (rc > 0 &&
-		edits_add_file(edits, path, &text, 0644,
-			local.systemd_resolved
-				? "resolvConf: this node runs systemd-resolved"
-				: "no resolvConf: this node does not run systemd-resolved") <
-			0)
-		return err_errno(err, ENOMEM, "write kubelet's configuration");
+	TRY(OOM_IF(
+		rc > 0 &&
+			edits_add_file(edits, path, &text, 0644,
+				local.systemd_resolved
+					? "resolvConf: this node runs systemd-resolved"
+					: "no resolvConf: this node does not run systemd-resolved") <
+				0,
+		err));
 	return rc < 0 ? rc : 0;
 }
 
@@ -182,8 +183,7 @@ static int collect_flags(
 		strlist_add(&all_taints, kubelet->taints.items[i]);
 	control_plane_taints(context->role, &all_taints);
 	buf_add_list(&taints, &all_taints, ",");
-	if (labels.failed || taints.failed || all_taints.failed)
-		return err_errno(err, ENOMEM, "collect kubelet's flags");
+	TRY(OOM_IF(labels.failed || taints.failed || all_taints.failed, err));
 	add_flag(flags, kubelet, "container-runtime-endpoint", socket ? socket : "");
 	add_flag(flags, kubelet, "hostname-override", context->role->name);
 	add_flag(flags, kubelet, "node-ip", certain ? node_ip : "");
@@ -191,7 +191,7 @@ static int collect_flags(
 	add_flag(flags, kubelet, "register-with-taints", buf_text(&taints));
 	TRY(add_extra_args(flags, &kubelet->extra_args, err));
 	strlist_sort(flags);
-	return flags->failed ? err_errno(err, ENOMEM, "collect kubelet's flags") : 0;
+	return OOM_IF(flags->failed, err);
 }
 
 static int add_flags(struct step_context *context, struct edits *edits, struct err *err)
@@ -203,10 +203,9 @@ static int add_flags(struct step_context *context, struct edits *edits, struct e
 	buf_add_str(&text, "KUBELET_KUBEADM_ARGS=\"");
 	buf_add_list(&text, &flags, " ");
 	buf_add_str(&text, "\"\n");
-	if (edits_add_file(edits, KUBELET_FLAGS_PATH, &text, 0644,
-		    "node address, name, labels, taints, runtime endpoint") < 0)
-		return err_errno(err, ENOMEM, "write kubelet's flags");
-	return 0;
+	return OOM_IF(edits_add_file(edits, KUBELET_FLAGS_PATH, &text, 0644,
+			      "node address, name, labels, taints, runtime endpoint") < 0,
+		err);
 }
 
 static int kubelet_compute(
@@ -226,8 +225,8 @@ static int kubelet_compute(
 		TRY(add_config(context, ret, config_path, err));
 	else
 		TRY(repair_config(context, ret, config_path, err));
-	if (edits_add_dir(ret, "/etc/kubernetes/manifests", "static pods") < 0)
-		return err_errno(err, ENOMEM, "write kubelet's configuration");
+	TRY(OOM_IF(
+		edits_add_dir(ret, "/etc/kubernetes/manifests", "static pods") < 0, err));
 	return add_flags(context, ret, err);
 }
 
@@ -243,7 +242,7 @@ static int make_stamp(struct step_context *context, struct buf *ret, struct err 
 	buf_printf(ret, "image=%s\nkubelet=%s\n", role->node.kubelet.image, hex);
 	for (size_t i = 0; i < role->cluster.archive_count; i++)
 		buf_printf(ret, "archive=%s\n", role->cluster.archives[i].source.sha256);
-	return ret->failed ? err_errno(err, ENOMEM, "check kubelet") : 0;
+	return OOM_IF(ret->failed, err);
 }
 
 /* 1 when kubelet is to be taken from its image. A machine that keeps its version has the archives of
@@ -286,8 +285,7 @@ static int publish(struct env *env, const char *fresh, char *binary, struct err 
 	rc = original_keep(env, &made, binary, &at, err);
 	if (rc < 0)
 		return rc;
-	if (made_expect(env, &made, &thing) < 0)
-		return err_errno(err, ENOMEM, "record '%s'", binary);
+	TRY(OOM_IF(made_expect(env, &made, &thing) < 0, err));
 	TRY(made_write(env, &made, err));
 	return aside_rename(env, fresh, binary, 0, err);
 }

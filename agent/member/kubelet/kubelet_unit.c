@@ -4,7 +4,6 @@
  * edited either. All of that stays: the command line that it gives is computed first, as it
  * would be without the files of this agent, and a drop-in adds what is not in it.
  */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -58,7 +57,7 @@ static int list_ours(struct env *env, struct strlist *ret, struct err *err)
 			strlist_add(ret, paths[i]);
 	strlist_add(ret, OWN_DROPIN);
 	strlist_add(ret, LAST_DROPIN);
-	return ret->failed ? err_errno(err, ENOMEM, "read kubelet's unit") : 0;
+	return OOM_IF(ret->failed, err);
 }
 
 static void find_program(struct found *found, const char *binary)
@@ -267,8 +266,7 @@ int kubelet_unit_add(struct step_context *context, struct edits *edits,
 	if (!found.unit[0]) {
 		holes_expand(unit_text(UNIT),
 			HOLES({"binary", context->role->node.kubelet.binary}), &text);
-		if (text.failed)
-			return err_errno(err, ENOMEM, "write kubelet's unit");
+		TRY(OOM_IF(text.failed, err));
 		unit.content = text.bytes;
 		set.unit_count = 1;
 		unit_add_file(&set, UNIT, text.bytes);

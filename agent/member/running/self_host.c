@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/running/self_host.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -119,10 +118,11 @@ static int share_port(const struct env *env, enum component component, struct er
 	if (*manifest_flag(pod, SHARE_FLAG))
 		return 0;
 	(void)manifest_path(component, false, path);
-	if (json_array_append_new(json_object_get(manifest_container(pod), "command"),
-		    json_string("--" SHARE_FLAG "=true")) < 0 ||
-		yaml_write(pod, &text) < 0)
-		return err_errno(err, ENOMEM, "write '%s'", path);
+	TRY(OOM_IF(
+		json_array_append_new(json_object_get(manifest_container(pod), "command"),
+			json_string("--" SHARE_FLAG "=true")) < 0 ||
+			yaml_write(pod, &text) < 0,
+		err));
 	return fs_replace(env->sys, env->target_fd, path,
 		&(struct fs_content){text.bytes, text.len, 0600}, err);
 }
@@ -264,11 +264,11 @@ static int make_set(const struct server *server, json_t **ret, struct err *err)
 		"metadata", "name", server->name, "annotations", MADE_FOR, server->image,
 		"spec", "selector", "matchLabels", "k8s-app", server->name, "template",
 		"metadata", "labels", "k8s-app", server->name, "spec", spec);
-	if (make_common(server, json_array_get(json_object_get(spec, "containers"), 0)) <
-			0 ||
-		json_object_update_recursive(*ret, own) < 0)
-		return err_errno(err, ENOMEM, "make the DaemonSet '%s'", server->name);
-	return 0;
+	return OOM_IF(
+		make_common(server,
+			json_array_get(json_object_get(spec, "containers"), 0)) < 0 ||
+			json_object_update_recursive(*ret, own) < 0,
+		err);
 }
 
 /* kubeadm-config gets a version when all control planes have proved it (upgrade_objects()). */
@@ -292,7 +292,7 @@ static int follow_version(
 		server->name, "image", server->image);
 
 	return patch ? api_patch(api, API_PATCH_STRATEGIC, path, patch, NULL, err)
-		     : err_errno(err, ENOMEM, "change '%s'", path);
+		     : ERR_OOM(err);
 }
 
 /* The controller of 1.38 was seen to keep an old pod beside a new one that is available, where the change
@@ -309,7 +309,7 @@ static int wake_rollout(
 	patch = json_pack("{s:{s:{s:s}}}", "metadata", "annotations", "promenade/seen",
 		json_text_at(json_object_get(set, "metadata"), "resourceVersion"));
 	return patch ? api_patch(api, API_PATCH_MERGE, path, patch, NULL, err)
-		     : err_errno(err, ENOMEM, "change '%s'", path);
+		     : ERR_OOM(err);
 }
 
 static const char *tag_of(const char *image)
@@ -414,7 +414,7 @@ static int label_node(struct api *api, const char *name, bool runs_sets, struct 
 
 	(void)snprintf(path, sizeof(path), "/api/v1/nodes/%s", name);
 	return patch ? api_patch(api, API_PATCH_MERGE, path, patch, NULL, err)
-		     : err_errno(err, ENOMEM, "label the Node");
+		     : ERR_OOM(err);
 }
 
 struct servers {

@@ -7,7 +7,6 @@
  * files go (kubelet.conf first), then configuration, CA, certificate, and kubelet.conf
  * last; then the Node; then the record that says it is done.
  */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -101,8 +100,7 @@ static int check_worker(const struct join_config *config, const struct step *ste
 
 	TRY(join_look(config, &found, &conf, why, sizeof(why), err));
 	make_record(config, &record);
-	if (record.failed)
-		return err_errno(err, ENOMEM, "check the cluster");
+	TRY(OOM_IF(record.failed, err));
 	if (found == JOIN_FOUND_STALE)
 		strlist_printf(
 			&ret->changes, "remove what an earlier membership left: %s", why);
@@ -211,8 +209,7 @@ static int write_files(
 	 * which no copy shall be left. */
 	TRY(write_file(config, step_kubelet_ops.name, JOIN_KUBELET_CONFIG,
 		files->kubelet_config, err));
-	if (add_files(&edits, config, files) < 0)
-		return err_errno(err, ENOMEM, "write kubelet's files");
+	TRY(OOM_IF(add_files(&edits, config, files) < 0, err));
 	return edits_apply(config->env, &edits, err);
 }
 

@@ -77,8 +77,7 @@ static int check_files(struct step_context *context, bool has_data, struct err *
 	for (enum step_kind kind = 0; kind < STEP_KIND_COUNT; kind++)
 		if (context->steps->ops[kind]->fetches)
 			context->steps->ops[kind]->fetches(context, &list);
-	if (list.paths.failed)
-		return err_errno(err, ENOMEM, "list the downloads");
+	TRY(OOM_IF(list.paths.failed, err));
 	for (size_t i = 0; i < list.count; i++)
 		if (list.items[i].url)
 			TRY(check_file(context->fetch, &list.items[i], has_data, err));

@@ -262,7 +262,7 @@ int settings_keep(struct env *env, struct role *role, struct err *err)
 		rc = keep_endpoint(env, &config, cluster, err);
 	if (rc == 0 && is_control_plane && *cluster->next_host)
 		rc = keep_virtual_address(env, api_server, cluster);
-	return rc == -ENOMEM ? err_errno(err, ENOMEM, "keep the cluster's settings") : rc;
+	return rc == -ENOMEM ? ERR_OOM(err) : rc;
 }
 
 static int settings_check(struct step_context *context, const struct step *step UNUSED,

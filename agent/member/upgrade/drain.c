@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/upgrade/drain.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -60,7 +59,7 @@ static int try_cordon(struct api *api, const char *path, bool cordons, struct er
 		json_text_at(metadata, "resourceVersion"), "annotations", MARK,
 		cordons ? "for an update" : NULL, "spec", "unschedulable", cordons);
 	return patch ? api_patch(api, API_PATCH_MERGE, path, patch, NULL, err)
-		     : err_errno(err, ENOMEM, "change the Node");
+		     : ERR_OOM(err);
 }
 
 static int set_cordon(struct api *api, const char *name, bool cordons, struct err *err)
@@ -129,8 +128,7 @@ static int evict(struct drain *drain, const json_t *pod, bool is_dry_run, struct
 
 	if (*metadata_text(pod, "deletionTimestamp"))
 		return 0;
-	if (!eviction)
-		return err_errno(err, ENOMEM, "evict a pod");
+	TRY(OOM_IF(!eviction, err));
 	(void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods/%s/eviction%s",
 		space, name, is_dry_run ? "?dryRun=All" : "");
 	rc = api_post(drain->api, path, eviction, NULL, err);
@@ -145,10 +143,9 @@ static int collect_pod(void *context, const json_t *pod, struct err *err)
 	if (stays(pod) || (drain->has_begun && !json_object_get(drain->ranks,
 						       metadata_text(pod, "uid"))))
 		return 0;
-	if (json_array_append_new(drain->pods, json_pack("{s:O}", "metadata", metadata)) <
-		0)
-		return err_errno(err, ENOMEM, "list the node's pods");
-	return 0;
+	return OOM_IF(json_array_append_new(
+			      drain->pods, json_pack("{s:O}", "metadata", metadata)) < 0,
+		err);
 }
 
 static json_t *labels_of(const json_t *pod)
@@ -201,9 +198,9 @@ static int try_begin(struct drain *drain, struct err *err)
 			}
 			rank = RANK_WEBHOOK;
 		}
-		if (json_object_set_new(drain->ranks, metadata_text(pod, "uid"),
-			    json_integer(rank)) < 0)
-			return err_errno(err, ENOMEM, "list the node's pods");
+		TRY(OOM_IF(json_object_set_new(drain->ranks, metadata_text(pod, "uid"),
+				   json_integer(rank)) < 0,
+			err));
 	}
 	drain->has_begun = true;
 	return 0;

@@ -160,8 +160,9 @@ static int keep_version(struct env *env, struct version_choice *choice,
 	const bool is_whole =
 		choice->next.goes_back && had && strcmp(had, choice->next.version) == 0;
 
-	if (earlier->name && (is_whole ? take_node : take_parts)(env, role, earlier) < 0)
-		return err_errno(err, ENOMEM, "keep the Kubernetes version");
+	TRY(OOM_IF(earlier->name &&
+			   (is_whole ? take_node : take_parts)(env, role, earlier) < 0,
+		err));
 	/* Without an earlier role, a kubelet at another path is the OS's, with a unit of its own. */
 	if (!earlier->name && role->node.kubelet.binary &&
 		!fs_exists(env->target_fd, role->node.kubelet.binary)) {
@@ -188,9 +189,7 @@ static int set_version(
 		return 0;
 	free(cluster->version);
 	cluster->version = *next->version ? strdup(next->version) : NULL;
-	return *next->version && !cluster->version
-		       ? err_errno(err, ENOMEM, "keep the Kubernetes version")
-		       : 0;
+	return OOM_IF(*next->version && !cluster->version, err);
 }
 
 /* The effective role starts as a second parse of the text. */

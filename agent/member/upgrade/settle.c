@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/upgrade/settle.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -47,7 +46,7 @@ static int mark_trial(
 	(void)snprintf(path, sizeof(path), "/api/v1/nodes/%s", name);
 	TRY(open_servers(env, &client, err));
 	return patch ? api_patch(client.api, API_PATCH_MERGE, path, patch, NULL, err)
-		     : err_errno(err, ENOMEM, "mark the Node");
+		     : ERR_OOM(err);
 }
 
 static bool is_ready(const json_t *status)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/upgrade/survey.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -77,7 +76,7 @@ static int describe_member(struct env *env, const struct role *role,
 			earlier->artifacts[i].source.sha256, earlier->artifacts[i].path);
 	ret->has_kubeconfig = fs_exists(env->target_fd, JOIN_KUBELET_CONF);
 	ret->joined = find_member(env, role, ret);
-	return ret->artifacts.failed ? err_errno(err, ENOMEM, "list the artifacts") : 0;
+	return OOM_IF(ret->artifacts.failed, err);
 }
 
 int survey_read(struct env *env, const struct role *role, const struct buf *text,
@@ -131,8 +130,9 @@ int survey_replay(const struct fact_member *member, const struct role *role,
 	facts->member = *member;
 	facts->member.artifacts = (struct strlist)STRLIST_INIT;
 	for (size_t i = 0; i < member->artifacts.count; i++)
-		if (strlist_add(&facts->member.artifacts, member->artifacts.items[i]) < 0)
-			return err_errno(err, ENOMEM, "list the artifacts");
+		TRY(OOM_IF(strlist_add(&facts->member.artifacts,
+				   member->artifacts.items[i]) < 0,
+			err));
 	if (!member->control_plane)
 		facts->member.joined &= stays && cluster->role == ROLE_NODE_WORKER &&
 					strcmp(role->name, member->role_name) == 0;

@@ -81,8 +81,7 @@ int turn_write(struct turn *turn, enum turn_state state, struct err *err)
 		"role", note->role, "before", note->before, "boot", note->boot,
 		"fleetLock", note->fleet_lock, "group", note->group);
 	text = json_dumps(json, JSON_INDENT(1));
-	if (!text)
-		return err_errno(err, ENOMEM, "write '" RECORD_TURN "'");
+	TRY(OOM_IF(!text, err));
 	return record_write(env->sys, env->target_fd, RECORD_TURN, BUF_OF(text), err);
 }
 
@@ -134,7 +133,7 @@ static int change_lock(
 		"data", turn->role->name, value);
 	int rc = patch ? api_patch(turn->client.api, API_PATCH_MERGE, LOCK_PATH, patch,
 				 NULL, err)
-		       : err_errno(err, ENOMEM, "change the lock");
+		       : ERR_OOM(err);
 
 	return rc == -E_CONFLICT ? err_set(err, E_NOT_YET, "another machine was faster")
 				 : rc;
@@ -202,8 +201,8 @@ static int make_fleet_id(const struct env *env, char ret[65], struct err *err)
 			"'/etc/machine-id' has no ID: run systemd-machine-id-setup");
 	for (size_t i = 0; i < 16; i++)
 		(void)sscanf(line + 2 * i, "%2hhx", &id[i]);
-	if (!hmac_sha256(id, 16, &(struct buf){.bytes = app, .len = 16}, id))
-		return err_errno(err, ENOMEM, "make the machine's ID");
+	TRY(OOM_IF(
+		!hmac_sha256(id, 16, &(struct buf){.bytes = app, .len = 16}, id), err));
 	id[6] = (uint8_t)((id[6] & 0x0f) | 0x40);
 	id[8] = (uint8_t)((id[8] & 0x3f) | 0x80);
 	str_hex32(id, ret);

@@ -148,8 +148,9 @@ static int read_source(struct source *source, struct err *err)
 			source->env.no_proxy = line;
 	}
 	strlist_printf(&source->headers, "X-Promenade-Schema: %u", role_schema);
-	if (strlist_add(&source->headers, RUNNING_HEADER) < 0 || source->urls.failed)
-		return err_errno(err, ENOMEM, "read '" REQUEST_PATH "'");
+	TRY(OOM_IF(
+		strlist_add(&source->headers, RUNNING_HEADER) < 0 || source->urls.failed,
+		err));
 	if (!source->urls.count)
 		return err_set(err, E_USAGE,
 			"this machine has not got its role from a URL, so there is nobody to ask: boot it with one, or take cluster.update out of the role");

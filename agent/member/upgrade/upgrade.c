@@ -86,8 +86,7 @@ int upgrade_digest(const char *text, size_t len, char hex[65], struct err *err)
 	(void)json_object_del(role, "serial");
 	(void)json_object_del(role, "notAfter");
 	plain = json_dumps(role, JSON_SORT_KEYS);
-	return plain ? verify_sha256_of(plain, strlen(plain), hex, err)
-		     : err_errno(err, ENOMEM, "name the role");
+	return plain ? verify_sha256_of(plain, strlen(plain), hex, err) : ERR_OOM(err);
 }
 
 int upgrade_target(const struct role *role, const struct upgrade_version *from,
@@ -136,8 +135,8 @@ static int make_copy(const struct env *env, const struct strlist *paths, bool ha
 	for (size_t i = 0; i < paths->count; i++) {
 		struct buf copy CLEANUP(buf_done) = BUF_INIT;
 
-		if (buf_printf(&copy, UPGRADE_FILES "%s", paths->items[i]) < 0)
-			return err_errno(err, ENOMEM, "copy '%s'", paths->items[i]);
+		TRY(OOM_IF(
+			buf_printf(&copy, UPGRADE_FILES "%s", paths->items[i]) < 0, err));
 		TRY(fs_copy(env->sys, env->target_fd, paths->items[i], copy.bytes, err));
 	}
 	TRY(fs_copy(env->sys, env->target_fd, UPGRADE_FILES, UPGRADE_ROOM, err));
@@ -175,8 +174,7 @@ static int upgrade_pod(const struct env *env, const struct cluster_params params
 	TRY(manifest_make(&params[1], component, &after, err));
 	TRY(manifest_read(env->target_fd, UPGRADE_FILES, component, &found, err));
 	pod = merge_upgrade(before, after, found);
-	if (!pod || yaml_write(pod, &text) < 0)
-		return err_errno(err, ENOMEM, "write '%s'", path);
+	TRY(OOM_IF(!pod || yaml_write(pod, &text) < 0, err));
 	return fs_replace(env->sys, env->target_fd, path,
 		&(struct fs_content){text.bytes, text.len, 0600}, err);
 }
@@ -195,7 +193,7 @@ static int upgrade_kubelet_config(const struct control_plane *node,
 	TRY(yaml_read(buf_text(&text), text.len, JOIN_KUBELET_CONFIG, &found, err));
 	config = merge_upgrade(before, after, found);
 	return config ? control_plane_write_kubelet_config(node, config, err)
-		      : err_errno(err, ENOMEM, "write '" JOIN_KUBELET_CONFIG "'");
+		      : ERR_OOM(err);
 }
 
 int upgrade_control_plane(const struct control_plane *node,
@@ -245,8 +243,7 @@ static int keep_data_dir(const struct env *env, struct err *err)
 	paths = etcd_paths_of_pod(now);
 	if (!paths.is_db_known || strcmp(paths.data, etcd_paths_of_pod(saved).data) == 0)
 		return 0;
-	if (etcd_pod_set_data(saved, paths.data) < 0)
-		return err_errno(err, ENOMEM, "keep etcd's data in '%s'", paths.data);
+	TRY(OOM_IF(etcd_pod_set_data(saved, paths.data) < 0, err));
 	return aside_write_pod(env, UPGRADE_FILES MANIFEST_DIR "/etcd.yaml", saved, err);
 }
 

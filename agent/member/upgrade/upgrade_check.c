@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* Gathers what the rules of an upgrade need, from the target and from the cluster as it runs. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -139,8 +138,7 @@ static int check_room(const struct env *env, struct err *err)
 	struct stat st;
 
 	(void)snprintf(pattern, sizeof(pattern), "%s/*/*", etcd_paths(env).member);
-	if (fs_glob(env->target_fd, pattern, &files) < 0)
-		return err_errno(err, ENOMEM, "list '%s'", pattern);
+	TRY(OOM_IF(fs_glob(env->target_fd, pattern, &files) < 0, err));
 	for (size_t i = 0; i < files.count; i++)
 		if (fs_stat(env->target_fd, files.items[i], true, &st) == 0)
 			bytes += (uint64_t)st.st_size;

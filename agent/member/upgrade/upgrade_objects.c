@@ -13,7 +13,7 @@
 
 static int no_memory(struct err *err)
 {
-	return err_errno(err, ENOMEM, "upgrade the objects of the cluster");
+	return ERR_OOM(err);
 }
 
 static const char *name_of(const json_t *object)

@@ -4,7 +4,6 @@
  * change the node: it makes the copy, puts it back, or says why the machine keeps its version.
  * Step upgrade comes after them, and begins the trial.
  */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -158,8 +157,7 @@ static int begin(
 		strlist_add(&paths, files[i]);
 	add_programs(role, &survey.earlier, &paths);
 	add_programs(&survey.earlier, role, &paths);
-	if (paths.failed)
-		return err_errno(err, ENOMEM, "list what the upgrade replaces");
+	TRY(OOM_IF(paths.failed, err));
 	TRY(unit_install(env, SETTLE_UNIT, err));
 	TRY(self_host_restore(env, err));
 	return upgrade_begin(env, &paths, &record, err);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/worker/join.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -290,9 +289,7 @@ static int make_kubelet_conf(struct join *join, struct err *err)
 		.ca_len = join->identity.ca.len,
 		.minor = join->minor};
 
-	if (kubeconfig_write_kubelet(&cluster, &join->kubelet_conf) < 0)
-		return err_errno(err, ENOMEM, "make kubelet.conf");
-	return 0;
+	return OOM_IF(kubeconfig_write_kubelet(&cluster, &join->kubelet_conf) < 0, err);
 }
 
 static int connect_as_node(struct join *join, struct err *err)
@@ -310,8 +307,7 @@ int join_begin(const struct join_config *config, struct join **ret, struct err *
 	struct join *join CLEANUP(join_free) = calloc(1, sizeof(*join));
 	struct node_object node;
 
-	if (!join)
-		return err_errno(err, ENOMEM, "join the cluster");
+	TRY(OOM_IF(!join, err));
 	join->config = *config;
 	TRY(api_endpoints(&config->role->cluster, &join->endpoints, err));
 	TRY(find_identity(join, err));

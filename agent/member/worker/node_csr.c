@@ -59,8 +59,7 @@ static int send_request(struct node_csr *csr, struct api *api, struct err *err)
 	int rc = base64_add(&request, csr->request.bytes, csr->request.len);
 
 	object = rc == 0 ? make_object(csr, request.bytes) : NULL;
-	if (!object)
-		return err_errno(err, ENOMEM, "ask for a certificate");
+	TRY(OOM_IF(!object, err));
 	rc = api_post_early(api, CSR_PATH, object, &answer, err);
 	if (rc < 0 && rc != -E_EXISTS)
 		return rc;

@@ -256,8 +256,7 @@ static int mark_once(
 
 	(void)snprintf(path, sizeof(path), NODES_PATH "/%s", name);
 	TRY(api_get(api, path, &node, err));
-	if (!patch || reduce_patch(patch, node) < 0)
-		return err_errno(err, ENOMEM, "mark the Node");
+	TRY(OOM_IF(!patch || reduce_patch(patch, node) < 0, err));
 	if (!json_object_get(patch, "spec") &&
 		!json_object_size(json_object_get(metadata, "labels")) &&
 		!json_object_size(json_object_get(metadata, "annotations")))
@@ -287,8 +286,7 @@ static int mark_existing(struct api *api, const struct node_object *node, struct
 		"metadata", "labels", make_labels(node), "annotations",
 		make_annotations(node), "spec", "taints", make_taints(node->taints));
 
-	if (!marks)
-		return err_errno(err, ENOMEM, "mark the Node");
+	TRY(OOM_IF(!marks, err));
 	return node_object_mark(api, node->name, marks, err);
 }
 
@@ -317,8 +315,7 @@ static int create_node(struct api *api, const struct node_object *node, struct e
 			make_labels(node), "annotations", make_annotations(node), "spec",
 			"taints", make_taints(node->taints), "status", make_status(node));
 
-	if (!object)
-		return err_errno(err, ENOMEM, "create the Node");
+	TRY(OOM_IF(!object, err));
 	return api_post(api, NODES_PATH, object, NULL, err);
 }
 
@@ -328,8 +325,7 @@ static int set_not_ready(struct api *api, const struct node_object *node, struct
 		json_pack("{s:o}", "status", make_status(node));
 	char path[NODE_PATH_SIZE];
 
-	if (!patch)
-		return err_errno(err, ENOMEM, "set the Node's status");
+	TRY(OOM_IF(!patch, err));
 	(void)snprintf(path, sizeof(path), NODES_PATH "/%s/status", node->name);
 	return api_patch(api, API_PATCH_STRATEGIC, path, patch, NULL, err);
 }

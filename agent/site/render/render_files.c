@@ -2,7 +2,6 @@
 /* The files that are rendered, and those of an earlier run. */
 #include "site/render/render_parts.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,7 +15,7 @@ int render_add(struct render *render, const char *path, struct buf *bytes)
 	if (!file.path || bytes->failed ||
 		array_append(&files->items, &files->count, &file, sizeof(file)) < 0) {
 		free(file.path);
-		return err_errno(render->err, ENOMEM, "render '%s'", path);
+		return ERR_OOM(render->err);
 	}
 	*bytes = (struct buf)BUF_INIT;
 	return 0;

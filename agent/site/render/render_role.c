@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* One role for each machine: the document's defaults, changed by the machine's own keys,
  * and the cluster's settings. Each is parsed as a role before anything is written. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -360,14 +359,12 @@ static int add_role(struct render *render, const struct cluster_machine *machine
 	if (os && tree_child(os, "root") && !tree_child(os, "install"))
 		(void)json_object_del(json_object_get(role, "os"), "install");
 	(void)snprintf(path, sizeof(path), "roles/%s.yaml", machine->name);
-	if (fill_role(render, machine, node, role) < 0)
-		return err_errno(render->err, ENOMEM, "render '%s'", path);
+	TRY(OOM_IF(fill_role(render, machine, node, role) < 0, render->err));
 	if (input->complete)
 		TRY(input->complete(input->context,
 			input->document->version ? &render->params : NULL, role,
 			render->err));
-	if (write_role(render, role, path, &text) < 0)
-		return err_errno(render->err, ENOMEM, "render '%s'", path);
+	TRY(OOM_IF(write_role(render, role, path, &text) < 0, render->err));
 	TRY(check_role(render, machine, node, &text));
 	TRY(add_signature(render, path, &text));
 	TRY(render_add(render, path, &text));

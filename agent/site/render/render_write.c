@@ -63,8 +63,7 @@ int render_ignore(
 	}
 	if (!text.len && !text.failed)
 		return 0;
-	if (buf_add_str(&text, buf_text(&old)) < 0 || text.failed)
-		return err_errno(err, ENOMEM, "write '" RECORD_SITE_IGNORE "'");
+	TRY(OOM_IF(buf_add_str(&text, buf_text(&old)) < 0 || text.failed, err));
 	return record_write(sys, out_fd, RECORD_SITE_IGNORE, &text, err);
 }
 

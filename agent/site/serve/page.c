@@ -83,9 +83,9 @@ int page_write_view(const struct site *site, const json_t *view, struct err *err
 	struct buf data CLEANUP(buf_done) = BUF_INIT,
 			metrics CLEANUP(buf_done) = BUF_INIT;
 
-	if (!view || json_add_line(&data, view) < 0 ||
-		rack_add_metrics(view, &metrics) < 0)
-		return err_errno(err, ENOMEM, "make the page's data");
+	TRY(OOM_IF(!view || json_add_line(&data, view) < 0 ||
+			   rack_add_metrics(view, &metrics) < 0,
+		err));
 	TRY(replace(site, RECORD_SITE_VIEW, &data, err));
 	return replace(site, FOLDER "metrics", &metrics, err);
 }

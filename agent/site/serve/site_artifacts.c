@@ -374,10 +374,10 @@ static int get(struct artifact *artifact, struct err *err)
 		return check_lock(artifact, locked, false, err);
 	if (folder < 0)
 		folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (buf_printf(&lock, "%s%s  %s\n",
-		    lock.len && lock.bytes[lock.len - 1] != '\n' ? "\n" : "",
-		    artifact->digest, artifact->name) < 0)
-		return err_errno(err, ENOMEM, "write '%s" LOCK "'", path);
+	TRY(OOM_IF(buf_printf(&lock, "%s%s  %s\n",
+			   lock.len && lock.bytes[lock.len - 1] != '\n' ? "\n" : "",
+			   artifact->digest, artifact->name) < 0,
+		err));
 	rc = fs_replace(site->env->sys, folder, LOCK,
 		&(struct fs_content){lock.bytes, lock.len, 0644}, NULL);
 	if (rc < 0) /* a disk that is read-only */
@@ -469,5 +469,5 @@ int site_artifact(struct site *site, const json_t *role, enum site_artifact kind
 	*ret = json_pack("{s:o, s:s}", "url",
 		json_sprintf("%s/artifacts/%s", site->http, artifact.name), "sha256",
 		artifact.digest);
-	return *ret ? 0 : err_errno(err, ENOMEM, "complete a role");
+	return *ret ? 0 : ERR_OOM(err);
 }

@@ -264,10 +264,9 @@ static int make_texts(const struct site *site, struct texts *ret, struct err *er
 	if (serve->range)
 		reserve_others(&site->document, &ret->reserved);
 	buf_add_list(&ret->dns, &serve->dns, ",");
-	return ret->relayed.failed || ret->reserved.failed || ret->dns.failed ||
-			       ret->fixed.failed || ret->grub_fixed.failed
-		       ? err_errno(err, ENOMEM, "make the servers' configuration")
-		       : 0;
+	return OOM_IF(ret->relayed.failed || ret->reserved.failed || ret->dns.failed ||
+			      ret->fixed.failed || ret->grub_fixed.failed,
+		err);
 }
 
 static int write_configuration(struct site *site, const char *path, const char *template,

@@ -126,9 +126,7 @@ static json_t *map_at(json_t *map, const char *key)
 static int set_default(json_t *map, const char *key, json_t *value, struct err *err)
 {
 	if (!json_object_get(map, key))
-		return json_object_set_new(map, key, value) < 0
-			       ? err_errno(err, ENOMEM, "complete a role")
-			       : 0;
+		return OOM_IF(json_object_set_new(map, key, value) < 0, err);
 	json_decref(value);
 	return 0;
 }
@@ -141,11 +139,10 @@ static int append(
 		json_decref(more);
 		return 0;
 	}
-	if (json_object_update_new(source, more) < 0 ||
-		set_default(map, key, json_array(), NULL) < 0 ||
-		json_array_append(json_object_get(map, key), source) < 0)
-		return err_errno(err, ENOMEM, "complete a role");
-	return 0;
+	return OOM_IF(json_object_update_new(source, more) < 0 ||
+			      set_default(map, key, json_array(), NULL) < 0 ||
+			      json_array_append(json_object_get(map, key), source) < 0,
+		err);
 }
 
 static int complete_os(struct site *site, json_t *role, struct err *err)
@@ -285,7 +282,7 @@ static int complete_role(
 		withhold_keys(site, cluster);
 	else if (site->first.joins &&
 		 json_object_set_new(cluster, "action", json_string("join")) < 0)
-		return err_errno(err, ENOMEM, "complete a role");
+		return ERR_OOM(err);
 	if (!site->document.endpoint && !site->document.endpoints.count)
 		warn_of_new_disk(site);
 	TRY(complete_kubelet(site, role, err));
@@ -439,8 +436,7 @@ static int publish(const struct site *site, const struct render_files *files, bo
 			(void)snprintf(served, sizeof(served), SERVED "%.*s%s%s",
 				(int)(role - name), name, &path[strlen(SERVED)],
 				role + len);
-			if (strlist_add(kept, served) < 0)
-				return err_errno(err, ENOMEM, "serve the roles");
+			TRY(OOM_IF(strlist_add(kept, served) < 0, err));
 			if (!is_dry)
 				TRY(site_put(site, served, &files->items[i].bytes, err));
 		}
@@ -467,8 +463,7 @@ static int drop_former_credentials(const struct site *site, struct err *err)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 
-	if (fs_list(site->fd, "roles", &names) == -ENOMEM)
-		return err_errno(err, ENOMEM, "list the roles");
+	TRY(OOM_IF(fs_list(site->fd, "roles", &names) == -ENOMEM, err));
 	for (size_t i = 0; i < names.count; i++) {
 		const struct cluster_machine *machine = NULL;
 		char *name = names.items[i];

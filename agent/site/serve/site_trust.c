@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The boot server's certificate, and the policy by which machines trust it. The policy is an archive behind the
  * initramfs, which the kernel unpacks over it. */
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -72,9 +71,9 @@ static int load_authority(
 			"'%s/" CA_PATH
 			"' lacks its certificate or its key: restore it from your backup; or " NEW_CA_ADVICE,
 			site->folder);
-	if (buf_add(&ret->certificate_pem, both.bytes,
-		    (size_t)(found - both.bytes) + strlen(end)) < 0)
-		return err_errno(err, ENOMEM, "read '" CA_PATH "'");
+	TRY(OOM_IF(buf_add(&ret->certificate_pem, both.bytes,
+			   (size_t)(found - both.bytes) + strlen(end)) < 0,
+		err));
 	return certificate_check_authority(
 		       &(struct certificate_text){both.bytes, both.len, CA_PATH}, now,
 		       err) < 0
@@ -157,8 +156,7 @@ static int pack_policy(const struct site *site, struct buf *ret, struct err *err
 	if (review.expired.code)
 		screen_say_once(site->screen, "warning: policy '%s/policy': %s",
 			site->folder, review.expired.text);
-	if (buf_printf(&policy.conf, "\nrole-server %s\n", site->host) < 0)
-		return err_errno(err, ENOMEM, "pack the policy");
+	TRY(OOM_IF(buf_printf(&policy.conf, "\nrole-server %s\n", site->host) < 0, err));
 	buf_add(ret, "\0\0\0", -ret->len % 4);
 	cpio_add(ret, POLICY_DIR "/ca", S_IFDIR | 0755, "", 0);
 	cpio_add(ret, POLICY_DIR "/keys", S_IFDIR | 0755, "", 0);

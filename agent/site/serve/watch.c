@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "site/serve/watch.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -363,9 +362,7 @@ static int take_document(struct watch *watch, struct err *err)
 	if (watch->keeps_folder)
 		screen_say(site->screen,
 			"the document has changed, and its roles are served");
-	return rack_set_document(&watch->rack, &site->document) < 0
-		       ? err_errno(err, ENOMEM, "list the machines")
-		       : 0;
+	return OOM_IF(rack_set_document(&watch->rack, &site->document) < 0, err);
 }
 
 /* A failure leaves the machines with what was served before. */
@@ -478,8 +475,7 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 	if (watch.folders.out_fd < 0)
 		return err_errno(err, -watch.folders.out_fd,
 			"open '%s/" RECORD_SITE_SEALED "'", site->folder);
-	if (rack_set_document(&watch.rack, &site->document) < 0)
-		return err_errno(err, ENOMEM, "list the machines");
+	TRY(OOM_IF(rack_set_document(&watch.rack, &site->document) < 0, err));
 	(void)sigemptyset(&watch.ending);
 	(void)sigaddset(&watch.ending, SIGINT);
 	(void)sigaddset(&watch.ending, SIGTERM);

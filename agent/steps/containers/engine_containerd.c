@@ -162,8 +162,7 @@ static int settle_version(struct work *work, struct err *err)
 	struct containerd_file *first = work->file;
 	int old = first->layout ? 0 : has_short_names(work);
 
-	if (old < 0)
-		return err_errno(err, ENOMEM, "read '%s'", first->path);
+	TRY(OOM_IF(old < 0, err));
 	if (old)
 		first->layout = mixes_versions(work) ? 3 : 1;
 	if (!first->layout)
@@ -312,8 +311,7 @@ static int set_runtimes(struct work *work, struct err *err)
 				toml_get_names(&file->toml, layouts[i].runtimes, &names);
 	if (work->whole && !strlist_has(&names, "runc"))
 		strlist_add(&names, "runc");
-	if (names.failed)
-		return err_errno(err, ENOMEM, "list the runtimes");
+	TRY(OOM_IF(names.failed, err));
 	for (size_t i = 0; i < names.count; i++)
 		TRY(set_runtime(work, names.items[i], err));
 	return 0;
@@ -392,8 +390,8 @@ static int read_files(struct work *work, const char *path, struct err *err)
 	bool is_2 = work->engine[0] >= 2;
 	char text[512];
 
-	if (!work->engine[0] && fs_glob(env->target_fd, folder, &found) == -ENOMEM)
-		return err_errno(err, ENOMEM, "list '%s'", folder);
+	TRY(OOM_IF(!work->engine[0] && fs_glob(env->target_fd, folder, &found) == -ENOMEM,
+		err));
 	(void)snprintf(text, sizeof(text),
 		"# Written by promenade: %s was not there.\nversion = %d\n%s%s%s", path,
 		!is_2                  ? 2
@@ -514,8 +512,7 @@ int engine_containerd(struct step_context *context, const struct exec_flags *fla
 	for (size_t i = 0; i < work.files.count; i++) {
 		const struct containerd_file *file = &work.files.items[i];
 
-		if (file->changed.failed)
-			return err_errno(err, ENOMEM, "edit '%s'", file->path);
+		TRY(OOM_IF(file->changed.failed, err));
 		if (file->changed.len)
 			edits_add_file(ret, file->path, &file->toml.text,
 				file->st.st_mode & 07777,

@@ -144,10 +144,10 @@ int containerd_files_read(const struct env *env, const char *path, const char *o
 			return err_set(err, E_TOO_BIG,
 				"read '%s': its imports lead to more than %u files; shorten them",
 				file.path, FILES_MAX);
-		if (imports.failed ||
-			array_append(&ret->items, &ret->count, &file, sizeof(file)) < 0)
-			return err_errno(err, ENOMEM, "read '%s'", file.path);
+		TRY(OOM_IF(imports.failed || array_append(&ret->items, &ret->count, &file,
+						     sizeof(file)) < 0,
+			err));
 		file = (struct containerd_file){.layout = 0}; /* ret owns it */
 	}
-	return paths.failed ? err_errno(err, ENOMEM, "read '%s'", path) : 0;
+	return OOM_IF(paths.failed, err);
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* Protects the containers of a docker that runs from a change of configuration. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -57,8 +56,7 @@ int engine_docker_keep(struct env *env, const char *config,
 		now->live_restore)
 		return 0;
 	list_running(env, now->data_root, &running);
-	if (running.failed)
-		return err_errno(err, ENOMEM, "list docker's containers");
+	TRY(OOM_IF(running.failed, err));
 	if (running.count)
 		TRY(systemd_look(env, "docker.service", &unit, err));
 	if (!unit.running)

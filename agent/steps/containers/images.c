@@ -141,8 +141,7 @@ static int add_list(struct step_context *context, struct edits *edits, struct er
 	int rc = 0;
 
 	images_fetches(context, &list);
-	if (list.paths.failed)
-		return err_errno(err, ENOMEM, "list the images");
+	TRY(OOM_IF(list.paths.failed, err));
 	for (size_t i = 0; rc == 0 && i < list.count; i++)
 		rc = add_archive(&listing, &list.items[i], err);
 	if (rc == 0) {

@@ -281,9 +281,7 @@ int edits_check(const struct env *env, const struct edits *edits,
 		if (rc == 0)
 			add_change(ret_changes, &edits->items[i]);
 	}
-	return edits->failed || ret_changes->failed
-		       ? err_errno(err, ENOMEM, "list the changes")
-		       : 0;
+	return OOM_IF(edits->failed || ret_changes->failed, err);
 }
 
 static int file_apply(const struct env *env, const struct edit *edit, struct err *err)
@@ -326,8 +324,7 @@ int edits_apply(struct env *env, struct edits *edits, struct err *err)
 {
 	bool any = false;
 
-	if (edits->failed)
-		return err_errno(err, ENOMEM, "list the changes");
+	TRY(OOM_IF(edits->failed, err));
 	for (size_t i = 0; i < edits->count; i++) {
 		int rc = edit_is_so(env, &edits->items[i], err);
 

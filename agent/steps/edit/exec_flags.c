@@ -261,8 +261,7 @@ static int read_dropins(
 		(void)snprintf(dirs[d], sizeof(dirs[d]), "%s/%s.d", unit_dirs[d], unit);
 		folders[d] = dirs[d];
 	}
-	if (fs_list_layers(env->target_fd, folders, ".conf", &paths) < 0)
-		return err_errno(err, ENOMEM, "list the drop-ins of '%s'", unit);
+	TRY(OOM_IF(fs_list_layers(env->target_fd, folders, ".conf", &paths) < 0, err));
 	for (size_t i = 0; i < paths.count; i++)
 		TRY(read_dropin(
 			env, unit, strrchr(paths.items[i], '/') + 1, service, err));

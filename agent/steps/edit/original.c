@@ -239,19 +239,17 @@ static int record_edit(struct env *env, struct made *made, struct edit *edit,
 		S_ISREG(st.st_mode) && st.st_size) {
 		free(edit->kept);
 		edit->kept = strdup(at.saved);
-		if (!edit->kept)
-			return err_errno(err, ENOMEM, "keep '%s'", edit->path);
+		TRY(OOM_IF(!edit->kept, err));
 	}
 	if (edit->kind == EDIT_FILE || edit->kind == EDIT_LINK)
 		TRY(verify_sha256_of(edit->content, edit->len, thing->sha256, err));
 	if (edit->kind == EDIT_FILE && !edit->secret && edit->len <= FS_TEXT_MAX &&
 		fs_exists(env->target_fd, at.saved))
 		TRY(note(env, edit, thing->sha256, err));
-	if ((edit->kind != EDIT_ABSENT &&
-		    made_expect_parents(env, made, thing, at.path) < 0) ||
-		made_expect(env, made, thing) < 0)
-		return err_errno(err, ENOMEM, "record '%s'", edit->path);
-	return 0;
+	return OOM_IF((edit->kind != EDIT_ABSENT &&
+			      made_expect_parents(env, made, thing, at.path) < 0) ||
+			      made_expect(env, made, thing) < 0,
+		err);
 }
 
 int edits_record(struct env *env, struct edits *edits, struct err *err)

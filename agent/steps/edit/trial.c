@@ -102,8 +102,7 @@ static int copy_all(struct env *env, const char *from, const char *to, struct er
 			rc = fs_remove(env->sys, env->target_fd, dest, err);
 		TRY(rc);
 	}
-	return paths.failed ? err_errno(err, ENOMEM, "copy the network configuration")
-			    : 0;
+	return OOM_IF(paths.failed, err);
 }
 
 /* What differs from the earlier configuration after all of it was in place is a person's work.
@@ -152,7 +151,7 @@ static int identify(const struct edits *edits, char hex[65], struct err *err)
 		buf_printf(&text, "%d %s\n", (int)edit->kind, edit->path);
 		buf_add(&text, edit->content, edit->len);
 	}
-	return text.failed ? err_errno(err, ENOMEM, "compare the network configuration")
+	return text.failed ? ERR_OOM(err)
 			   : verify_sha256_of(buf_text(&text), text.len, hex, err);
 }
 

@@ -170,9 +170,7 @@ static int read_unit(const struct unit_set *set, const char *name, struct buf *r
 
 	if (unit) {
 		(void)snprintf(path, UNIT_PATH_MAX, UNIT_DIR "/%s", unit->name);
-		return buf_add_str(ret, unit->content) < 0
-			       ? err_errno(err, ENOMEM, "read unit '%s'", name)
-			       : 0;
+		return OOM_IF(buf_add_str(ret, unit->content) < 0, err);
 	}
 	if (!unit_find(set->env, name, path))
 		return err_set(err, E_ROLE,
@@ -370,7 +368,7 @@ static int add_also(const struct unit_set *set, const char *name,
 				"enable '%s': Also= leads to more than %d units; shorten it, or leave enable out",
 				names->items[0], ALSO_MAX);
 	}
-	return names->failed ? err_errno(err, ENOMEM, "enable '%s'", name) : 0;
+	return OOM_IF(names->failed, err);
 }
 
 /* Only the first of names must say what starts it. */
@@ -382,8 +380,7 @@ static int enable_unit(
 	char path[UNIT_PATH_MAX];
 
 	TRY(read_unit(set, name, &reader.text, path, err));
-	if (read_install(&reader, &install) < 0)
-		return err_errno(err, ENOMEM, "enable '%s'", name);
+	TRY(OOM_IF(read_install(&reader, &install) < 0, err));
 	if (is_empty(&install) && name == names->items[0])
 		return err_set(err, E_ROLE,
 			"enable '%s': '%s' has no [Install] section, so nothing says what starts it; add WantedBy=multi-user.target there, or leave enable out",
@@ -396,8 +393,7 @@ int unit_add_enable(struct unit_set *set, const char *name, struct err *err)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 
-	if (strlist_add(&names, name) < 0)
-		return err_errno(err, ENOMEM, "enable '%s'", name);
+	TRY(OOM_IF(strlist_add(&names, name) < 0, err));
 	for (size_t i = 0; i < names.count; i++)
 		TRY(enable_unit(set, names.items[i], &names, err));
 	return 0;

@@ -248,11 +248,9 @@ static int identity_apply(
 
 	if (install_is_recorded(context, step)) /* the role has other keys */
 		return 0;
-	if (list_host_keys(env, &paths) < 0)
-		return err_errno(err, ENOMEM, "list '/etc/ssh'");
+	TRY(OOM_IF(list_host_keys(env, &paths) < 0, err));
 	for (size_t i = 0; i < ARRAY_LEN(shared_files); i++)
-		if (fs_glob(env->target_fd, shared_files[i], &paths) < 0)
-			return err_errno(err, ENOMEM, "list '%s'", shared_files[i]);
+		TRY(OOM_IF(fs_glob(env->target_fd, shared_files[i], &paths) < 0, err));
 	for (size_t i = 0; i < paths.count; i++)
 		TRY(fs_remove(env->sys, env->target_fd, paths.items[i], err));
 	if (!uses_kept_role)

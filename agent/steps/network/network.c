@@ -6,7 +6,6 @@
  * that the OS does not configure is configured. With `network:` in the role, that is the
  * configuration (network_map.h), and only a boot link that it leaves to the OS is pinned.
  */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -330,8 +329,7 @@ static int read_own_link(
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	write_netplan(pin, &text);
-	if (text.failed)
-		return err_errno(err, ENOMEM, "pin the address");
+	TRY(OOM_IF(text.failed, err));
 	TRY(yaml_read(text.bytes, text.len, "the pin", ret_root, err));
 	*link = (struct map_link){.id = "promenade",
 		.name = "promenade",
@@ -381,7 +379,7 @@ static int pin_beside_map(const struct pin *pin, struct edits *edits, struct err
 		rc = add_default(pin, edits);
 	for (size_t i = first; i < edits->count; i++)
 		edits->items[i].owner = step_network_ops.name;
-	return rc < 0 ? err_errno(err, ENOMEM, "pin the address") : 0;
+	return OOM_IF(rc < 0, err);
 }
 
 static int network_compute(
@@ -406,8 +404,7 @@ static int network_compute(
 	if (context->role->network.present)
 		return pin_beside_map(&pin, ret, err);
 	TRY(read_own_link(&pin, &link, &root, err));
-	if (pin_for_manager(&pin, ret) < 0)
-		return err_errno(err, ENOMEM, "pin the address");
+	TRY(OOM_IF(pin_for_manager(&pin, ret) < 0, err));
 	/* The edits so far are of files that are the step's; those that follow change files
 	 * of the OS. */
 	edits_own(ret, step_network_ops.name);

@@ -110,10 +110,9 @@ static int add_setting(const struct pin *pin, const struct pin_setting *setting,
 		st.st_mode = 0600;
 	if (!add_line(setting, buf_text(&text), &out))
 		return 0;
-	return edits_add_file(
-		       edits, setting->path, &out, st.st_mode & 07777, setting->why) < 0
-		       ? err_errno(err, ENOMEM, "edit '%s'", setting->path)
-		       : 0;
+	return OOM_IF(edits_add_file(edits, setting->path, &out, st.st_mode & 07777,
+			      setting->why) < 0,
+		err);
 }
 
 /* ifup runs dhclient before udhcpc before dhcpcd. udhcpc sends the MAC by itself.

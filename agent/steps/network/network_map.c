@@ -2,7 +2,6 @@
 #include "steps/network/network_map.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -248,11 +247,10 @@ int map_read(const struct step_context *context, struct map *ret, struct err *er
 	struct tree tree CLEANUP(tree_done) = {NULL, NULL};
 
 	*ret = (struct map){.context = context};
-	if (tree_read(context->role_text, context->role_len, &format, &tree, &mistakes) <
-			0 ||
-		fill(ret, tree_child(tree.root, "network")) < 0)
-		return err_errno(err, ENOMEM, "read 'network' of the role");
-	return 0;
+	return OOM_IF(tree_read(context->role_text, context->role_len, &format, &tree,
+			      &mistakes) < 0 ||
+			      fill(ret, tree_child(tree.root, "network")) < 0,
+		err);
 }
 
 void map_done(struct map *map)
@@ -480,10 +478,10 @@ int map_compute(struct step_context *context, struct edits *ret, struct err *err
 	if (context->facts->target.network_manager == FACT_NETWORK_NONE)
 		return 0; /* network_check() says so */
 	TRY(map_read(context, &map, err));
-	if ((context->facts->target.network_manager == FACT_NETWORK_NETPLAN
-			    ? write_netplan(&map, ret)
-			    : map_write(&map, ret)) < 0)
-		return err_errno(err, ENOMEM, "write the role's 'network'");
+	TRY(OOM_IF((context->facts->target.network_manager == FACT_NETWORK_NETPLAN
+				   ? write_netplan(&map, ret)
+				   : map_write(&map, ret)) < 0,
+		err));
 	TRY(map_set_aside(&map, ret, err));
 	/* It would write netplan's or ifupdown's files again. */
 	if (fs_exists(context->env->target_fd, "/etc/cloud/cloud.cfg.d"))

@@ -430,8 +430,7 @@ int map_set_aside(const struct map *map, struct edits *edits, struct err *err)
 		for (size_t i = 0; i < ARRAY_LEN(places) && !aside.words.failed; i++)
 			aside.words.failed |= visit_place(&aside, i) < 0;
 		if (aside.words.failed)
-			rc = err_errno(
-				err, ENOMEM, "set the OS's network configuration aside");
+			rc = ERR_OOM(err);
 	}
 	strlist_done(&aside.words);
 	made_done(&aside.made);

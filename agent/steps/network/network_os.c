@@ -216,9 +216,9 @@ static int read_files(struct os_network *os, const struct source *source, struct
 {
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 
-	if (fs_list_layers(os->env->target_fd, source->folders, source->suffix, &paths) <
-		0)
-		return err_errno(err, ENOMEM, "list '%s'", source->folders[0]);
+	TRY(OOM_IF(fs_list_layers(os->env->target_fd, source->folders, source->suffix,
+			   &paths) < 0,
+		err));
 	for (size_t i = 0; i < paths.count; i++) {
 		struct file file = {.os = os, .rules = source->rules};
 		char name[256];
@@ -271,8 +271,7 @@ static int read_dropins(struct os_network *os, struct err *err)
 		struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 		struct file file = {.os = os, .link = &os->links[i], .rules = networkd};
 
-		if (os_list_dropins(os->env, os->links[i].name, &paths) < 0)
-			return err_errno(err, ENOMEM, "list the drop-ins");
+		TRY(OOM_IF(os_list_dropins(os->env, os->links[i].name, &paths) < 0, err));
 		for (size_t k = 0; k < paths.count; k++) {
 			file.place.line = 0;
 			(void)str_copy(

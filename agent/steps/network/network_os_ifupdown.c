@@ -189,8 +189,7 @@ static int read_interfaces(struct reader *reader, const char *path, struct err *
 	if (reader->depth == SOURCE_DEPTH_MAX || strlist_has(&reader->read, path))
 		return 0;
 	TRY(count_source(reader, err));
-	if (strlist_add(&reader->read, path) < 0)
-		return err_errno(err, ENOMEM, "read '%s'", path);
+	TRY(OOM_IF(strlist_add(&reader->read, path) < 0, err));
 	rc = fs_read(reader->os->env->target_fd, path, reader->text_left, &text, err);
 	if (rc < 0)
 		return rc == -ENOENT || rc == -EISDIR ? 0 : rc;

@@ -177,8 +177,7 @@ int os_network_read_netplan(struct os_network *os, struct err *err)
 				!strlist_has(&names, found.items[k]))
 				strlist_add(&names, found.items[k]);
 	}
-	if (names.failed)
-		return err_errno(err, ENOMEM, "list '/etc/netplan'");
+	TRY(OOM_IF(names.failed, err));
 	strlist_sort(&names);
 	for (size_t i = 0; i < names.count; i++)
 		TRY(read_definitions(os, names.items[i], err));

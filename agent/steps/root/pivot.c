@@ -280,9 +280,10 @@ static int write_cmdline(const struct step_context *context, struct err *err)
 		log_event(LOG_LEVEL_WARN, "pivot", "warn",
 			"%s; no os-cmdline of it counts", minor.text);
 	TRY(read_cmdline(env, &cmdline, err));
-	if (cmdline_for_os(&cmdline, &policy.os_cmdline, &seen, &left_out) < 0 ||
-		buf_printf(&seen, "%s%s\n", words ? " " : "", words ? words : "") < 0)
-		return err_errno(err, ENOMEM, "write a command line for the OS");
+	TRY(OOM_IF(cmdline_for_os(&cmdline, &policy.os_cmdline, &seen, &left_out) < 0 ||
+			   buf_printf(&seen, "%s%s\n", words ? " " : "",
+				   words ? words : "") < 0,
+		err));
 	say_left_out(&left_out);
 	content.bytes = seen.bytes;
 	content.len = seen.len;

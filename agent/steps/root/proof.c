@@ -96,7 +96,7 @@ int proof_make(struct env *env, const char *record, const struct buf *signature,
 	}
 	if (old.code[0])
 		buf_printf(ret, "tpm %s\n", old.code);
-	return ret->failed ? err_errno(err, ENOMEM, "write '" RECORD_PROOF "'") : 0;
+	return OOM_IF(ret->failed, err);
 }
 
 int proof_is_by_tpm(

@@ -6,7 +6,6 @@
  */
 #include "steps/root/root.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -116,8 +115,7 @@ static int apply_fstab_options(struct root_run *run, const struct fact_partition
 
 	if (!entry)
 		return 0;
-	if (fstab_mount_options(entry->options, &flags, &data) < 0)
-		return err_errno(err, ENOMEM, "read the options of '/'");
+	TRY(OOM_IF(fstab_mount_options(entry->options, &flags, &data) < 0, err));
 	if (is_remountable(root->type, flags, buf_text(&data)))
 		return 0;
 	TRY(unmount_root(run->env, err));
@@ -166,8 +164,7 @@ static int mount_all(
 	TRY(root_mount_others(run, &fstab, "/etc", err));
 	if (root_is_mounted(run->env, "/etc"))
 		TRY(read_fstab(run, &fstab, err));
-	if (root_add_by_type(run->env, run->facts, root, &fstab) < 0)
-		return err_errno(err, ENOMEM, "list the partitions of the root's disk");
+	TRY(OOM_IF(root_add_by_type(run->env, run->facts, root, &fstab) < 0, err));
 	return root_mount_others(run, &fstab, NULL, err);
 }
 

@@ -74,9 +74,9 @@ static int mount_directory(
 	struct strlist source CLEANUP(strlist_done) = STRLIST_INIT;
 
 	/* A directory may be bound to itself. */
-	if (!str_is_beneath(entry->spec, entry->file) &&
-		strlist_add(&source, entry->spec) < 0)
-		return err_errno(err, ENOMEM, "bind '%s'", entry->spec);
+	TRY(OOM_IF(!str_is_beneath(entry->spec, entry->file) &&
+			   strlist_add(&source, entry->spec) < 0,
+		err));
 	TRY(root_check_visible(run->env, run->facts, &source, err));
 	TRY(make_mount_point(run->env, entry->spec, err));
 	TRY(make_mount_point(run->env, entry->file, err));
@@ -91,8 +91,7 @@ static int show_subdirectory(
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 	char path[4096];
 
-	if (fstab_option_values(entry, "X-mount.subdir=", &names) < 0)
-		return err_errno(err, ENOMEM, "read the options of '%s'", entry->file);
+	TRY(OOM_IF(fstab_option_values(entry, "X-mount.subdir=", &names) < 0, err));
 	if (!names.count)
 		return 0;
 	(void)snprintf(path, sizeof(path), "%s/%s", entry->file, names.items[0]);
@@ -105,8 +104,7 @@ static int mount_partition(struct root_run *run, const struct fstab_entry *entry
 	struct buf data CLEANUP(buf_done) = BUF_INIT;
 	struct mount_wish wish = {.source = partition->path, .type = partition->type};
 
-	if (fstab_mount_options(entry->options, &wish.flags, &data) < 0)
-		return err_errno(err, ENOMEM, "read the options of '%s'", entry->file);
+	TRY(OOM_IF(fstab_mount_options(entry->options, &wish.flags, &data) < 0, err));
 	wish.flags |= MS_RDONLY;
 	wish.data = data.len ? buf_text(&data) : NULL;
 	TRY(make_mount_point(run->env, entry->file, err));

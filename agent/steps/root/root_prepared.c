@@ -205,7 +205,7 @@ static int look_for_os(
 	if (array_append(&search->items, &search->count, &here, sizeof(here)) == 0)
 		return 1;
 	found_done(&here);
-	return err_errno(err, ENOMEM, "note the OS on '%s'", partition->path);
+	return ERR_OOM(err);
 }
 
 /* Asks the TPM, which may take seconds, only where there is something to decide. */
@@ -288,7 +288,7 @@ int root_find_prepared(struct env *env, const struct root_search *ask,
 					.found = true},
 				.weight = WEIGHT_ROLE},
 			sizeof(*search.items)) < 0)
-		rc = err_errno(err, ENOMEM, "note an OS");
+		rc = ERR_OOM(err);
 	/* A stick that somebody has left in the machine is no rival of its disks. */
 	search.on_removable = true;
 	if (rc == 0 && !search.count && !ask->named)

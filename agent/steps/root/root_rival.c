@@ -248,7 +248,7 @@ int root_check_rival(struct env *env, const struct facts *facts, const struct ro
 				device, passed->path, passed->name);
 	}
 	if (!taken || rc == -ENOMEM)
-		rc = err_errno(err, ENOMEM, "look for a root that is not opened here");
+		rc = ERR_OOM(err);
 	free(taken);
 	return rc;
 }

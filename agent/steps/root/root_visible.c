@@ -169,8 +169,7 @@ int root_check_visible(const struct env *env, const struct facts *facts,
 	if (env->target_fd < 0 || !paths->count)
 		return 0;
 	TRY(root_read_fstab(env, &fstab, err));
-	if (list_missing(env, &fstab, &missing) < 0)
-		return err_errno(err, ENOMEM, "list the mounts of the installed OS");
+	TRY(OOM_IF(list_missing(env, &fstab, &missing) < 0, err));
 	for (size_t i = 0; i < paths->count && missing.count; i++) {
 		const struct fstab_entry *entry =
 			find_hiding(env, &missing, paths->items[i]);

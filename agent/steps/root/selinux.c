@@ -118,8 +118,7 @@ int selinux_leave(
 	}
 	for (size_t i = 0; i < paths->count; i++)
 		buf_printf(&text, "%s\n", paths->items[i]);
-	if (text.failed)
-		return err_errno(err, ENOMEM, "list what to label");
+	TRY(OOM_IF(text.failed, err));
 	content.bytes = text.bytes;
 	content.len = text.len;
 	return fs_replace(env->sys, env->run_fd, RELABEL_FILE, &content, err);
@@ -137,7 +136,7 @@ static int list_folders(const struct env *env, struct strlist *ret, struct err *
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++)
 		if (fs_exists(env->target_fd, folders[i]))
 			strlist_add(ret, folders[i]);
-	return ret->failed ? err_errno(err, ENOMEM, "list what to label") : 0;
+	return OOM_IF(ret->failed, err);
 }
 
 static int add_edited_paths(
@@ -150,8 +149,7 @@ static int add_edited_paths(
 
 		if (ops->compute)
 			TRY(ops->compute(context, &edits, err));
-		if (edits_paths(&edits, ret) < 0)
-			return err_errno(err, ENOMEM, "list what to label");
+		TRY(OOM_IF(edits_paths(&edits, ret) < 0, err));
 	}
 	return 0;
 }
@@ -164,8 +162,7 @@ static int list_unlabelled(
 	struct artifact_list list CLEANUP(artifact_list_done) = ARTIFACT_LIST_INIT;
 
 	TRY(add_edited_paths(context, &paths, err));
-	if (artifact_list_plan(context, &list) < 0)
-		return err_errno(err, ENOMEM, "list what to label");
+	TRY(OOM_IF(artifact_list_plan(context, &list) < 0, err));
 	for (size_t i = 0; i < list.count; i++)
 		strlist_add(&paths, list.paths.items[i]);
 	if (context->role->node.kubelet.image)
@@ -187,8 +184,7 @@ static int list_unlabelled(
 		strlist_add(&paths, RECORD_UPGRADE);
 		strlist_add(&paths, RECORD_UPGRADE_COPY);
 	}
-	if (paths.failed)
-		return err_errno(err, ENOMEM, "list what to label");
+	TRY(OOM_IF(paths.failed, err));
 	return selinux_unlabelled(context->env, &paths, ret, err);
 }
 

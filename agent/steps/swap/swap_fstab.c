@@ -68,9 +68,10 @@ int swap_edit_fstab(
 
 	if (rc < 0 && rc != -ENOENT)
 		return rc;
-	if (fstab_disable_swap(buf_text(&before), before.len, &after, &changes) < 0 ||
-		suppress_gpt(facts, &after, &changes) < 0)
-		return err_errno(err, ENOMEM, "edit '" FSTAB "'");
+	TRY(OOM_IF(
+		fstab_disable_swap(buf_text(&before), before.len, &after, &changes) < 0 ||
+			suppress_gpt(facts, &after, &changes) < 0,
+		err));
 	edits_add_changed(edits, env, FSTAB, &after, &changes);
 	return 0;
 }
