@@ -324,3 +324,14 @@ void str_free(char **text)
 	*text = NULL;
 	errno = saved;
 }
+
+struct str_path str_path(const char *fmt, ...)
+{
+	struct str_path path;
+	va_list args;
+
+	va_start(args, fmt);
+	(void)vsnprintf(path.text, sizeof(path.text), fmt, args);
+	va_end(args);
+	return path;
+}

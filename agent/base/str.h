@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "base/compiler.h"
 
@@ -101,6 +102,14 @@ bool str_is_beneath(const char *path, const char *dir) MUST_USE;
 
 /* Copies at most size-1 bytes, always terminates. True when everything fitted. */
 bool str_copy(char *dest, size_t size, const char *text);
+
+struct str_path {
+	char text[4097]; /* PATH_MAX + 1: the kernel rejects a path that was truncated */
+};
+
+/* Formats a path. The result of PATH() is valid until the end of the full expression, so use it only as an argument. */
+struct str_path str_path(const char *fmt, ...) PRINTF(1, 2) MUST_USE;
+#define PATH(...) ((const char *)str_path(__VA_ARGS__).text)
 
 /* Appends an item to the list in text[size], with ", " before all but the first. What does
  * not fit is cut. */

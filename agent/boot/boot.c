@@ -5,7 +5,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/fs.h"
 #include "base/log.h"
 #include "boot/boot_fallback.h"
 #include "boot/boot_install.h"

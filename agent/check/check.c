@@ -26,7 +26,7 @@ static void name_subject(struct source *source, const struct facts *facts,
 	const struct nic_function *function, struct check_subject *subject)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	char key[80], firmware[sizeof(subject->firmware)];
+	char firmware[sizeof(subject->firmware)];
 
 	(void)str_copy(subject->bdf, sizeof(subject->bdf), function->bdf);
 	(void)str_show(subject->driver, sizeof(subject->driver), function->driver);
@@ -37,8 +37,7 @@ static void name_subject(struct source *source, const struct facts *facts,
 	subject->boot = is_boot(facts, function);
 	if (!function->name[0])
 		return;
-	(void)snprintf(key, sizeof(key), "ethtool/%s/drvinfo", function->name);
-	if (source_read(source, key, &text) == 0 &&
+	if (source_read(source, PATH("ethtool/%s/drvinfo", function->name), &text) == 0 &&
 		ethtool_value(
 			buf_text(&text), "firmware-version", firmware, sizeof(firmware)))
 		(void)str_show(subject->firmware, sizeof(subject->firmware), firmware);

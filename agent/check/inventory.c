@@ -34,10 +34,9 @@ static bool key_of_link(const char *target, char *key, size_t size)
 
 static unsigned long read_hex(struct source *source, const char *dir, const char *name)
 {
-	char key[400], line[32];
+	char line[32];
 
-	(void)snprintf(key, sizeof(key), "%s/%s", dir, name);
-	if (source_line(source, key, line, sizeof(line)) < 0)
+	if (source_line(source, PATH("%s/%s", dir, name), line, sizeof(line)) < 0)
 		return 0;
 	return strtoul(line, NULL, 16); /* "0x14e4" */
 }
@@ -72,11 +71,10 @@ static void read_path(struct nic_function *function, const char *key)
 
 static void read_driver(struct source *source, const char *dir, char *driver, size_t size)
 {
-	char key[400], target[300];
+	char target[300];
 	const char *slash;
 
-	(void)snprintf(key, sizeof(key), "%s/driver", dir);
-	if (source_link(source, key, target, sizeof(target)) < 0)
+	if (source_link(source, PATH("%s/driver", dir), target, sizeof(target)) < 0)
 		return;
 	slash = strrchr(target, '/');
 	(void)str_copy(driver, size, slash ? slash + 1 : target);
@@ -101,25 +99,22 @@ static bool is_virtual_id(uint16_t device)
  * uio, pci-stub or the like, or kept for such a driver. It has no netdev on purpose. */
 static bool is_given_away(struct source *source, const struct nic_function *function)
 {
-	char key[400], override[64];
+	char override[64];
 	const char *name = function->driver;
 
-	(void)snprintf(key, sizeof(key), "%s/driver_override", function->dir);
-	if (!name[0] && source_line(source, key, override, sizeof(override)) == 0)
+	if (!name[0] && source_line(source, PATH("%s/driver_override", function->dir),
+				override, sizeof(override)) == 0)
 		name = override;
 	return name[0] && strcmp(name, "(null)") != 0 && !kmsg_driver_known(name);
 }
 
 static void read_device(struct source *source, struct nic_function *function)
 {
-	char key[400];
-
 	function->vendor = (uint16_t)read_hex(source, function->dir, "vendor");
 	function->device = (uint16_t)read_hex(source, function->dir, "device");
 	function->wanted = nic_ids_driver(function->vendor, function->device);
-	(void)snprintf(key, sizeof(key), "%s/physfn", function->dir);
 	function->is_virtual_function =
-		source_has(source, key) ||
+		source_has(source, PATH("%s/physfn", function->dir)) ||
 		(function->wanted && is_virtual_id(function->device));
 	read_driver(source, function->dir, function->driver, sizeof(function->driver));
 }
@@ -172,10 +167,10 @@ static int add_netdev(
 	struct source *source, const char *name, struct inventory *inventory)
 {
 	struct nic_function function = {.name = ""};
-	char key[400], target[400];
+	char target[400];
 
-	(void)snprintf(key, sizeof(key), "sys/class/net/%s", name);
-	if (source_link(source, key, target, sizeof(target)) < 0 ||
+	if (source_link(source, PATH("sys/class/net/%s", name), target, sizeof(target)) <
+			0 ||
 		strstr(target, "/virtual/") ||
 		!key_of_link(target, function.netdir, sizeof(function.netdir)) ||
 		!str_copy(function.name, sizeof(function.name), name))
@@ -186,8 +181,7 @@ static int add_netdev(
 	if (function.bdf[0])
 		read_device(source, &function);
 	read_nearest_driver(source, &function);
-	(void)snprintf(key, sizeof(key), "%s/master", function.netdir);
-	function.is_slave = source_has(source, key);
+	function.is_slave = source_has(source, PATH("%s/master", function.netdir));
 	function.is_up = read_hex(source, function.netdir, "flags") & FLAG_UP;
 	return add_function(inventory, &function);
 }
@@ -203,12 +197,12 @@ static bool has_bdf(const struct inventory *inventory, const char *bdf)
 static int add_bare(struct source *source, const char *bdf, struct inventory *inventory)
 {
 	struct nic_function function = {.name = ""};
-	char key[64], target[400], dir[400];
+	char target[400], dir[400];
 	unsigned long class;
 
-	(void)snprintf(key, sizeof(key), "sys/bus/pci/devices/%s", bdf);
 	if (has_bdf(inventory, bdf) ||
-		source_link(source, key, target, sizeof(target)) < 0 ||
+		source_link(source, PATH("sys/bus/pci/devices/%s", bdf), target,
+			sizeof(target)) < 0 ||
 		!key_of_link(target, dir, sizeof(dir)))
 		return 0;
 	class = read_hex(source, dir, "class") >> 8;

@@ -3,7 +3,6 @@
  * earlier kernel left when it died. */
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -130,19 +129,19 @@ static enum check_level level_without_counters(struct source *source)
  * these disks and NVMe controllers have a state. */
 static size_t read_disk_errors(struct source *source, const char *disk, char bad[300])
 {
-	char key[200], line[40];
+	char line[40];
 	unsigned long errors;
 	size_t read = 0;
 
-	(void)snprintf(key, sizeof(key), "sys/block/%s/device/ioerr_cnt", disk);
-	if (source_line(source, key, line, sizeof(line)) == 0) {
+	if (source_line(source, PATH("sys/block/%s/device/ioerr_cnt", disk), line,
+		    sizeof(line)) == 0) {
 		read++;
 		errors = strtoul(line, NULL, 16);
 		if (errors > IOERR_PROBING)
 			str_add_item(bad, 300, "%s: %lu failed command(s)", disk, errors);
 	}
-	(void)snprintf(key, sizeof(key), "sys/block/%s/device/state", disk);
-	if (source_line(source, key, line, sizeof(line)) == 0) {
+	if (source_line(source, PATH("sys/block/%s/device/state", disk), line,
+		    sizeof(line)) == 0) {
 		read++;
 		if (strcmp(line, "live") != 0 && strcmp(line, "running") != 0)
 			str_add_item(bad, 300, "%s is %s", disk, line);
@@ -153,11 +152,9 @@ static size_t read_disk_errors(struct source *source, const char *disk, char bad
 /* Likewise for a mounted ext4, which counts the damage that it found. */
 static size_t read_ext4_errors(struct source *source, const char *name, char bad[300])
 {
-	char key[200];
 	int64_t errors;
 
-	(void)snprintf(key, sizeof(key), "sys/fs/ext4/%s/errors_count", name);
-	if (source_number(source, key, &errors) < 0)
+	if (source_number(source, PATH("sys/fs/ext4/%s/errors_count", name), &errors) < 0)
 		return 0;
 	if (errors > 0)
 		str_add_item(
@@ -220,19 +217,19 @@ static void look_at_clock(const struct check_rules *rules, struct check_subject 
 static void look_at_time_source(struct source *source, struct check_subject *ret)
 {
 	static const char folder[] = "sys/devices/system/clocksource/clocksource0";
-	char key[120], current[40], all[200] = "";
+	char current[40], all[200] = "";
 	int rc;
 	bool slow;
 
-	(void)snprintf(key, sizeof(key), "%s/current_clocksource", folder);
-	rc = source_line(source, key, current, sizeof(current));
+	rc = source_line(
+		source, PATH("%s/current_clocksource", folder), current, sizeof(current));
 	if (rc < 0) {
 		check_say_unread(
 			ret, CHECK_MACHINE_TIME_SOURCE, "current_clocksource", rc);
 		return;
 	}
-	(void)snprintf(key, sizeof(key), "%s/available_clocksource", folder);
-	IGNORE_RESULT(source_line(source, key, all, sizeof(all)));
+	IGNORE_RESULT(source_line(
+		source, PATH("%s/available_clocksource", folder), all, sizeof(all)));
 	slow = strcmp(current, "hpet") == 0 || strcmp(current, "acpi_pm") == 0 ||
 	       strcmp(current, "jiffies") == 0 || strcmp(current, "refined-jiffies") == 0;
 	check_say(ret, CHECK_MACHINE_TIME_SOURCE, slow ? CHECK_WARN : CHECK_PASS,
@@ -246,24 +243,24 @@ static void look_at_memory_errors(struct source *source, struct check_subject *r
 	struct strlist controllers CLEANUP(strlist_done) = STRLIST_INIT;
 	int64_t corrected = 0, uncorrected = 0, count;
 	size_t read = 0;
-	char key[160], where[100] = "";
+	char where[100] = "";
 
 	IGNORE_RESULT(source_list(source, folder, &controllers));
 	for (size_t i = 0; i < controllers.count; i++) {
 		if (!str_has_prefix(controllers.items[i], "mc"))
 			continue;
-		(void)snprintf(key, sizeof(key), "%s/%.60s/ue_count", folder,
-			controllers.items[i]);
-		if (source_number(source, key, &count) == 0) {
+		if (source_number(source,
+			    PATH("%s/%.60s/ue_count", folder, controllers.items[i]),
+			    &count) == 0) {
 			read++;
 			uncorrected += count;
 			if (count)
 				(void)str_copy(
 					where, sizeof(where), controllers.items[i]);
 		}
-		(void)snprintf(key, sizeof(key), "%s/%.60s/ce_count", folder,
-			controllers.items[i]);
-		if (source_number(source, key, &count) == 0)
+		if (source_number(source,
+			    PATH("%s/%.60s/ce_count", folder, controllers.items[i]),
+			    &count) == 0)
 			corrected += count;
 	}
 	if (!read)
@@ -286,17 +283,16 @@ static void look_at_heat(struct source *source, struct check_subject *ret)
 	struct strlist cpus CLEANUP(strlist_done) = STRLIST_INIT;
 	int64_t most[ARRAY_LEN(names)] = {0}, count;
 	size_t read = 0;
-	char key[160];
 
 	IGNORE_RESULT(source_list(source, "sys/devices/system/cpu", &cpus));
 	for (size_t i = 0; i < cpus.count; i++)
 		for (size_t n = 0; n < ARRAY_LEN(names); n++) {
 			if (!str_has_prefix(cpus.items[i], "cpu"))
 				continue;
-			(void)snprintf(key, sizeof(key),
-				"sys/devices/system/cpu/%.20s/thermal_throttle/%s",
-				cpus.items[i], names[n]);
-			if (source_number(source, key, &count) < 0)
+			if (source_number(source,
+				    PATH("sys/devices/system/cpu/%.20s/thermal_throttle/%s",
+					    cpus.items[i], names[n]),
+				    &count) < 0)
 				continue;
 			read++;
 			most[n] = count > most[n] ? count : most[n];

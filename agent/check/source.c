@@ -433,14 +433,12 @@ int source_list(struct source *source, const char *key, struct strlist *ret)
 bool source_has(struct source *source, const char *key)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
-	char link[600];
 	int rc;
 	const struct answer *answer = answer_to(source, key, "@has", ask_has, &rc);
 
 	if (answer)
 		return rc == 0 && answer->text[0] == '1';
-	(void)snprintf(link, sizeof(link), "%s@link", key);
 	return source_find(source, key, source->later) ||
-	       source_find(source, link, source->later) ||
+	       source_find(source, PATH("%s@link", key), source->later) ||
 	       (source_list(source, key, &names) == 0 && names.count > 0);
 }

@@ -3,13 +3,11 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/fs.h"
 #include "command/command.h"
 #include "command/command_parts.h"
 #include "command/service.h"
 #include "kube/pki/pki_expiry.h"
 #include "member/control/control_plane_join.h"
-#include "member/data/claim.h"
 #include "member/running/rotation.h"
 #include "record/record.h"
 #include "steps/expiry_report.h"

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/fs.h"
 #include "check/check.h"
 #include "command/command.h"
 #include "command/command_parts.h"

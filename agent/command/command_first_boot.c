@@ -48,7 +48,7 @@ static int write_line(
 	char text[300];
 
 	(void)snprintf(text, sizeof(text), "%s\n", line);
-	return record_write(env->sys, env->target_fd, path, BUF_OF(text), err);
+	return env_write_record(env, path, BUF_OF(text), err);
 }
 
 static bool line_is(const struct env *env, const char *path, const char *line)
@@ -73,7 +73,7 @@ static int forget_other(const struct env *env, struct err *err)
 		other);
 	TRY(record_forget(
 		env->sys, env->target_fd, record_scopes_of_clone(env->target_fd), err));
-	return fs_remove(env->sys, env->target_fd, RECORD_INSTANCE, err);
+	return env_remove(env, RECORD_INSTANCE, err);
 }
 
 /* ROLE for the node: the file, or the URL with its variables filled in. */

@@ -65,7 +65,6 @@ void command_print_mistakes(
 int command_write_path(
 	const struct env *env, const char *path, const struct buf *text, struct err *err)
 {
-	struct fs_content content = {buf_text(text), text->len, 0600};
 	const char *slash = strrchr(path, '/');
 	char dir[4096] = ".";
 	int fd CLEANUP(fd_close) = -1;
@@ -76,7 +75,8 @@ int command_write_path(
 	fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
 		return err_errno(err, errno, "open directory '%s'", dir);
-	return fs_replace(env->sys, fd, slash ? slash + 1 : path, &content, err);
+	return fs_replace(env->sys, fd, slash ? slash + 1 : path,
+		&(struct fs_content){buf_text(text), text->len, 0600}, err);
 }
 
 int command_parse_facts(const struct buf *text, struct facts *ret,

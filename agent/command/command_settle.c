@@ -2,10 +2,8 @@
 /* `promenade settle`: run by a unit after the boot of an upgrade (member/upgrade/settle.h). */
 #include <string.h>
 
-#include "base/fs.h"
 #include "command/command_update.h"
 #include "command/service.h"
-#include "member/upgrade/member_version.h"
 #include "member/upgrade/settle.h"
 #include "record/record.h"
 
@@ -37,11 +35,11 @@ static int finish(struct service *service, struct upgrade_record *record, struct
 	const struct env *env = &node->env;
 	int rc = 1;
 
-	TRY(fs_remove_tree(env->sys, env->target_fd, RECORD_UPGRADE_COPY, err));
+	TRY(env_remove_tree(env, RECORD_UPGRADE_COPY, err));
 	/* A later boot may have brought a role that the machine does not have yet. */
 	if (node->role.cluster.version &&
 		strcmp(node->role.cluster.version, record->to.kubernetes) == 0)
-		TRY(fs_remove(env->sys, env->target_fd, RECORD_ROLE_OF_VERSION, err));
+		TRY(env_remove(env, RECORD_ROLE_OF_VERSION, err));
 	if (node->role.cluster.role != ROLE_NODE_WORKER)
 		rc = settle_cluster(&node->env, &node->role, record, &kept, err);
 	if (rc < 0)

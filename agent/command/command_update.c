@@ -148,8 +148,7 @@ static int use_turn(struct service *service, struct turn *turn, const struct rol
 					: "as it is",
 		update->generation);
 	if (update->kured)
-		return fs_replace(env->sys, env->run_fd, KURED_PATH,
-			&(struct fs_content){"", 0, 0644}, err);
+		return env_write_run(env, KURED_PATH, BUF_OF(""), 0644, err);
 	return service_reboot(service, err);
 }
 
@@ -249,8 +248,7 @@ static void tell_once(
 		return;
 	}
 	service_tell(service, result, "%s", text);
-	IGNORE_RESULT(fs_replace(env->sys, env->run_fd, TOLD_PATH,
-		&(struct fs_content){buf_text(&news), news.len, 0600}, NULL));
+	IGNORE_RESULT(env_write_run(env, TOLD_PATH, &news, 0600, NULL));
 }
 
 /* A machine that waits for others asks more often than its timer, so that the fleet does not

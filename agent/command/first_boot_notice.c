@@ -45,25 +45,15 @@ static void file_name(const char *reason, char name[NAME_MAX + 1])
 static int remove_others(const struct env *env, const char *name, struct err *err)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
-	char path[sizeof(FOLDER) + NAME_MAX + 2];
 
 	IGNORE_RESULT(fs_list(env->target_fd, FOLDER, &names));
 	for (size_t i = 0; i < names.count; i++) {
 		if (!str_has_prefix(names.items[i], PREFIX) ||
 			strcmp(names.items[i], name) == 0)
 			continue;
-		(void)snprintf(path, sizeof(path), FOLDER "/%s", names.items[i]);
-		TRY(fs_remove(env->sys, env->target_fd, path, err));
+		TRY(env_remove(env, PATH(FOLDER "/%s", names.items[i]), err));
 	}
 	return 0;
-}
-
-static int write_file(const struct env *env, const char *path, const char *text,
-	unsigned int mode, struct err *err)
-{
-	const struct fs_content content = {text, strlen(text), mode};
-
-	return fs_replace(env->sys, env->target_fd, path, &content, err);
 }
 
 /* The reason may quote anybody, and is therefore no part of the script, which finds it from
@@ -74,9 +64,9 @@ static int write_script(
 	char path[sizeof(FOLDER) + NAME_MAX + 2], text[ERR_TEXT_MAX + 16];
 
 	(void)snprintf(text, sizeof(text), PREFIX "%s\n", reason);
-	TRY(record_write(env->sys, env->target_fd, RECORD_REASON, BUF_OF(text), err));
+	TRY(env_write_record(env, RECORD_REASON, BUF_OF(text), err));
 	(void)snprintf(path, sizeof(path), FOLDER "/%s", name);
-	return write_file(env, path, unit_text("first-boot-notice.sh"), 0755, err);
+	return env_write(env, path, BUF_OF(unit_text("first-boot-notice.sh")), 0755, err);
 }
 
 void first_boot_notice(const struct env *env, const char *reason)
@@ -90,7 +80,7 @@ void first_boot_notice(const struct env *env, const char *reason)
 	if (reason)
 		file_name(reason, name);
 	rc = reason ? write_script(env, name, reason, &err)
-		    : fs_remove(env->sys, env->target_fd, RECORD_REASON, &err);
+		    : env_remove(env, RECORD_REASON, &err);
 	if (rc == 0)
 		rc = remove_others(env, name, &err);
 	if (rc < 0)

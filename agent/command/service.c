@@ -10,9 +10,7 @@
 #include "host/probe/probe.h"
 #include "host/systemd.h"
 #include "member/steps/settings.h"
-#include "member/upgrade/member_version.h"
 #include "record/format.h"
-#include "steps/edit/trial.h"
 
 #define DRAIN_MS 10000U
 

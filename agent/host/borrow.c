@@ -57,7 +57,6 @@ static int copy_file(
 	struct env *env, const struct borrow *borrow, const char *path, struct err *err)
 {
 	struct buf image CLEANUP(buf_done) = BUF_INIT;
-	struct fs_content content = {.mode = 0755};
 
 	TRY(fs_read(borrow->root_fd, path, BORROW_FILE_MAX, &image, err));
 	TRY(fs_make_dirs(env->sys, env->run_fd, borrow->dest, err));
@@ -65,10 +64,9 @@ static int copy_file(
 
 	if (dest < 0)
 		return err_errno(err, -dest, "open '%s'", borrow->dest);
-	content.bytes = image.bytes;
-	content.len = image.len;
 	/* The path is what the installed OS says: ".." does not lead out of dest. */
-	return fs_replace(env->sys, dest, path, &content, err);
+	return fs_replace(env->sys, dest, path,
+		&(struct fs_content){image.bytes, image.len, 0755}, err);
 }
 
 /* Lines of the loader's list, glibc and musl alike:

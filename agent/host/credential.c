@@ -2,7 +2,6 @@
 #include "host/credential.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"
@@ -15,11 +14,9 @@
 static int from_fw_cfg(
 	struct env *env, const char *name, size_t max, struct buf *ret, struct err *err)
 {
-	char path[300];
 	int rc;
 
-	(void)snprintf(path, sizeof(path), FW_CFG_DIR "/%s/raw", name);
-	rc = fs_read(env->run_fd, path, max, ret, err);
+	rc = fs_read(env->run_fd, PATH(FW_CFG_DIR "/%s/raw", name), max, ret, err);
 	return rc == -ENOENT || rc == -ENOTDIR ? 1 : rc;
 }
 
@@ -85,14 +82,13 @@ static int from_smbios(
 		return 1;
 	for (size_t i = 0; i < entries.count; i++) {
 		struct buf raw CLEANUP(secret_done) = BUF_INIT;
-		char path[300];
 		int rc;
 
 		if (!str_has_prefix(entries.items[i], "11-"))
 			continue;
-		(void)snprintf(path, sizeof(path), DMI_DIR "/%s/raw", entries.items[i]);
 		/* base64 is a third larger than what it holds; other strings share it. */
-		rc = fs_read(env->run_fd, path, 2 * max + 65536, &raw, err);
+		rc = fs_read(env->run_fd, PATH(DMI_DIR "/%s/raw", entries.items[i]),
+			2 * max + 65536, &raw, err);
 		if (rc == 0)
 			rc = scan_entry(&raw, name, ret, err);
 		if (rc == 0 && ret->len > max)

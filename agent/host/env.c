@@ -8,6 +8,7 @@
 
 #include "base/fs.h"
 #include "base/str.h"
+#include "record/record.h"
 
 /* What idle() does is due about once a second. */
 #define TURN_MS 1000U
@@ -116,4 +117,41 @@ unsigned int env_back_off(struct env *env, struct backoff *backoff)
 		pause = backoff->last_ms;
 	backoff->tries++;
 	return pause - env_jitter(env, pause / 2 + 1);
+}
+
+int env_read(const struct env *env, const char *path, struct buf *ret, struct err *err)
+{
+	return fs_read(env->target_fd, path, FS_TEXT_MAX, ret, err);
+}
+
+int env_write(const struct env *env, const char *path, const struct buf *text,
+	mode_t mode, struct err *err)
+{
+	TRY(OOM_IF(text->failed, err));
+	return fs_replace(env->sys, env->target_fd, path,
+		&(struct fs_content){buf_text(text), text->len, mode}, err);
+}
+
+int env_write_run(const struct env *env, const char *path, const struct buf *text,
+	mode_t mode, struct err *err)
+{
+	TRY(OOM_IF(text->failed, err));
+	return fs_replace(env->sys, env->run_fd, path,
+		&(struct fs_content){buf_text(text), text->len, mode}, err);
+}
+
+int env_write_record(
+	const struct env *env, const char *path, const struct buf *text, struct err *err)
+{
+	return record_write(env->sys, env->target_fd, path, text, err);
+}
+
+int env_remove(const struct env *env, const char *path, struct err *err)
+{
+	return fs_remove(env->sys, env->target_fd, path, err);
+}
+
+int env_remove_tree(const struct env *env, const char *path, struct err *err)
+{
+	return fs_remove_tree(env->sys, env->target_fd, path, err);
 }

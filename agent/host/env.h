@@ -61,6 +61,28 @@ int env_set_target(struct env *env, const char *path, struct err *err) MUST_USE;
 /* Reads the program that runs, to install it elsewhere. Errors: errno, E_TOO_BIG. */
 int env_read_program(const struct env *env, struct buf *ret, struct err *err) MUST_USE;
 
+/* fs_read() of a text file of the installed OS, up to FS_TEXT_MAX bytes. */
+int env_read(const struct env *env, const char *path, struct buf *ret,
+	struct err *err) MUST_USE;
+
+/* fs_replace() in the installed OS. Fails with ENOMEM if text->failed is set. */
+int env_write(const struct env *env, const char *path, const struct buf *text,
+	mode_t mode, struct err *err) MUST_USE;
+
+/* The same in the running system. */
+int env_write_run(const struct env *env, const char *path, const struct buf *text,
+	mode_t mode, struct err *err) MUST_USE;
+
+/* record_write() in the installed OS. */
+int env_write_record(const struct env *env, const char *path, const struct buf *text,
+	struct err *err) MUST_USE;
+
+/* fs_remove() in the installed OS. */
+int env_remove(const struct env *env, const char *path, struct err *err) MUST_USE;
+
+/* fs_remove_tree() in the installed OS. */
+int env_remove_tree(const struct env *env, const char *path, struct err *err) MUST_USE;
+
 #define ENV_BOOT_ID_SIZE 40
 
 /* Writes the kernel's ID of this boot to ret, or "unknown", and returns ret. */

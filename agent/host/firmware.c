@@ -45,10 +45,8 @@ static unsigned int u16(const struct buf *value, size_t at)
 static int read_variable(
 	const struct env *env, const char *name, struct buf *ret, struct err *err)
 {
-	char path[128];
-
-	(void)snprintf(path, sizeof(path), VARIABLES "/%s" GLOBAL, name);
-	return fs_read(env->run_fd, path, VARIABLE_MAX, ret, err);
+	return fs_read(
+		env->run_fd, PATH(VARIABLES "/%s" GLOBAL, name), VARIABLE_MAX, ret, err);
 }
 
 static int read_option(const struct env *env, unsigned int number, struct buf *ret)

@@ -32,10 +32,8 @@ static int read_memory_key(const struct env *env, uint8_t ret[HPKE_SECRET_LEN])
 static int make_memory_key(
 	const struct env *env, uint8_t ret[HPKE_SECRET_LEN], struct err *err)
 {
-	const struct fs_content content = {ret, HPKE_SECRET_LEN, 0600};
-
 	TRY(hpke_key_make(ret, err));
-	return fs_replace(env->sys, env->run_fd, MEMORY_KEY, &content, err);
+	return env_write_run(env, MEMORY_KEY, BUF_VIEW(ret, HPKE_SECRET_LEN), 0600, err);
 }
 
 static bool ask_tpm(struct env *env, struct machine_key *ret)

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/fs.h"
 #include "crypto/secret.h"
 #include "crypto/verify.h"
 

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/fs.h"
 #include "base/log.h"
 
 #define RESOLVER_FILE "etc/resolv.conf"
@@ -167,7 +166,6 @@ int config_write_resolver(const struct env *env, const struct nlmsg_link *link,
 	const struct net_config *config, size_t first, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct fs_content content = {.mode = 0644};
 
 	add_server_lines(link->name, config, first, &text);
 	if (config->search[0])
@@ -178,9 +176,7 @@ int config_write_resolver(const struct env *env, const struct nlmsg_link *link,
 					      ? "options timeout:2 attempts:3\n"
 					      : "options timeout:1 attempts:1\n") < 0,
 		err));
-	content.bytes = text.bytes;
-	content.len = text.len;
-	return fs_replace(env->sys, env->run_fd, RESOLVER_FILE, &content, err);
+	return env_write_run(env, RESOLVER_FILE, &text, 0644, err);
 }
 
 static void list_addresses(

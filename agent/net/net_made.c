@@ -109,14 +109,14 @@ static void make_vlans(struct net *net, const struct net_link *port, uint64_t no
 static void set_option(
 	const struct net *net, const char *bond, const char *key, const char *value)
 {
-	char path[128], text[64];
+	char path[128];
 
 	(void)snprintf(path, sizeof(path), "sys/class/net/%s/bonding/%s", bond, key);
 	/* A list, to which the file adds; without one arp_interval= finds all ports dead. */
-	(void)snprintf(text, sizeof(text), "%s%s",
-		strcmp(key, "arp_ip_target") != 0 ? "" : "+", value);
 	if (strchr(key, '/') ||
-		fs_write_setting(net->env->sys, net->env->run_fd, path, text) < 0)
+		fs_write_setting(net->env->sys, net->env->run_fd, path,
+			PATH("%s%s", strcmp(key, "arp_ip_target") != 0 ? "" : "+",
+				value)) < 0)
 		log_event(LOG_LEVEL_WARN, "network", "bond",
 			"%s: the kernel does not take %s=%s, ignoring", bond, key, value);
 }

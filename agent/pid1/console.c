@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -56,10 +55,7 @@ static void add_console(int fd)
 
 static int open_device(int run_fd, const char *name)
 {
-	char path[64];
-
-	(void)snprintf(path, sizeof(path), "dev/%s", name);
-	return fs_open(run_fd, path, O_WRONLY);
+	return fs_open(run_fd, PATH("dev/%s", name), O_WRONLY);
 }
 
 /* /sys/class/tty/console/active: "tty0 ttyS0" (Documentation/ABI/testing/sysfs-tty). */
@@ -86,11 +82,11 @@ static void add_rig_port(int run_fd)
 	if (fs_list(run_fd, "sys/class/virtio-ports", &ports) < 0)
 		return;
 	for (size_t i = 0; i < ports.count; i++) {
-		char path[300], name[64];
+		char name[64];
 
-		(void)snprintf(path, sizeof(path), "sys/class/virtio-ports/%s/name",
-			ports.items[i]);
-		if (fs_read_line(run_fd, path, name, sizeof(name)) == 0 &&
+		if (fs_read_line(run_fd,
+			    PATH("sys/class/virtio-ports/%s/name", ports.items[i]), name,
+			    sizeof(name)) == 0 &&
 			strcmp(name, PORT_NAME) == 0) {
 			int fd = open_device(run_fd, ports.items[i]);
 			struct log_sink plain = log_sink_fd(fd, false);

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/fs.h"
 #include "base/log.h"
 #include "report/events.h"
 
@@ -32,7 +31,7 @@ static void add_public_keys(const struct env *env, struct buf *form)
 		(void)snprintf(
 			path, sizeof(path), "/etc/ssh/ssh_host_%s_key.pub", key_types[i]);
 		(void)snprintf(key, sizeof(key), "pub_key_%s", key_types[i]);
-		if (fs_read(env->target_fd, path, FS_TEXT_MAX, &text, NULL) == 0)
+		if (env_read(env, path, &text, NULL) == 0)
 			add_value(form, key, buf_text(&text));
 	}
 }

@@ -6,7 +6,6 @@
 #include <strings.h>
 
 #include "role/role_decode.h"
-#include "role/role_fields.h"
 #include "role/role_mistake.h"
 #include "role/role_tree.h"
 

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "formats/json.h"
 #include "role/role_value.h"
 #include "role/yaml.h"
 

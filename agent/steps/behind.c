@@ -12,7 +12,6 @@
 #include "formats/cpio.h"
 #include "host/mount.h"
 #include "model/storage.h"
-#include "record/record.h"
 #include "steps/root/kexec.h"
 #include "steps/root/root.h"
 #include "steps/root/root_parts.h"

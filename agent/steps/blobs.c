@@ -43,14 +43,10 @@ static int copy_blob(const struct bringing *bringing, int fd, const char *path,
 	const char *name, struct err *err)
 {
 	struct buf bytes CLEANUP(buf_done) = BUF_INIT;
-	struct fs_content content = {.mode = 0644};
-	char to[512];
 
 	TRY(fs_read(fd, path, BLOB_MAX, &bytes, err));
-	content.bytes = buf_text(&bytes);
-	content.len = bytes.len;
-	(void)snprintf(to, sizeof(to), IMAGE_FOLDER "%s", name);
-	return fs_replace(bringing->env->sys, bringing->env->run_fd, to, &content, err);
+	return env_write_run(
+		bringing->env, PATH(IMAGE_FOLDER "%s", name), &bytes, 0644, err);
 }
 
 static bool is_of_os(void *context, const struct fact_disk *disk UNUSED,

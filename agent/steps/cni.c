@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* The role's CNI plugins, and its CNI configuration file. */
-#include <stdio.h>
 
 #include "steps/artifact_step.h"
 #include "steps/ops.h"
@@ -29,12 +28,11 @@ static int cni_compute(
 	struct step_context *context, struct edits *ret, struct err *err UNUSED)
 {
 	const struct role_cni *cni = &context->role->cni;
-	char path[512];
 
 	if (!cni->config_name)
 		return 0;
-	(void)snprintf(path, sizeof(path), CONFIG_DIR "%s", cni->config_name);
-	edits_add_text(ret, path, cni->config_content, "CNI configuration of the role");
+	edits_add_text(ret, PATH(CONFIG_DIR "%s", cni->config_name), cni->config_content,
+		"CNI configuration of the role");
 	edits_own(ret, step_cni_ops.name);
 	return 0;
 }

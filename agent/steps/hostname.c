@@ -216,7 +216,7 @@ static bool has_myhostname(const struct env *env)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	if (fs_read(env->target_fd, "/etc/nsswitch.conf", FS_TEXT_MAX, &text, NULL) < 0)
+	if (env_read(env, "/etc/nsswitch.conf", &text, NULL) < 0)
 		return false;
 	for (const char *line = buf_text(&text); *line; line = next_line(line))
 		if (str_has_prefix(line, "hosts:") && line_has_name(line, "myhostname"))
@@ -297,8 +297,7 @@ int hostname_control_planes(
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char name[URL_HOST_SIZE], rest[URL_HOST_SIZE + sizeof(ENDPOINT_MARK) + 1];
 
-	if (!url_host(endpoint, name) ||
-		fs_read(env->target_fd, HOSTS, FS_TEXT_MAX, &text, NULL) < 0)
+	if (!url_host(endpoint, name) || env_read(env, HOSTS, &text, NULL) < 0)
 		return 0;
 	(void)snprintf(rest, sizeof(rest), "\t%s" ENDPOINT_MARK, name);
 	for (const char *line = buf_text(&text); *line; line = next_line(line)) {
@@ -317,8 +316,7 @@ static void add_multi(struct step_context *context, struct edits *edits)
 	struct strlist changes CLEANUP(strlist_done) = STRLIST_INIT;
 	bool is_on = false;
 
-	IGNORE_RESULT(
-		fs_read(context->env->target_fd, HOST_CONF, FS_TEXT_MAX, &text, NULL));
+	IGNORE_RESULT(env_read(context->env, HOST_CONF, &text, NULL));
 	for (const char *line = buf_text(&text); *line; line = next_line(line))
 		if (str_has_prefix(line, "multi"))
 			is_on = line_has_name(line, "on");

@@ -210,12 +210,11 @@ int made_write(const struct env *env, const struct made *made, struct err *err)
 		buf_printf(&text, "settled %s\n", made->settled);
 	TRY(OOM_IF(text.failed, err));
 	if (!has_v2 && fs_exists(env->target_fd, RECORD_MADE_COPY))
-		TRY(fs_remove(env->sys, env->target_fd, RECORD_MADE_COPY, err));
+		TRY(env_remove(env, RECORD_MADE_COPY, err));
 	if (has_v2 && made->settled[0])
-		TRY(record_write(env->sys, env->target_fd, RECORD_MADE_COPY, &text, err));
-	return made->count
-		       ? record_write(env->sys, env->target_fd, RECORD_MADE, &text, err)
-		       : fs_remove(env->sys, env->target_fd, RECORD_MADE, err);
+		TRY(env_write_record(env, RECORD_MADE_COPY, &text, err));
+	return made->count ? env_write_record(env, RECORD_MADE, &text, err)
+			   : env_remove(env, RECORD_MADE, err);
 }
 
 void made_done(struct made *made)

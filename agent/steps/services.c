@@ -12,10 +12,8 @@
 #include <time.h>
 
 #include "base/fs.h"
-#include "kube/images/image_archive.h"
 #include "host/systemd.h"
 #include "record/record.h"
-#include "steps/artifact_step.h"
 #include "steps/containers/engine_parts.h"
 #include "steps/ops.h"
 #include "steps/time.h"

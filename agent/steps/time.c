@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/fs.h"
 #include "host/probe/probe.h"
 #include "steps/edit/unit_file.h"
 #include "steps/ops.h"
@@ -107,8 +106,7 @@ static void find_place(const struct env *env, const struct client *client,
 		const char *path = client->configs[i];
 
 		ret->own = client->head != NULL;
-		if (!path || (!ret->own && fs_read(env->target_fd, path, FS_TEXT_MAX,
-						   text, NULL) < 0))
+		if (!path || (!ret->own && env_read(env, path, text, NULL) < 0))
 			continue;
 		(void)str_copy(ret->path, sizeof(ret->path), path);
 		if (str_has_prefix(client->unit, "chrony"))

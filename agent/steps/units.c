@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The units of the role (node.units): their files, enabled or masked. */
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "steps/ops.h"
@@ -9,8 +8,6 @@
 
 static int add_unit(struct unit_set *set, const struct role_unit *unit, struct err *err)
 {
-	char path[UNIT_PATH_MAX];
-
 	if (unit->mask && (unit->enable || unit->content))
 		return err_set(err, E_ROLE,
 			"unit '%s': mask excludes enable and content; keep one of them",
@@ -18,8 +15,8 @@ static int add_unit(struct unit_set *set, const struct role_unit *unit, struct e
 	if (strlen(unit->name) >= UNIT_NAME_MAX)
 		return err_errno(err, ENAMETOOLONG, "unit '%s'", unit->name);
 	if (unit->mask) {
-		(void)snprintf(path, sizeof(path), UNIT_DIR "/%s", unit->name);
-		edits_add_link(set->edits, path, "/dev/null", "masked by the role");
+		edits_add_link(set->edits, PATH(UNIT_DIR "/%s", unit->name), "/dev/null",
+			"masked by the role");
 		return 0;
 	}
 	if (unit->content)

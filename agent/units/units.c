@@ -47,8 +47,7 @@ int unit_install(const struct env *env, const char *name, struct err *err)
 	const struct unit_paths paths = unit_paths(name);
 	const char *text = unit_text(name);
 
-	TRY(fs_replace(env->sys, env->target_fd, paths.file,
-		&(struct fs_content){text, strlen(text), 0644}, err));
+	TRY(env_write(env, paths.file, BUF_OF(text), 0644, err));
 	return fs_replace_link(
 		env->sys, env->target_fd, paths.link, paths.link_target, err);
 }
@@ -57,6 +56,6 @@ int unit_uninstall(const struct env *env, const char *name, struct err *err)
 {
 	const struct unit_paths paths = unit_paths(name);
 
-	TRY(fs_remove(env->sys, env->target_fd, paths.link, err));
-	return fs_remove(env->sys, env->target_fd, paths.file, err);
+	TRY(env_remove(env, paths.link, err));
+	return env_remove(env, paths.file, err);
 }

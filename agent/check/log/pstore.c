@@ -33,11 +33,9 @@ static int read_records(
 	int code = records && texts ? 0 : -ENOMEM;
 
 	for (size_t i = 0; i < count && code == 0; i++) {
-		char key[400];
-
-		(void)snprintf(key, sizeof(key), FOLDER "/%s", names->items[i]);
 		if (str_has_prefix(names->items[i], "dmesg-") &&
-			source_read(source, key, &texts[i]) == -ENOMEM)
+			source_read(source, PATH(FOLDER "/%s", names->items[i]),
+				&texts[i]) == -ENOMEM)
 			code = -ENOMEM;
 		records[i] = (struct pstore_record){names->items[i], buf_text(&texts[i])};
 	}
@@ -90,15 +88,12 @@ int pstore_mount(struct env *env, struct err *err)
 
 static int remove_record(struct env *env, const char *name, struct err *err)
 {
-	char path[400];
-
 	if (!str_has_prefix(name, "dmesg-") || strchr(name, '/'))
 		return err_set(err, EINVAL,
 			"remove '%s' from '/" FOLDER
 			"': the name of a record begins with dmesg-",
 			name);
-	(void)snprintf(path, sizeof(path), FOLDER "/%s", name);
-	return fs_remove(env->sys, env->run_fd, path, err);
+	return fs_remove(env->sys, env->run_fd, PATH(FOLDER "/%s", name), err);
 }
 
 int pstore_clear(struct env *env, const struct strlist *names, struct err *err)

@@ -9,10 +9,8 @@
 
 static int read_ethtool(const struct nic_look *look, const char *what, struct buf *ret)
 {
-	char key[80];
-
-	(void)snprintf(key, sizeof(key), "ethtool/%s/%s", look->function->name, what);
-	return source_read(look->source, key, ret);
+	return source_read(
+		look->source, PATH("ethtool/%s/%s", look->function->name, what), ret);
 }
 
 static void look_at_fec(const struct nic_look *look)

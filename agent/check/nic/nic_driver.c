@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "check/nic/ethtool.h"
 #include "check/nic/firmware.h"
 #include "check/log/kmsg.h"
 #include "check/log/kmsg_patterns.h"
@@ -63,12 +62,12 @@ static void find_reason(const struct nic_look *look, char first[160], char last[
 /* True when the running kernel has a driver for the function's id. */
 static bool kernel_has_driver(const struct nic_look *look)
 {
-	char modalias[200], key[220], known[4];
+	char modalias[200], known[4];
 
 	if (nic_pci_line(look, "modalias", modalias, sizeof(modalias)) < 0)
 		return false;
-	(void)snprintf(key, sizeof(key), "modalias/%s", modalias);
-	return source_line(look->source, key, known, sizeof(known)) == 0 &&
+	return source_line(look->source, PATH("modalias/%s", modalias), known,
+		       sizeof(known)) == 0 &&
 	       known[0] == '1';
 }
 
@@ -138,13 +137,14 @@ static void look_at_claim(const struct nic_look *look)
 
 static void look_at_age(const struct nic_look *look)
 {
-	char key[80], version[40];
+	char version[40];
 
 	if (strcmp(look->function->driver, "bnxt_en") != 0)
 		return;
-	(void)snprintf(key, sizeof(key), "sys/module/%s/version", look->function->driver);
 	/* Newer kernels have no such file. */
-	if (source_line(look->source, key, version, sizeof(version)) < 0)
+	if (source_line(look->source,
+		    PATH("sys/module/%s/version", look->function->driver), version,
+		    sizeof(version)) < 0)
 		return;
 	check_say(look->subject, CHECK_KERNEL_DRIVER_OLD,
 		strcmp(version, BNXT_OLD) == 0 ? CHECK_FAIL : CHECK_PASS, "bnxt_en %s%s",
@@ -165,20 +165,19 @@ static bool has_blob(const struct blob_place *place, const char *blob)
 {
 	static const char *const folders[] = {"updates/", "", NULL};
 	static const char *const suffixes[] = {"", ".xz", ".zst"};
-	char key[400];
 
 	for (size_t f = 0; folders[f]; f++)
 		for (size_t s = 0; s < ARRAY_LEN(suffixes); s++) {
-			(void)snprintf(key, sizeof(key), "%slib/firmware/%s%s%s",
-				place->top, folders[f], blob, suffixes[s]);
-			if (source_has(place->source, key))
+			if (source_has(place->source,
+				    PATH("%slib/firmware/%s%s%s", place->top, folders[f],
+					    blob, suffixes[s])))
 				return true;
 			if (!place->release[0])
 				continue;
-			(void)snprintf(key, sizeof(key), "%slib/firmware/%s%s/%s%s",
-				place->top, folders[f], place->release, blob,
-				suffixes[s]);
-			if (source_has(place->source, key))
+			if (source_has(place->source,
+				    PATH("%slib/firmware/%s%s/%s%s", place->top,
+					    folders[f], place->release, blob,
+					    suffixes[s])))
 				return true;
 		}
 	return false;
@@ -228,12 +227,12 @@ static int read_needs(
 	const struct nic_function *function = look->function;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
-	char key[200];
 	int rc;
 
-	(void)snprintf(key, sizeof(key), "module/%s/firmware%s%s", function->wanted,
-		release ? "@" : "", release ? release : "");
-	rc = source_read(look->source, key, &text);
+	rc = source_read(look->source,
+		PATH("module/%s/firmware%s%s", function->wanted, release ? "@" : "",
+			release ? release : ""),
+		&text);
 	if (rc < 0 && !release && look->log &&
 		kmsg_missing_firmware(look->log, &names) == 0)
 		for (size_t i = 0; i < names.count; i++)

@@ -199,21 +199,18 @@ static void look_at_aer(const struct nic_look *look)
 static void look_at_root_port(const struct nic_look *look)
 {
 	const struct nic_function *function = look->function;
-	char key[500];
 	int64_t fatal, nonfatal = 0;
 	bool others;
 	int rc;
 
 	if (!function->port[0])
 		return;
-	(void)snprintf(
-		key, sizeof(key), "%s/aer_rootport_total_err_fatal", function->port);
-	rc = source_number(look->source, key, &fatal);
+	rc = source_number(look->source,
+		PATH("%s/aer_rootport_total_err_fatal", function->port), &fatal);
 	if (rc < 0)
 		return; /* no AER; look_at_aer() reports that */
-	(void)snprintf(
-		key, sizeof(key), "%s/aer_rootport_total_err_nonfatal", function->port);
-	IGNORE_RESULT(source_number(look->source, key, &nonfatal));
+	IGNORE_RESULT(source_number(look->source,
+		PATH("%s/aer_rootport_total_err_nonfatal", function->port), &nonfatal));
 	others = (fatal || nonfatal) && look->log &&
 		 kmsg_blames_others(
 			 look->log, function->port_bdf, function->bdf, fatal + nonfatal);

@@ -198,13 +198,11 @@ static int find_modules(const struct artifact_place *place, int fd, char *ret,
 		NULL, "", "lib/modules/", "usr/lib/modules/"};
 	const char *release = place->artifact->release;
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
-	char probe[1024];
 
 	for (size_t i = 0; i < ARRAY_LEN(parents); i++) {
 		(void)snprintf(ret, size, "%s%s", parents[i] ? parents[i] : "",
 			parents[i] ? release : "");
-		(void)snprintf(probe, sizeof(probe), "%s/modules.dep", ret);
-		if (fs_exists(fd, probe))
+		if (fs_exists(fd, PATH("%s/modules.dep", ret)))
 			return 0;
 	}
 	IGNORE_RESULT(fs_list(fd, ".", &names)); /* for the message alone */

@@ -105,7 +105,7 @@ int artifact_remove_parts(
 		(void)snprintf(text, sizeof(text), "%s%s", parts.items[i],
 			strlist_has(wanted, text) ? ARTIFACT_TREE_DIR : "");
 		if (fs_exists(env->target_fd, text))
-			TRY(fs_remove_tree(env->sys, env->target_fd, text, err));
+			TRY(env_remove_tree(env, text, err));
 	}
 	return 0;
 }

@@ -218,7 +218,7 @@ int artifact_stamp_write(const struct env *env, const char *path,
 		rc = -ENOMEM;
 	if (rc < 0)
 		return err_errno(err, -rc, "note what was put at '%s'", path);
-	return record_write(env->sys, env->target_fd, name, &text, err);
+	return env_write_record(env, name, &text, err);
 }
 
 int artifact_stamp_remove(const struct env *env, const char *path, struct err *err)
@@ -227,7 +227,7 @@ int artifact_stamp_remove(const struct env *env, const char *path, struct err *e
 	int rc = stamp_path(path, name, sizeof(name));
 
 	return rc < 0 ? err_errno(err, -rc, "remove the stamp of '%s'", path)
-		      : fs_remove(env->sys, env->target_fd, name, err);
+		      : env_remove(env, name, err);
 }
 
 void artifact_stamp_done(struct artifact_stamp *stamp)

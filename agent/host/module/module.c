@@ -487,11 +487,10 @@ static void info_free(struct kmod_list **list)
 static bool has_plain_indexes(const struct env *env, const char *release)
 {
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
-	char pattern[256];
 	struct stat st;
 
-	(void)snprintf(pattern, sizeof(pattern), "/lib/modules/%s/modules.*", release);
-	if (fs_glob(env->target_fd, pattern, &paths) < 0)
+	if (fs_glob(env->target_fd, PATH("/lib/modules/%s/modules.*", release), &paths) <
+		0)
 		return false;
 	for (size_t i = 0; i < paths.count; i++)
 		if (fs_stat(env->target_fd, paths.items[i], true, &st) < 0 ||

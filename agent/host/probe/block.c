@@ -496,12 +496,10 @@ static int probe_disk(struct env *env, const char *name, struct fact_disk *disk)
  * makes for each path to a disk. */
 static bool is_disk(struct env *env, const char *name)
 {
-	char path[300];
-
 	if (str_has_prefix(name, "sr") || str_has_prefix(name, "fd"))
 		return false;
-	(void)snprintf(path, sizeof(path), "sys/block/%s/device", name);
-	if (!fs_exists(env->run_fd, path) && !block_is_volume(env, name))
+	if (!fs_exists(env->run_fd, PATH("sys/block/%s/device", name)) &&
+		!block_is_volume(env, name))
 		return false;
 	return !sysfs_number(env, "sys/block/%s/hidden", name) &&
 	       sysfs_number(env, "sys/block/%s/size", name);

@@ -15,11 +15,12 @@
 static bool read_vpd_serial(struct env *env, const char *name, char *serial, size_t size)
 {
 	struct buf page CLEANUP(buf_done) = BUF_INIT;
-	char path[300], text[256];
+	char text[256];
 	size_t len;
 
-	(void)snprintf(path, sizeof(path), "sys/block/%s/device/vpd_pg80", name);
-	if (fs_read(env->run_fd, path, 4096, &page, NULL) < 0 || page.len <= VPD_HEADER)
+	if (fs_read(env->run_fd, PATH("sys/block/%s/device/vpd_pg80", name), 4096, &page,
+		    NULL) < 0 ||
+		page.len <= VPD_HEADER)
 		return false;
 	len = page.len - VPD_HEADER;
 	if (len > (unsigned char)page.bytes[3])
@@ -119,11 +120,10 @@ static unsigned int lowest_host(struct env *env, const struct component *all,
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 	unsigned int lowest = own;
-	char path[1024];
 
-	(void)snprintf(path, sizeof(path), "sys/%.*s", (int)(host->text - all[0].text),
-		all[0].text);
-	if (fs_list(env->run_fd, path, &names) < 0)
+	if (fs_list(env->run_fd,
+		    PATH("sys/%.*s", (int)(host->text - all[0].text), all[0].text),
+		    &names) < 0)
 		return lowest;
 	for (size_t i = 0; i < names.count; i++) {
 		uint64_t number;
@@ -182,12 +182,12 @@ static void identify_path(struct env *env, const char *name, struct fact_disk *d
 {
 	struct component all[COMPONENTS_MAX];
 	const struct component *pci = NULL;
-	char path[300], target[1024], suffix[64];
+	char target[1024], suffix[64];
 	const char *devices;
 	size_t count, after = 0;
 
-	(void)snprintf(path, sizeof(path), "sys/block/%s", name);
-	if (fs_read_link(env->run_fd, path, target, sizeof(target)) < 0)
+	if (fs_read_link(
+		    env->run_fd, PATH("sys/block/%s", name), target, sizeof(target)) < 0)
 		return;
 	devices = strstr(target, "devices/");
 	if (!devices)
@@ -212,18 +212,18 @@ static const char *find_kind(struct env *env, const char *name)
 	static const char *const remote[] = {
 		"/rport-", "/session", "/nvme-fabrics/", "/rbd"};
 	struct strlist fabrics CLEANUP(strlist_done) = STRLIST_INIT;
-	char path[300], target[1024] = "";
+	char target[1024] = "";
 
-	(void)snprintf(path, sizeof(path), "sys/block/%s/device", name);
-	if (!fs_exists(env->run_fd, path))
+	if (!fs_exists(env->run_fd, PATH("sys/block/%s/device", name)))
 		return "";
 	/* With NVMe's own multipath the disk belongs to a subsystem, whose controllers have this
 	 * attribute only on a fabric (drivers/nvme/host/sysfs.c). */
-	(void)snprintf(path, sizeof(path), "/sys/block/%s/device/nvme*/hostnqn*", name);
-	if (fs_glob(env->run_fd, path, &fabrics) < 0 || fabrics.count)
+	if (fs_glob(env->run_fd, PATH("/sys/block/%s/device/nvme*/hostnqn*", name),
+		    &fabrics) < 0 ||
+		fabrics.count)
 		return "san";
-	(void)snprintf(path, sizeof(path), "sys/block/%s", name);
-	IGNORE_RESULT(fs_read_link(env->run_fd, path, target, sizeof(target)));
+	IGNORE_RESULT(fs_read_link(
+		env->run_fd, PATH("sys/block/%s", name), target, sizeof(target)));
 	if (strstr(target, "/usb"))
 		return "usb";
 	for (size_t i = 0; i < ARRAY_LEN(remote); i++)
@@ -238,11 +238,12 @@ static const char *find_kind(struct env *env, const char *name)
  * its arrays (drivers/scsi/aacraid/aachba.c). */
 static bool is_built_in(struct env *env, const char *name, const struct fact_disk *disk)
 {
-	char path[300], driver[300];
+	char driver[300];
 
-	(void)snprintf(path, sizeof(path), "sys/block/%s/device/../../../driver", name);
 	return strstr(disk->by_path, "-ata-") ||
-	       (fs_read_link(env->run_fd, path, driver, sizeof(driver)) == 0 &&
+	       (fs_read_link(env->run_fd,
+			PATH("sys/block/%s/device/../../../driver", name), driver,
+			sizeof(driver)) == 0 &&
 		       str_has_suffix(driver, "/aacraid"));
 }
 

@@ -89,11 +89,10 @@ void block_identify_volume(struct env *env, const char *name, struct fact_disk *
 void block_find_holder(struct env *env, const char *folder, struct fact_partition *part)
 {
 	struct strlist holders CLEANUP(strlist_done) = STRLIST_INIT;
-	char path[300], uuid[160];
+	char uuid[160];
 
-	(void)snprintf(path, sizeof(path), "sys/block/%s/holders", folder);
-	if (fs_list(env->run_fd, path, &holders) < 0 || !holders.count ||
-		block_map_number(env, holders.items[0]))
+	if (fs_list(env->run_fd, PATH("sys/block/%s/holders", folder), &holders) < 0 ||
+		!holders.count || block_map_number(env, holders.items[0]))
 		return;
 	block_path(env, holders.items[0], part->holder, sizeof(part->holder));
 	if (read_uuid(env, holders.items[0], uuid, sizeof(uuid)) &&

@@ -154,16 +154,15 @@ int probe_swaps(struct env *env, struct facts *facts, struct err *err)
 int probe_module(int rootfd, const char *release, const char *name)
 {
 	static const char *const lists[] = {"modules.builtin", "modules.dep"};
-	char path[256], pattern[80];
+	char pattern[80];
 	int found = -1;
 
 	(void)snprintf(pattern, sizeof(pattern), "/%s.ko", name);
 	for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
 		struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-		(void)snprintf(
-			path, sizeof(path), "lib/modules/%s/%s", release, lists[i]);
-		if (fs_read(rootfd, path, 8 * FS_TEXT_MAX, &text, NULL) < 0)
+		if (fs_read(rootfd, PATH("lib/modules/%s/%s", release, lists[i]),
+			    8 * FS_TEXT_MAX, &text, NULL) < 0)
 			continue;
 		if (strstr(buf_text(&text), pattern))
 			return 1;

@@ -45,11 +45,11 @@ static void last_pci_address(const char *path, char *bdf, size_t size)
 /* device is the path of its folder in sysfs, which has a link to the driver's. */
 static void read_driver(const struct env *env, const char *device, struct fact_nic *nic)
 {
-	char path[512], target[512];
+	char target[512];
 	const char *slash;
 
-	(void)snprintf(path, sizeof(path), "%s/driver", device);
-	if (fs_read_link(env->run_fd, path, target, sizeof(target)) < 0)
+	if (fs_read_link(env->run_fd, PATH("%s/driver", device), target, sizeof(target)) <
+		0)
 		return;
 	slash = strrchr(target, '/');
 	(void)str_copy(nic->driver, sizeof(nic->driver), slash ? slash + 1 : target);
@@ -60,11 +60,10 @@ static void read_driver(const struct env *env, const char *device, struct fact_n
 static bool is_config_readable(const struct env *env, const char *bdf)
 {
 	struct buf bytes CLEANUP(buf_done) = BUF_INIT;
-	char path[300];
 	int rc;
 
-	(void)snprintf(path, sizeof(path), PCI_DEVICES "/%s/config", bdf);
-	rc = fs_read(env->run_fd, path, 4096, &bytes, NULL);
+	rc = fs_read(
+		env->run_fd, PATH(PCI_DEVICES "/%s/config", bdf), 4096, &bytes, NULL);
 	if (rc < 0)
 		return rc != -EIO;
 	return bytes.len < 4 || memcmp(bytes.bytes, "\xff\xff\xff\xff", 4) != 0;
@@ -141,12 +140,11 @@ static int add_netdevs(const struct env *env, struct facts *facts)
 	for (size_t i = 0; i < names.count; i++) {
 		struct fact_nic nic = {
 			.carrier = -1, .speed_mbps = -1, .config_readable = true};
-		char folder[280], device[300];
+		char folder[280];
 
 		(void)snprintf(
 			folder, sizeof(folder), "sys/class/net/%s", names.items[i]);
-		(void)snprintf(device, sizeof(device), "%s/device", folder);
-		if (!fs_exists(env->run_fd, device) ||
+		if (!fs_exists(env->run_fd, PATH("%s/device", folder)) ||
 			!str_copy(nic.name, sizeof(nic.name), names.items[i]))
 			continue;
 		read_netdev(env, folder, &nic);

@@ -77,11 +77,8 @@ static int probe_kernels(
 		return rc;
 	for (size_t i = 0; rc == 0 && i < names.count; i++) {
 		struct version version;
-		char path[400];
 
-		(void)snprintf(
-			path, sizeof(path), "%s/%s/modules.dep", folder, names.items[i]);
-		if (!fs_exists(fd, path))
+		if (!fs_exists(fd, PATH("%s/%s/modules.dep", folder, names.items[i])))
 			continue;
 		if (strcmp(names.items[i], running) == 0)
 			target->has_modules = true;
@@ -153,10 +150,10 @@ uint64_t probe_serial(int target_fd)
 
 bool probe_is_recorded(int target_fd, const char *step, const char *guid)
 {
-	char path[64], line[64];
+	char line[64];
 
-	(void)snprintf(path, sizeof(path), RECORD_INSTALL "/%s", step);
-	return fs_read_line(target_fd, path, line, sizeof(line)) == 0 &&
+	return fs_read_line(target_fd, PATH(RECORD_INSTALL "/%s", step), line,
+		       sizeof(line)) == 0 &&
 	       strcmp(line, guid) == 0;
 }
 

@@ -24,7 +24,7 @@ static const char *kind_of(unsigned int base, unsigned int sub)
 static bool is_unclaimed(struct env *env, struct fact_unclaimed *ret)
 {
 	unsigned int vendor, device, base, sub;
-	char path[300], modalias[256];
+	char modalias[256];
 	const char *kind;
 
 	if (!sysfs_read(
@@ -33,8 +33,8 @@ static bool is_unclaimed(struct env *env, struct fact_unclaimed *ret)
 			&base, &sub) != 4)
 		return false;
 	kind = kind_of(base, sub);
-	(void)snprintf(path, sizeof(path), DEVICES "/%s/driver", ret->bdf);
-	if (!kind || fs_exists(env->run_fd, path) || module_drives(env, modalias))
+	if (!kind || fs_exists(env->run_fd, PATH(DEVICES "/%s/driver", ret->bdf)) ||
+		module_drives(env, modalias))
 		return false;
 	ret->vendor = (uint16_t)vendor;
 	ret->device = (uint16_t)device;

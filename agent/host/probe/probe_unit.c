@@ -10,17 +10,16 @@
 
 static bool is_masked(int fd, const char *unit)
 {
-	char path[512], target[256];
+	char target[256];
 
-	(void)snprintf(path, sizeof(path), "etc/systemd/system/%s", unit);
-	return fs_read_link(fd, path, target, sizeof(target)) == 0 &&
+	return fs_read_link(fd, PATH("etc/systemd/system/%s", unit), target,
+		       sizeof(target)) == 0 &&
 	       strcmp(target, "/dev/null") == 0;
 }
 
 static bool is_wanted(int fd, const char *folder, const char *unit)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
-	char path[600];
 	struct stat st;
 
 	if (fs_list(fd, folder, &names) < 0)
@@ -29,9 +28,8 @@ static bool is_wanted(int fd, const char *folder, const char *unit)
 		if (!str_has_suffix(names.items[i], ".wants") &&
 			!str_has_suffix(names.items[i], ".requires"))
 			continue;
-		(void)snprintf(
-			path, sizeof(path), "%s/%s/%s", folder, names.items[i], unit);
-		if (fs_stat(fd, path, false, &st) == 0)
+		if (fs_stat(fd, PATH("%s/%s/%s", folder, names.items[i], unit), false,
+			    &st) == 0)
 			return true;
 	}
 	return false;

@@ -109,11 +109,11 @@ static bool is_there(struct env *env, const struct dm_device *device)
 /* Where udev runs it makes the same link. */
 static int link_device(struct env *env, const struct dm_ioctl *made, struct err *err)
 {
-	char path[DM_NAME_LEN + 16], target[32];
+	char path[DM_NAME_LEN + 16];
 
 	(void)snprintf(path, sizeof(path), "dev/mapper/%s", made->name);
-	(void)snprintf(target, sizeof(target), "../dm-%u", minor((dev_t)made->dev));
-	return fs_replace_link(env->sys, env->run_fd, path, target, err);
+	return fs_replace_link(env->sys, env->run_fd, path,
+		PATH("../dm-%u", minor((dev_t)made->dev)), err);
 }
 
 int dm_create(struct env *env, const struct dm_device *device, struct err *err)
@@ -142,12 +142,10 @@ int dm_remove(struct env *env, const char *name, struct err *err)
 {
 	const struct dm_device device = {.name = name};
 	struct dm_ioctl header;
-	char path[DM_NAME_LEN + 16];
 
 	TRY(name_device(&device, &header, err));
 	TRY(call(env, DM_DEV_REMOVE, &header, NULL, err));
-	(void)snprintf(path, sizeof(path), "dev/mapper/%s", name);
-	return fs_remove(env->sys, env->run_fd, path, err);
+	return fs_remove(env->sys, env->run_fd, PATH("dev/mapper/%s", name), err);
 }
 
 bool dm_number(struct env *env, const char *path, char ret[24])

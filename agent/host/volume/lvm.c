@@ -11,7 +11,6 @@
 #include "base/log.h"
 #include "host/volume/dm.h"
 #include "host/volume/lvm.h"
-#include "host/volume/volume.h"
 #include "model/lvm.h"
 #include "model/storage.h"
 

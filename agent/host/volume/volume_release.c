@@ -5,7 +5,6 @@
 #include <sys/ioctl.h>
 
 #include <linux/raid/md_u.h>
-#include <stdio.h>
 
 #include "base/fs.h"
 #include "base/log.h"
@@ -19,15 +18,14 @@ static size_t md_release(struct env *env)
 {
 	size_t left = 0;
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
-	char path[300];
 
 	IGNORE_RESULT(fs_list(env->run_fd, "sys/block", &names));
 	for (size_t i = 0; i < names.count; i++) {
 		int fd CLEANUP(fd_close) = -1;
 
-		(void)snprintf(path, sizeof(path), "dev/%s", names.items[i]);
 		if (str_has_prefix(names.items[i], "md"))
-			fd = fs_open(env->run_fd, path, O_RDONLY);
+			fd = fs_open(
+				env->run_fd, PATH("dev/%s", names.items[i]), O_RDONLY);
 		if (fd >= 0)
 			left += env->sys->ioctl(fd, (unsigned long)STOP_ARRAY, NULL) < 0;
 	}
@@ -39,14 +37,13 @@ static size_t md_release(struct env *env)
 static void tell_udev(struct env *env, const char *device)
 {
 	static const char line[] = "E:DM_UDEV_PRIMARY_SOURCE_FLAG=1\n";
-	const struct fs_content content = {line, sizeof(line) - 1, 0644};
-	char number[24], path[64];
+	char number[24];
 	struct err err = ERR_INIT;
 
 	if (!sysfs_read(env, number, sizeof(number), "sys/block/%s/dev", device))
 		return;
-	(void)snprintf(path, sizeof(path), "run/udev/data/b%s", number);
-	if (fs_replace(env->sys, env->run_fd, path, &content, &err) < 0)
+	if (env_write_run(
+		    env, PATH("run/udev/data/b%s", number), BUF_OF(line), 0644, &err) < 0)
 		log_event(LOG_LEVEL_WARN, "pivot", "warn", "%s, ignoring", err.text);
 }
 

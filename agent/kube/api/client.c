@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "base/fs.h"
 #include "crypto/secret.h"
 #include "formats/url.h"
 
@@ -11,7 +10,7 @@
 static int read_named(
 	const struct env *env, const char *path, struct buf *pem, struct err *err)
 {
-	return pem->len ? 0 : fs_read(env->target_fd, path, FS_TEXT_MAX, pem, err);
+	return pem->len ? 0 : env_read(env, path, pem, err);
 }
 
 int client_open(struct env *env, const char *path, char *const *urls, size_t count,
@@ -22,7 +21,7 @@ int client_open(struct env *env, const char *path, char *const *urls, size_t cou
 	struct call_config call = {
 		.endpoints = &client->urls, .limits = CALL_LIMITS_ONCE};
 
-	TRY(fs_read(env->target_fd, path, FS_TEXT_MAX, &text, err));
+	TRY(env_read(env, path, &text, err));
 	TRY(kubeconfig_read(text.bytes, text.len, path, config, err));
 	TRY(read_named(env, config->certificate_path, &config->certificate_pem, err));
 	TRY(read_named(env, config->key_path, &config->key_pem, err));

@@ -126,9 +126,6 @@ int delivery_get(const struct delivery *delivery, struct buf *ret, char *from,
 int delivery_reserve(
 	const struct delivery *delivery, const struct buf *secret, struct err *err)
 {
-	const struct fs_content content = {buf_text(secret), secret->len, 0600};
-	char name[64];
-
-	(void)snprintf(name, sizeof(name), RESERVED, delivery->what);
-	return fs_replace(delivery->env->sys, delivery->env->run_fd, name, &content, err);
+	return env_write_run(
+		delivery->env, PATH(RESERVED, delivery->what), secret, 0600, err);
 }

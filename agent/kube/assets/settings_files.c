@@ -115,10 +115,10 @@ int settings_follow_references(int root_fd, json_t *pod, const struct strlist *a
 	for (size_t i = 0; i < ARRAY_LEN(config_flags); i++) {
 		const struct referrer file = {root_fd, pod, ret_paths, config_flags[i],
 			manifest_flag(pod, config_flags[i]), 0};
-		char word[64];
 
-		(void)snprintf(word, sizeof(word), "--%s", file.flag);
-		TRY(OOM_IF(strlist_has(adopted, word) && follow_file(&file) < 0, err));
+		TRY(OOM_IF(strlist_has(adopted, PATH("--%s", file.flag)) &&
+				   follow_file(&file) < 0,
+			err));
 	}
 	return 0;
 }

@@ -31,11 +31,6 @@ static struct pki_file *add_file(struct pki_files *files, const char *name,
 	return file;
 }
 
-static int no_memory(struct err *err, const struct pki_row *row)
-{
-	return ERR_OOM(err);
-}
-
 /* A certificate for a row. ret->key stays empty if the row keeps its key. */
 static int issue(const struct pki_spec *spec, const struct pki_row *row,
 	const struct pki_wanted *wanted, struct issued_pair *ret, struct err *err)
@@ -71,8 +66,7 @@ static int make_shared(const struct pki_spec *spec, const struct pki_row *row,
 
 	TRY(key_pem(
 		sa ? shared->service_account : shared->all[row->signer].key, &key, err));
-	if (buf_add(&copy, text->bytes, text->len) < 0)
-		return no_memory(err, row);
+	TRY(OOM_IF(buf_add(&copy, text->bytes, text->len) < 0, err));
 	add_file(files, row->name, ".key", 0600, &key);
 	/* kubeadm gives sa.pub the mode of a key. */
 	add_file(files, row->name, sa ? ".pub" : ".crt", sa ? 0600 : 0644, &copy);
@@ -114,8 +108,7 @@ static int make_leaf(const struct pki_spec *spec, const struct pki_row *row,
 	struct issued_pair pair CLEANUP(issued_pair_done) = {0};
 
 	TRY(issue(spec, row, wanted, &pair, err));
-	if (save_replaced(spec, row, files) < 0)
-		return no_memory(err, row);
+	TRY(OOM_IF(save_replaced(spec, row, files) < 0, err));
 	if (pair.key.len)
 		add_file(files, row->name, ".key", 0600, &pair.key);
 	add_file(files, row->name, ".crt", 0644, &pair.certificate);
@@ -164,9 +157,10 @@ static int make_kubeconfig(const struct pki_spec *spec, const struct pki_row *ro
 	struct buf text CLEANUP(secret_done) = BUF_INIT;
 
 	TRY(issue(spec, row, wanted, &pair, err));
-	if (!renew_in_place(spec, row, wanted, &pair, &text) &&
-		kubeconfig_write_user(&cluster, row->common_name, &pair, &text) < 0)
-		return no_memory(err, row);
+	TRY(OOM_IF(!renew_in_place(spec, row, wanted, &pair, &text) &&
+			   kubeconfig_write_user(
+				   &cluster, row->common_name, &pair, &text) < 0,
+		err));
 	add_file(files, row->name, "", 0600, &text);
 	return 0;
 }
@@ -177,8 +171,7 @@ static int make_kubelet_conf(const struct pki_spec *spec, const struct pki_row *
 	const struct kubeconfig_cluster cluster = cluster_of(spec, wanted);
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	if (kubeconfig_write_kubelet(&cluster, &text) < 0)
-		return no_memory(err, row);
+	TRY(OOM_IF(kubeconfig_write_kubelet(&cluster, &text) < 0, err));
 	add_file(files, row->name, "", 0600, &text);
 	return 0;
 }
@@ -202,8 +195,7 @@ static int make_kubelet_pem(const struct pki_spec *spec, const struct pki_row *r
 			&utc))
 		return err_set(err, E_BUG, "make '%s': no such time", row->name);
 	TRY(issue(spec, row, wanted, &pair, err));
-	if (secret_add(&pair.certificate, pair.key.bytes, pair.key.len) < 0)
-		return no_memory(err, row);
+	TRY(OOM_IF(secret_add(&pair.certificate, pair.key.bytes, pair.key.len) < 0, err));
 	add_file(files, path, "", 0600, &pair.certificate);
 	link = add_file(files, KUBECONFIG_KUBELET_PEM, "", 0777, &none);
 	(void)str_copy(link->link, sizeof(link->link), path);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Which files of a node's PKI are good. A reason says what is wrong, never what a file
  * holds. */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"
@@ -32,11 +31,9 @@ const char *pki_entry_name(size_t entry)
  * read, for whatever reason. */
 static bool read_file(int root_fd, const char *name, const char *suffix, struct buf *ret)
 {
-	char path[160];
-
-	(void)snprintf(path, sizeof(path), "%s%s%s", name[0] == '/' ? "" : PKI_FOLDER,
-		name, suffix);
-	return fs_read(root_fd, path, PEM_BYTES_MAX, ret, NULL) == 0;
+	return fs_read(root_fd,
+		       PATH("%s%s%s", name[0] == '/' ? "" : PKI_FOLDER, name, suffix),
+		       PEM_BYTES_MAX, ret, NULL) == 0;
 }
 
 static bool same_text(const struct buf *a, const struct buf *b)

@@ -45,9 +45,7 @@ static bool has_cluster_ca(const struct control_plane_config *config)
 	const struct strlist *pins = &config->role->cluster.ca_cert_hashes;
 	struct buf pem CLEANUP(buf_done) = BUF_INIT;
 
-	return pins->count &&
-	       fs_read(config->env->target_fd, IDENTITY_CA_PATH, FS_TEXT_MAX, &pem,
-		       NULL) == 0 &&
+	return pins->count && env_read(config->env, IDENTITY_CA_PATH, &pem, NULL) == 0 &&
 	       certificate_pin_check(
 		       &(struct certificate_text){buf_text(&pem), pem.len, "ca.crt"},
 		       pins, NULL) == 0;

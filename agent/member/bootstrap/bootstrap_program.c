@@ -7,7 +7,6 @@
 
 #include "arch.h"
 #include "base/fs.h"
-#include "kube/images/image_archive.h"
 #include "kube/images/image_program.h"
 #include "member/bootstrap/bootstrap_parts.h"
 #include "record/record.h"

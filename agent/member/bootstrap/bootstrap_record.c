@@ -54,6 +54,5 @@ int bootstrap_record_done(const struct env *env, const struct claim *claim,
 
 int bootstrap_record_end(const struct env *env, struct err *err)
 {
-	return fs_remove(env->sys, env->target_fd,
-		claim_marker(env, RECORD_BOOTSTRAP_MARKER).path, err);
+	return env_remove(env, claim_marker(env, RECORD_BOOTSTRAP_MARKER).path, err);
 }

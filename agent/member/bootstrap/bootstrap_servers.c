@@ -41,16 +41,13 @@ static int write_local_certificate(struct bootstrap *bootstrap, struct err *err)
 		.addresses = &addresses,
 		.not_after = node->config->now + LOCAL_CERTIFICATE_SECONDS};
 	struct issued_pair pair CLEANUP(issued_pair_done) = {0};
-	struct fs_content content = {.mode = 0600};
 
 	strlist_add(&addresses, node->params.localhost);
 	TRY(authority_issue(&node->authorities.ca, KEY_EC_P256, &spec, &pair, err));
 	TRY(OOM_IF(addresses.failed || secret_add(&pair.key, pair.certificate.bytes,
 					       pair.certificate.len) < 0,
 		err));
-	content.bytes = pair.key.bytes;
-	content.len = pair.key.len;
-	return fs_replace(env->sys, env->target_fd, LOCAL_CERTIFICATE, &content, err);
+	return env_write(env, LOCAL_CERTIFICATE, &pair.key, 0600, err);
 }
 
 /* A single member waits for no votes of others. It need not sync its writes: the data of
@@ -205,7 +202,7 @@ int bootstrap_fill(struct bootstrap *bootstrap, struct err *err)
 	TRY(make_clients(bootstrap, err));
 	TRY(temporary_loopback_up(env, err));
 	/* A killed attempt may have left something there. */
-	TRY(fs_remove_tree(env->sys, env->target_fd, RECORD_BOOTSTRAP_WORK, err));
+	TRY(env_remove_tree(env, RECORD_BOOTSTRAP_WORK, err));
 	TRY(bootstrap_find_program(bootstrap, COMPONENT_ETCD, etcd, err));
 	TRY(start_server(bootstrap, COMPONENT_ETCD, etcd, &bootstrap->etcd, err));
 	/* etcd starts while the other program is extracted. */
@@ -261,5 +258,5 @@ int bootstrap_stop_servers(
 	TRY(temporary_stop(&bootstrap->etcd, stop_seconds(bootstrap), err));
 	TRY(check_free(env, err));
 	*ret_cluster = status.cluster_id;
-	return fs_remove_tree(env->sys, env->target_fd, RECORD_BOOTSTRAP_WORK, err);
+	return env_remove_tree(env, RECORD_BOOTSTRAP_WORK, err);
 }

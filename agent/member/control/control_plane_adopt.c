@@ -36,8 +36,7 @@ int control_plane_adopt(const struct control_plane_config *config, struct err *e
 
 	/* The static pod may name another file. */
 	if (fs_exists(config->env->target_fd, API_CERTIFICATE)) {
-		TRY(fs_read(
-			config->env->target_fd, API_CERTIFICATE, FS_TEXT_MAX, &pem, err));
+		TRY(env_read(config->env, API_CERTIFICATE, &pem, err));
 		TRY(certificate_read(pem.bytes, pem.len, API_CERTIFICATE, &info, err));
 	}
 	for (size_t i = 0; i < info.addresses.count; i++)

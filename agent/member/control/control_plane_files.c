@@ -23,9 +23,8 @@ static int write_file(const struct control_plane *node, const char *path, mode_t
 	const struct buf *text, struct err *err)
 {
 	const struct env *env = node->config->env;
-	const struct fs_content content = {text->bytes, text->len, mode};
 
-	return fs_replace(env->sys, env->target_fd, path, &content, err);
+	return env_write(env, path, text, mode, err);
 }
 
 /* kubeadm gave this certificate the group system:masters before 1.29, and then its

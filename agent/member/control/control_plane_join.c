@@ -6,7 +6,6 @@
  */
 #include "member/control/control_plane_join.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"
@@ -15,7 +14,6 @@
 #include "formats/url.h"
 #include "kube/api/shared_config.h"
 #include "kube/etcd/etcd_files.h"
-#include "member/bootstrap/bootstrap_record.h"
 #include "member/control/control_plane_join_parts.h"
 #include "member/control/promote.h"
 #include "member/data/aside.h"
@@ -99,7 +97,7 @@ static int finish_join(struct cp_join *join, struct err *err)
 	TRY(control_plane_write_pki(node, err));
 	if (!anew)
 		return 0;
-	TRY(fs_remove(config->env->sys, config->env->target_fd, RECORD_BOOTSTRAP, err));
+	TRY(env_remove(config->env, RECORD_BOOTSTRAP, err));
 	return aside_unpark_pod(config->env, node->params.initial_cluster, err);
 }
 
@@ -109,7 +107,7 @@ static void add_former_peers(struct cp_join *join)
 {
 	const struct env *env = join->node.config->env;
 	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
-	char aside[ASIDE_PATH_SIZE], path[ASIDE_PATH_SIZE + 16], url[URL_SERVER_SIZE];
+	char aside[ASIDE_PATH_SIZE], url[URL_SERVER_SIZE];
 	struct etcd_database database;
 	json_t *pod CLEANUP(json_done) = NULL;
 	const char *port = URL_API_PORT;
@@ -119,8 +117,7 @@ static void add_former_peers(struct cp_join *join)
 	if (manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, NULL) == 0 &&
 		*manifest_flag(pod, "secure-port"))
 		port = manifest_flag(pod, "secure-port");
-	(void)snprintf(path, sizeof(path), "%s/snap/db", aside);
-	if (fs_map(env->target_fd, path, &map, NULL) < 0 ||
+	if (fs_map(env->target_fd, PATH("%s/snap/db", aside), &map, NULL) < 0 ||
 		etcd_database_read(map.bytes, map.len, &database, NULL) < 0)
 		return;
 	for (size_t i = 0; i < database.members.count; i++) {

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/fs.h"
 #include "base/log.h"
 #include "formats/json.h"
 #include "formats/url.h"
@@ -348,7 +347,7 @@ static int note_recovery(struct cp_join *join, struct err *err)
 	TRY(etcd_get(join->etcd, NULL, ASIDE_RECOVERED_KEY, &id, err));
 	if (strtoul(buf_text(&id), NULL, 10) <= aside_recovered(env, RECORD_RECOVERED))
 		return 0;
-	return record_write(env->sys, env->target_fd, RECORD_RECOVERED, &id, err);
+	return env_write_record(env, RECORD_RECOVERED, &id, err);
 }
 
 int cp_join_etcd(struct cp_join *join, struct err *err)

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/fs.h"
 #include "base/log.h"
 #include "crypto/base64.h"
 #include "crypto/secret.h"
@@ -165,8 +164,7 @@ static int read_config(struct check *check, const json_t *pod, struct err *err)
 	check->providers = json_array();
 	if (!path || !host_path_of(pod, path, check->path))
 		return 0;
-	TRY(fs_read(check->join->node.config->env->target_fd, check->path, FS_TEXT_MAX,
-		&text, err));
+	TRY(env_read(check->join->node.config->env, check->path, &text, err));
 	IGNORE_RESULT(yaml_read(buf_text(&text), text.len, path, &config, NULL));
 	entries = json_object_get(config, "resources");
 	for (size_t i = 0; i < json_array_size(entries); i++)
@@ -415,7 +413,7 @@ static int check_access_file(
 	(void)snprintf(flag, sizeof(flag), "%s-config", kind);
 	if (!host_path_of(pod, manifest_flag(pod, flag), host))
 		return 0;
-	TRY(fs_read(join->node.config->env->target_fd, host, FS_TEXT_MAX, &text, err));
+	TRY(env_read(join->node.config->env, host, &text, err));
 	TRY(verify_sha256_of(buf_text(&text), text.len, digest, err));
 	rc = compare_digest(join, kind, digest, &other, err);
 	if (rc < 0 || !other)

@@ -121,13 +121,12 @@ static int add_slice(void *context, const json_t *slice, struct err *err)
 static int find_servers(struct survey *survey, struct err *err)
 {
 	struct cp_join *join = survey->join;
-	char path[160];
 
 	/* discovery.k8s.io/v1 came with 1.21. */
-	(void)snprintf(path, sizeof(path),
-		"/apis/discovery.k8s.io/v1%s/namespaces/default/endpointslices?labelSelector=kubernetes.io%%2Fservice-name%%3Dkubernetes",
-		join->node.params.minor < 21 ? "beta1" : "");
-	return api_each(join->api, path, add_slice, survey, err);
+	return api_each(join->api,
+		PATH("/apis/discovery.k8s.io/v1%s/namespaces/default/endpointslices?labelSelector=kubernetes.io%%2Fservice-name%%3Dkubernetes",
+			join->node.params.minor < 21 ? "beta1" : ""),
+		add_slice, survey, err);
 }
 
 /* 1: the server does not have /flagz, or only as text for people. */
@@ -508,15 +507,14 @@ static int keep_previous(
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char digest[65], copy[sizeof(REPLACED_DIR) + MANIFEST_PATH_SIZE + 16];
-	const int rc = fs_read(env->target_fd, path, FS_TEXT_MAX, &text, err);
+	const int rc = env_read(env, path, &text, err);
 
 	if (rc < 0 || strcmp(buf_text(&text), buf_text(next)) == 0)
 		return rc == -ENOENT ? 0 : rc;
 	TRY(verify_sha256_of(buf_text(&text), text.len, digest, err));
 	(void)snprintf(
 		copy, sizeof(copy), REPLACED_DIR "%s.%.12s", strrchr(path, '/'), digest);
-	TRY(fs_replace(env->sys, env->target_fd, copy,
-		&(struct fs_content){buf_text(&text), text.len, 0600}, err));
+	TRY(env_write(env, copy, &text, 0600, err));
 	log_event(LOG_LEVEL_NOTICE, "cluster", "join",
 		"the previous '%s' is kept as '%s'", path, copy);
 	return 0;
@@ -543,8 +541,7 @@ int cp_join_write_pods(const struct cp_join *join, struct err *err)
 		(void)manifest_path(i, false, path);
 		TRY(OOM_IF(yaml_write(join->pods[i], &text) < 0, err));
 		TRY(keep_previous(env, path, &text, err));
-		TRY(fs_replace(env->sys, env->target_fd, path,
-			&(struct fs_content){text.bytes, text.len, 0600}, err));
+		TRY(env_write(env, path, &text, 0600, err));
 	}
 	return 0;
 }

@@ -118,13 +118,13 @@ int join_record_anew(const struct env *env, const struct claim *claim, struct er
 	 * where the data are, so those are moved first. The new pod has the default directory. */
 	if (!join_record_exists(env) && aside_is_parked(env)) {
 		TRY(aside_put(env, err));
-		TRY(fs_remove_tree(env->sys, env->target_fd, RECORD_PARKED, err));
+		TRY(env_remove_tree(env, RECORD_PARKED, err));
 		TRY(join_record_member(env, claim, 0, err));
 	}
 	if (!aside_is_parked(env)) {
-		TRY(fs_remove(env->sys, env->target_fd, RECORD_GENESIS, err));
-		TRY(fs_remove(env->sys, env->target_fd, RECORD_BOOTSTRAP, err));
-		TRY(fs_remove(env->sys, env->target_fd, RECORD_CONTROL_PLANE, err));
+		TRY(env_remove(env, RECORD_GENESIS, err));
+		TRY(env_remove(env, RECORD_BOOTSTRAP, err));
+		TRY(env_remove(env, RECORD_CONTROL_PLANE, err));
 	}
 	TRY(aside_put(env, err));
 	TRY(fs_make_private(env->sys, env->target_fd, etcd_paths(env).data, err));

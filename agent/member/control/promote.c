@@ -9,7 +9,6 @@
 
 #include "base/fs.h"
 #include "kube/etcd/etcd.h"
-#include "member/control/join_record.h"
 #include "member/data/claim.h"
 #include "member/data/local_etcd.h"
 #include "record/format.h"
@@ -26,7 +25,7 @@ int promote_leave(
 		promotion->member, promotion->timeout_s);
 	for (size_t i = 0; i < promotion->voters->count; i++)
 		buf_printf(&text, "endpoint=%s\n", promotion->voters->items[i]);
-	TRY(record_write(env->sys, env->target_fd, RECORD_PROMOTE, &text, err));
+	TRY(env_write_record(env, RECORD_PROMOTE, &text, err));
 	return unit_install(env, PROMOTE_UNIT, err);
 }
 
@@ -36,9 +35,8 @@ int promote_leave(
 static int clean_up(const struct env *env, struct err *err)
 {
 	if (fs_exists(env->target_fd, RECORD_CONTROL_PLANE))
-		TRY(fs_remove(env->sys, env->target_fd,
-			claim_marker(env, RECORD_JOIN_MARKER).path, err));
-	TRY(fs_remove(env->sys, env->target_fd, RECORD_PROMOTE, err));
+		TRY(env_remove(env, claim_marker(env, RECORD_JOIN_MARKER).path, err));
+	TRY(env_remove(env, RECORD_PROMOTE, err));
 	return unit_uninstall(env, PROMOTE_UNIT, err);
 }
 

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/fs.h"
-#include "base/fs_copy.h"
 #include "base/log.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
@@ -48,11 +47,9 @@ int aside_rename(const struct env *env, const char *from, const char *to,
 /* The oldest comes first. */
 static int list_aside(const struct env *env, struct strlist *ret)
 {
-	char pattern[ASIDE_PATH_SIZE];
-
-	(void)snprintf(pattern, sizeof(pattern),
-		ASIDE_DIR "/[0-9][0-9][0-9][0-9][0-9][0-9]", etcd_paths(env).data);
-	return fs_glob(env->target_fd, pattern, ret);
+	return fs_glob(env->target_fd,
+		PATH(ASIDE_DIR "/[0-9][0-9][0-9][0-9][0-9][0-9]", etcd_paths(env).data),
+		ret);
 }
 
 bool aside_newest(const struct env *env, char path[ASIDE_PATH_SIZE])
@@ -81,7 +78,7 @@ static int move_aside(
 		path);
 	TRY(OOM_IF(list_aside(env, &all) < 0, err));
 	for (size_t i = 0; i + ASIDE_KEEP < all.count; i++)
-		TRY(fs_remove_tree(env->sys, env->target_fd, all.items[i], err));
+		TRY(env_remove_tree(env, all.items[i], err));
 	return 0;
 }
 
@@ -119,8 +116,7 @@ int aside_write_pod(
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	TRY(OOM_IF(yaml_write(pod, &text) < 0, err));
-	return fs_replace(env->sys, env->target_fd, path,
-		&(struct fs_content){text.bytes, text.len, 0600}, err);
+	return env_write(env, path, &text, 0600, err);
 }
 
 /* Writes the pod beneath top, at path, as one of a cluster that exists. members may be NULL. */
@@ -155,5 +151,5 @@ int aside_unpark_pod(const struct env *env, const char *members, struct err *err
 {
 	TRY(make_existing(env, RECORD_PARKED, PARKED_PATH, members, err));
 	TRY(aside_rename(env, PARKED_PATH, POD_PATH, 0, err));
-	return fs_remove_tree(env->sys, env->target_fd, RECORD_PARKED, err);
+	return env_remove_tree(env, RECORD_PARKED, err);
 }

@@ -64,7 +64,7 @@ int claim_write(const struct env *env, const char *path, const struct claim *cla
 
 	buf_printf(&text, "machine=%s\nnode=%s\naddress=%s\n%s", claim->machine,
 		claim->node, claim->address, more);
-	return record_write(env->sys, env->target_fd, path, &text, err);
+	return env_write_record(env, path, &text, err);
 }
 
 /* Named as fs_replace() names its temporary files. */
@@ -159,7 +159,7 @@ int claim_data_begin(const struct env *env, const char *marker, const struct cla
 	 * ignores files that it does not know there (server/etcdmain/etcd.go,
 	 * identifyDataDirOrDie). */
 	TRY(claim_write(env, claim_marker(env, marker).path, claim, "", err));
-	TRY(fs_remove_tree(env->sys, env->target_fd, paths.member, err));
+	TRY(env_remove_tree(env, paths.member, err));
 	fd = fs_open(env->target_fd, paths.data, O_RDONLY | O_DIRECTORY);
 	if (fd < 0 || env->sys->fchmod(fd, 0700) < 0)
 		return err_errno(err, fd < 0 ? -fd : errno, "protect '%s'", paths.data);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/data/local_etcd.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
 
@@ -34,11 +33,11 @@ int local_etcd_read_database(
 int local_etcd_read_log(const struct env *env, struct etcd_log *ret, struct err *err)
 {
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
-	char pattern[ETCD_PATH_SIZE];
 
 	*ret = (struct etcd_log){0, 0};
-	(void)snprintf(pattern, sizeof(pattern), "%s/wal/*.wal", etcd_paths(env).member);
-	TRY(OOM_IF(fs_glob(env->target_fd, pattern, &paths) < 0, err));
+	TRY(OOM_IF(fs_glob(env->target_fd, PATH("%s/wal/*.wal", etcd_paths(env).member),
+			   &paths) < 0,
+		err));
 	for (size_t i = 0; i < paths.count; i++) {
 		struct buf file CLEANUP(buf_done) = BUF_INIT;
 

@@ -13,7 +13,6 @@
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
 #include "kube/etcd/data_dir.h"
-#include "member/data/claim.h"
 #include "record/record.h"
 
 #define DEFAULT_MARKER ETCD_DEFAULT_DATA_DIR "/" RECORD_JOIN_MARKER
@@ -48,7 +47,7 @@ static const char *why_unfit(const struct env *env, const char *dir)
 	if (str_is_beneath(dir, "/tmp") || str_is_beneath(dir, "/var/tmp") ||
 		str_is_beneath(dir, "/run"))
 		return "the OS cleans that directory";
-	if (fs_read(env->target_fd, "/etc/fstab", FS_TEXT_MAX, &text, NULL) == 0)
+	if (env_read(env, "/etc/fstab", &text, NULL) == 0)
 		IGNORE_RESULT(fstab_parse(buf_text(&text), text.len, &fstab));
 	for (size_t i = 0; i < fstab.count; i++)
 		if (fstab_is_mounted_by_os(&fstab.items[i]) &&
@@ -129,7 +128,7 @@ static int copy_marker(const struct env *env, const char *dir, struct err *err)
 	TRY(record_read(env->target_fd, DEFAULT_MARKER, &text, err));
 	if (!fs_exists(env->target_fd, dir))
 		TRY(fs_make_private(env->sys, env->target_fd, dir, err));
-	return record_write(env->sys, env->target_fd, path, &text, err);
+	return env_write_record(env, path, &text, err);
 }
 
 int member_pod_make(const struct member_pod *plan, const struct env *env,
@@ -154,5 +153,5 @@ int member_pod_make(const struct member_pod *plan, const struct env *env,
 int member_pod_finish(
 	const struct member_pod *plan, const struct env *env, struct err *err)
 {
-	return *plan->data ? fs_remove(env->sys, env->target_fd, DEFAULT_MARKER, err) : 0;
+	return *plan->data ? env_remove(env, DEFAULT_MARKER, err) : 0;
 }

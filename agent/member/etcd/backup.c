@@ -167,12 +167,10 @@ static void describe(const struct env *env, const char *path, struct backup *ret
  * a clock that was ahead count as such, or they would keep their places until that time. */
 static int list_ours(const struct env *env, const struct role *role, struct strlist *ret)
 {
-	char pattern[160];
 	struct stat st;
 
-	(void)snprintf(pattern, sizeof(pattern), BACKUP_DIR "/%s-2???????T??????Z.db",
-		role->name);
-	TRY(fs_glob(env->target_fd, pattern, ret));
+	TRY(fs_glob(env->target_fd,
+		PATH(BACKUP_DIR "/%s-2???????T??????Z.db", role->name), ret));
 	for (size_t i = 0; i < ret->count; i++) {
 		char *last = ret->items[ret->count - 1];
 
@@ -216,7 +214,7 @@ static int publish(const struct env *env, const struct role *role, struct backup
 	TRY(OOM_IF(list_ours(env, role, &all) < 0, err));
 	for (size_t i = 0; i + role->cluster.backup.keep < all.count; i++)
 		if (strcmp(all.items[i], path) != 0)
-			TRY(fs_remove(env->sys, env->target_fd, all.items[i], err));
+			TRY(env_remove(env, all.items[i], err));
 	return 0;
 }
 
@@ -247,10 +245,10 @@ int backup_make(struct env *env, const struct role *role, const struct facts *fa
 	lock = fs_open(env->target_fd, RECORD_ETCD, O_RDONLY | O_DIRECTORY);
 	if (lock < 0 || flock(lock, LOCK_EX) < 0)
 		return err_errno(err, lock < 0 ? -lock : errno, "lock '" RECORD_ETCD "'");
-	TRY(fs_remove_tree(env->sys, env->target_fd, WORK_DIR, err));
+	TRY(env_remove_tree(env, WORK_DIR, err));
 	rc = make(env, role, facts, ret, err);
 	/* The next backup removes what is left. */
-	IGNORE_RESULT(fs_remove_tree(env->sys, env->target_fd, WORK_DIR, NULL));
+	IGNORE_RESULT(env_remove_tree(env, WORK_DIR, NULL));
 	return rc < 0 ? err_wrap(err, "back etcd up") : 0;
 }
 
@@ -312,8 +310,7 @@ int backup_upload(struct env *env, struct fetch *fetch, const struct role *role,
 	if (has_leader(env))
 		TRY(put(fetch, role, BOOTSTRAP_BACKUP_NOTE,
 			&(struct fs_content){note, strlen(note), 0}, err));
-	return fs_replace(env->sys, env->target_fd, UPLOADED_PATH,
-		&(struct fs_content){backup->path, strlen(backup->path), 0600}, err);
+	return env_write_record(env, UPLOADED_PATH, BUF_OF(backup->path), err);
 }
 
 int backup_download(const struct env *env, struct fetch *fetch, const struct role *role,

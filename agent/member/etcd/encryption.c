@@ -24,8 +24,7 @@ struct needs {
 
 static bool read_config(const struct env *env, const char *path, struct buf *ret)
 {
-	return fs_read(env->target_fd, path, FS_TEXT_MAX, ret, NULL) == 0 &&
-	       strstr(buf_text(ret), KIND);
+	return env_read(env, path, ret, NULL) == 0 && strstr(buf_text(ret), KIND);
 }
 
 /* The providers of all resources in one list; NULL: the file is no EncryptionConfiguration that

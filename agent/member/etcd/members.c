@@ -14,8 +14,6 @@
 #include "kube/api/api.h"
 #include "kube/assets/manifests.h"
 #include "kube/etcd/etcd_json.h"
-#include "member/control/join_record.h"
-#include "member/control/promote.h"
 #include "record/record.h"
 
 #define ASK_MS 8000U

@@ -15,7 +15,6 @@
 #include "kube/assets/manifests.h"
 #include "member/bootstrap/bootstrap_record.h"
 #include "member/control/control_plane_join.h"
-#include "member/control/promote.h"
 #include "member/data/aside.h"
 #include "member/etcd/backup.h"
 #include "member/etcd/encryption.h"
@@ -104,8 +103,7 @@ static int note_id(
 	char id[16];
 
 	(void)snprintf(id, sizeof(id), "%u\n", config->role->cluster.recover.id);
-	return record_write(
-		config->env->sys, config->env->target_fd, path, BUF_OF(id), err);
+	return env_write_record(config->env, path, BUF_OF(id), err);
 }
 
 /* Data of a cluster that was full have its alarm. */
@@ -192,8 +190,7 @@ static int commit_log(const struct env *env, struct err *err)
 		return 0;
 	file.len = end.len;
 	TRY(OOM_IF(etcd_log_add_commit(&end, &file) < 0, err));
-	return fs_replace(env->sys, env->target_fd, paths.items[paths.count - 1],
-		&(struct fs_content){file.bytes, file.len, 0600}, err);
+	return env_write(env, paths.items[paths.count - 1], &file, 0600, err);
 }
 
 /* The last writes of a member are in its log alone, until an etcd has run on it. A survivor has
@@ -206,8 +203,7 @@ static int restore_folder(struct scratch *scratch, const char *member, struct er
 
 	TRY(fs_copy(
 		env->sys, env->target_fd, member, below(work.copy, "/member").text, err));
-	TRY(fs_remove(env->sys, env->target_fd,
-		below(work.copy, "/member" RECOVER_ID_FILE).text, err));
+	TRY(env_remove(env, below(work.copy, "/member" RECOVER_ID_FILE).text, err));
 	TRY(commit_log(env, err));
 	TRY(scratch_start(scratch, work.copy, true, err));
 	/* This commits them to the database, however etcd ends. */
@@ -263,7 +259,7 @@ static int make_data(const struct control_plane *node, struct err *err)
 	scratch.peer_url = etcd_pod_flag(pod, "initial-advertise-peer-urls");
 	scratch.client_url = etcd_pod_flag(pod, "advertise-client-urls");
 	TRY(fs_make_private(env->sys, env->target_fd, etcd_paths(env).data, err));
-	TRY(fs_remove_tree(env->sys, env->target_fd, work.dir, err));
+	TRY(env_remove_tree(env, work.dir, err));
 	TRY(fs_make_dirs(env->sys, env->target_fd, work.dir, err));
 	TRY(scratch_find_programs(&scratch, err));
 	TRY(restore(config, &scratch, err));
@@ -303,14 +299,12 @@ static int replace_data(const struct control_plane *node, struct err *err)
 
 	if (make_data(node, err) < 0) {
 		/* It may have filled the disk that etcd needs. */
-		IGNORE_RESULT(
-			fs_remove_tree(env->sys, env->target_fd, work_of(env).dir, NULL));
+		IGNORE_RESULT(env_remove_tree(env, work_of(env).dir, NULL));
 		return err_wrap(err, RECOVER_FAILED);
 	}
 	TRY(bootstrap_record_end(env, err));
-	TRY(fs_remove(env->sys, env->target_fd, RECORD_PROMOTE, err));
-	TRY(fs_remove(env->sys, env->target_fd,
-		claim_marker(env, RECORD_JOIN_MARKER).path, err));
+	TRY(env_remove(env, RECORD_PROMOTE, err));
+	TRY(env_remove(env, claim_marker(env, RECORD_JOIN_MARKER).path, err));
 	return aside_replace(env, below(work_of(env).data, "/member").text, err);
 }
 
@@ -399,7 +393,7 @@ static int lead(
 			TRY(recover_check_not_done(&node, err));
 		TRY(replace_data(&node, err));
 	}
-	TRY(fs_remove_tree(env->sys, env->target_fd, work_of(env).dir, err));
+	TRY(env_remove_tree(env, work_of(env).dir, err));
 	if (aside_is_parked(env))
 		TRY(aside_unpark_pod(env, node.params.members, err));
 	/* Should the data ever be missing, etcd then fails instead of beginning an empty cluster. */

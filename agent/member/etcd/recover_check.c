@@ -49,11 +49,9 @@ struct recover_source recover_source_of(
 
 int recover_check_source(const struct env *env, const char *path, struct err *err)
 {
-	char db[SCRATCH_PATH_SIZE + 16];
 	struct stat st;
 
-	(void)snprintf(db, sizeof(db), "%s/snap/db", path);
-	if (fs_stat(env->target_fd, db, true, &st) == 0)
+	if (fs_stat(env->target_fd, PATH("%s/snap/db", path), true, &st) == 0)
 		return 0;
 	if (fs_stat(env->target_fd, path, true, &st) < 0 || !S_ISREG(st.st_mode))
 		return err_set(err, E_ROLE,

@@ -92,8 +92,7 @@ static int find_program(const struct scratch *scratch, const char *dir, const ch
 		return 0;
 	running = open_running(env);
 	if (running >= 0 && fs_map(running, name, &map, NULL) == 0)
-		return fs_replace(env->sys, env->target_fd, path,
-			&(struct fs_content){map.bytes, map.len, 0755}, err);
+		return env_write(env, path, BUF_VIEW(map.bytes, map.len), 0755, err);
 	rc = bootstrap_extract(env, &scratch->role->cluster, &wanted, err);
 	if (rc <= 0 && rc != -E_ARCHIVE)
 		return rc;
@@ -112,7 +111,7 @@ int scratch_find_programs(struct scratch *scratch, struct err *err)
 		version % 1000);
 	if (!fs_exists(env->target_fd, dir)) {
 		TRY(fs_make_private(env->sys, env->target_fd, RECORD_ETCD, err));
-		TRY(fs_remove_tree(env->sys, env->target_fd, PROGRAMS, err));
+		TRY(env_remove_tree(env, PROGRAMS, err));
 		TRY(fs_make_dirs(env->sys, env->target_fd, dir, err));
 	}
 	TRY(find_program(scratch, dir, "etcd", scratch->etcd, err));
@@ -142,11 +141,9 @@ static int start(const struct scratch *scratch, const char *name,
 	const struct strlist *command, struct temporary **ret, struct err *err)
 {
 	struct env *env = scratch->env;
-	char log[64];
 
 	TRY(OOM_IF(command->failed, err));
-	(void)snprintf(log, sizeof(log), TEMPORARY_LOG_DIR "/%s.log", name);
-	TRY(fs_remove(env->sys, env->target_fd, log, err));
+	TRY(env_remove(env, PATH(TEMPORARY_LOG_DIR "/%s.log", name), err));
 	return temporary_start(env,
 		&(struct temporary_program){name, command->items[0], command,
 			scratch->role->name, "127.0.0.1"},
@@ -190,7 +187,7 @@ int scratch_restore(struct scratch *scratch, const char *file, const char *dir,
 	(void)snprintf(token, sizeof(token), "--initial-cluster-token=%" PRIu64 "-%lld",
 		bump, (long long)time(NULL));
 	(void)snprintf(revisions, sizeof(revisions), "--bump-revision=%" PRIu64, bump);
-	TRY(fs_remove_tree(scratch->env->sys, scratch->env->target_fd, dir, err));
+	TRY(env_remove_tree(scratch->env, dir, err));
 	return run_etcdutl(scratch, words, dir, err);
 }
 

@@ -29,9 +29,8 @@ int space_note(const struct env *env, const struct local_etcd *local,
 {
 	if (status->used_bytes > status->size_bytes / 2 ||
 		status->size_bytes - status->used_bytes < space_quota(local, status) / 20)
-		return fs_remove(env->sys, env->target_fd, NOTE_PATH, err);
-	return fs_replace(env->sys, env->target_fd, NOTE_PATH,
-		&(struct fs_content){"", 0, 0600}, err);
+		return env_remove(env, NOTE_PATH, err);
+	return env_write_record(env, NOTE_PATH, BUF_OF(""), err);
 }
 
 bool space_is_wasted(struct env *env)
@@ -58,7 +57,7 @@ int space_defragment_idle(const struct control_plane_config *config, struct err 
 {
 	struct err why = ERR_INIT;
 
-	TRY(fs_remove(config->env->sys, config->env->target_fd, NOTE_PATH, err));
+	TRY(env_remove(config->env, NOTE_PATH, err));
 	if (defragment(config, &why) < 0)
 		log_event(LOG_LEVEL_WARN, "cluster", "warn",
 			"defragment etcd: %s, ignoring", why.text);

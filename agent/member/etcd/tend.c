@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/etcd/tend.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"
@@ -89,10 +88,9 @@ static int restore_marks(struct api *api, const struct role *role,
 	json_t *node CLEANUP(json_done) = NULL;
 	const json_t *labels;
 	bool with_taints;
-	char path[320];
 
-	(void)snprintf(path, sizeof(path), "/api/v1/nodes/%s", role->name);
-	if (!marks || api_get(api, path, &node, &(struct err)ERR_INIT) < 0)
+	if (!marks || api_get(api, PATH("/api/v1/nodes/%s", role->name), &node,
+			      &(struct err)ERR_INIT) < 0)
 		return 0;
 	labels = json_object_get(json_object_get(node, "metadata"), "labels");
 	if (json_object_get(labels, ROLE_LABEL))

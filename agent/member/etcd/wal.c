@@ -43,9 +43,8 @@ static int copy_log(const struct env *env, const char *from, struct err *err)
 
 	(void)snprintf(to, sizeof(to), "%s/wal", etcd_paths(env).member);
 	TRY(check_log(env, from, err));
-	TRY(fs_replace(env->sys, env->target_fd, marker.path,
-		&(struct fs_content){"", 0, 0600}, err));
-	TRY(fs_remove_tree(env->sys, env->target_fd, to, err));
+	TRY(env_write(env, marker.path, BUF_OF(""), 0600, err));
+	TRY(env_remove_tree(env, to, err));
 	return fs_copy(env->sys, env->target_fd, from, to, err);
 }
 
@@ -67,7 +66,7 @@ static int clear_flag(const struct env *env, struct err *err)
 		TRY(OOM_IF(host_path_set_flag(pod, "wal-dir", "") < 0, err));
 		TRY(aside_write_pod(env, path, pod, err));
 	}
-	return fs_remove(env->sys, env->target_fd, claim_marker(env, MARKER).path, err);
+	return env_remove(env, claim_marker(env, MARKER).path, err);
 }
 
 /* True if --wal-dir is the only reason why the pod does not tell where etcd's data are. Clears that

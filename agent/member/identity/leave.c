@@ -10,20 +10,14 @@
 #include "base/fs.h"
 #include "crypto/certificate.h"
 #include "formats/json.h"
-#include "formats/url.h"
 #include "kube/api/client.h"
 #include "kube/assets/manifests.h"
 #include "kube/pki/identity.h"
-#include "member/bootstrap/bootstrap_record.h"
-#include "member/control/join_record.h"
-#include "member/control/promote.h"
 #include "member/data/aside.h"
 #include "member/etcd/members.h"
 #include "member/etcd/scratch.h"
-#include "member/identity/move.h"
 #include "member/identity/reclaim.h"
 #include "member/upgrade/turn.h"
-#include "member/upgrade/upgrade.h"
 #include "member/worker/join.h"
 #include "record/record.h"
 #include "units/units.h"
@@ -49,7 +43,7 @@ static int check_ca(const struct env *env, const struct strlist *pins, struct er
 {
 	struct buf pem CLEANUP(buf_done) = BUF_INIT;
 
-	TRY(fs_read(env->target_fd, IDENTITY_CA_PATH, FS_TEXT_MAX, &pem, err));
+	TRY(env_read(env, IDENTITY_CA_PATH, &pem, err));
 	return certificate_pin_check(
 		&(struct certificate_text){buf_text(&pem), pem.len, IDENTITY_CA_PATH},
 		pins, err);
@@ -340,7 +334,7 @@ static int empty_folder(const struct env *env, const char *folder,
 		(void)snprintf(path, sizeof(path), "%s/%s", folder, names.items[i]);
 		rc = strcmp(names.items[i], "lost+found") == 0
 			     ? 0
-			     : fs_remove_tree(env->sys, env->target_fd, path, err);
+			     : env_remove_tree(env, path, err);
 		if (rc == -EXDEV || rc == -EBUSY) /* a folder, a file */
 			strlist_printf(warnings, "what is mounted in '%s' stays", path);
 		else if ((rc == -ENAMETOOLONG || rc == -EPERM) &&
@@ -383,8 +377,7 @@ static int begin(const struct leave *leave, struct strlist *warnings, struct err
 			*note.fleet_lock
 				? "free it at the FleetLock server"
 				: "remove its line by 'kubectl -n kube-system edit configmap promenade-turns'");
-	return record_write(
-		leave->env->sys, leave->env->target_fd, RECORD_LEAVING, BUF_OF(pin), err);
+	return env_write_record(leave->env, RECORD_LEAVING, BUF_OF(pin), err);
 }
 
 /* Before the static pod goes, which says where the data are. A directory that the operator has chosen
@@ -404,8 +397,7 @@ static int remove_moved_data(
 	if (paths.unknown || strcmp(paths.data, ETCD_DEFAULT_DATA_DIR) == 0)
 		return 0;
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		TRY(fs_remove_tree(
-			env->sys, env->target_fd, claim_marker(env, names[i]).path, err));
+		TRY(env_remove_tree(env, claim_marker(env, names[i]).path, err));
 	return 0;
 }
 
@@ -419,7 +411,7 @@ int leave_run(const struct leave *leave, struct strlist *warnings, struct err *e
 	if (!leave_has_begun(env))
 		TRY(begin(leave, warnings, err));
 	for (size_t i = 0; i < ARRAY_LEN(files); i++)
-		TRY(fs_remove(env->sys, env->target_fd, files[i], err));
+		TRY(env_remove(env, files[i], err));
 	TRY(record_forget(env->sys, env->target_fd, RECORD_SCOPE_CLUSTER, err));
 	TRY(unit_uninstall(env, MOVE_UNIT, err));
 	TRY(remove_moved_data(env, warnings, err));

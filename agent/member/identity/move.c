@@ -14,7 +14,6 @@
 #include "kube/api/client.h"
 #include "kube/assets/manifests.h"
 #include "member/control/join_record.h"
-#include "member/data/aside.h"
 #include "member/data/local_etcd.h"
 #include "member/upgrade/upgrade.h"
 #include "member/worker/join.h"
@@ -68,7 +67,7 @@ static int write_note(const struct env *env, const struct note *note, struct err
 	for (size_t i = 0; i < note->addresses.count; i++)
 		buf_printf(&text, "address=%s\n", note->addresses.items[i]);
 	TRY(OOM_IF(text.failed || note->addresses.failed, err));
-	return record_write(env->sys, env->target_fd, RECORD_MOVE, &text, err);
+	return env_write_record(env, RECORD_MOVE, &text, err);
 }
 
 bool move_url_is_at(const char *url, const char *address)
@@ -112,13 +111,12 @@ static int move_file(const struct env *env, const char *path, const struct note 
 
 	if (!fs_exists(env->target_fd, path))
 		return 0;
-	TRY(fs_read(env->target_fd, path, FS_TEXT_MAX, &before, err));
+	TRY(env_read(env, path, &before, err));
 	TRY(OOM_IF(secret_add(&text, buf_text(&before), before.len) < 0, err));
 	TRY(replace_all(&text, &note->addresses, how, err));
 	if (strcmp(buf_text(&text), buf_text(&before)) == 0)
 		return 0;
-	return fs_replace(env->sys, env->target_fd, path,
-		&(struct fs_content){text.bytes, text.len, 0600}, err);
+	return env_write(env, path, &text, 0600, err);
 }
 
 /* Also those that are parked or have stepped aside, and those that a rollback would restore. */
@@ -331,5 +329,5 @@ int move_finish(struct env *env, struct api *api, const char *endpoint,
 		TRY(add_restored_host(api, &note, err));
 	TRY(update_endpoint(api, &note, endpoint, changes, err));
 	TRY(unit_uninstall(env, MOVE_UNIT, err));
-	return fs_remove(env->sys, env->target_fd, RECORD_MOVE, err);
+	return env_remove(env, RECORD_MOVE, err);
 }

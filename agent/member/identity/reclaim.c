@@ -167,16 +167,15 @@ static void update_node(const struct control_plane_config *config)
 	json_t *patch CLEANUP(json_done) = json_pack(
 		"{s:{s:{s:s}}}", "status", "nodeInfo", "systemUUID", config->facts->uuid);
 	struct err ignored = ERR_INIT;
-	char path[320];
 
-	(void)snprintf(path, sizeof(path), "/api/v1/nodes/%s/status", config->role->name);
 	if (patch && local_etcd_open(config->env, &local, &ignored) == 0 &&
 		local_etcd_api_urls(config->env, &local, &servers, &ignored) == 0 &&
 		servers.count > 1 &&
 		client_open(config->env, CLIENT_ADMIN, servers.items, servers.count - 1,
 			&admin, &ignored) == 0)
-		IGNORE_RESULT(api_patch(
-			admin.api, API_PATCH_MERGE, path, patch, NULL, &ignored));
+		IGNORE_RESULT(api_patch(admin.api, API_PATCH_MERGE,
+			PATH("/api/v1/nodes/%s/status", config->role->name), patch, NULL,
+			&ignored));
 }
 
 int reclaim_run(const struct control_plane_config *config, struct err *err)

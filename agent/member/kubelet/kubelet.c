@@ -17,7 +17,6 @@
 #include "member/kubelet/kubelet_parts.h"
 #include "member/steps/member_address.h"
 #include "member/steps/steps.h"
-#include "member/worker/join.h"
 #include "record/record.h"
 #include "steps/edit/original.h"
 #include "steps/network/network_map.h"
@@ -315,7 +314,7 @@ static int kubelet_apply(
 					kubelet->image);
 	TRY(publish(env, fresh, kubelet->binary, err));
 	TRY(make_stamp(context, &stamp, err));
-	return record_write(env->sys, env->target_fd, RECORD_KUBELET_IMAGE, &stamp, err);
+	return env_write_record(env, RECORD_KUBELET_IMAGE, &stamp, err);
 }
 
 /* Warns of a missing binary, unless an artifact that is not there yet may bring it, and of one

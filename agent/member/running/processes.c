@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -37,11 +36,10 @@ int processes_find(const struct env *env, enum component component, struct proce
 	if (rc < 0 || fstatat(env->run_fd, "proc/self/ns/net", &network, 0) < 0)
 		return err_errno(err, rc < 0 ? -rc : errno, "list the processes");
 	for (size_t i = 0; i < names.count && ret->count < PROCESSES_MAX; i++) {
-		char path[32];
 		int fd;
 
-		(void)snprintf(path, sizeof(path), "proc/%.20s", names.items[i]);
-		fd = fs_open(env->run_fd, path, O_DIRECTORY);
+		fd = fs_open(
+			env->run_fd, PATH("proc/%.20s", names.items[i]), O_DIRECTORY);
 		if (fd >= 0 && is_component(fd, &network, component))
 			ret->fds[ret->count++] = fd;
 		else

@@ -24,8 +24,7 @@ int restart_request(const struct env *env, enum component component, struct err 
 {
 	char path[NOTE_PATH_SIZE];
 
-	return fs_replace(env->sys, env->run_fd, note_path(component, path),
-		&(struct fs_content){"", 0, 0644}, err);
+	return env_write_run(env, note_path(component, path), BUF_OF(""), 0644, err);
 }
 
 int restart_request_stale(const struct env *env, struct err *err)

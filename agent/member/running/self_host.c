@@ -97,7 +97,7 @@ static int restore(const struct env *env, enum component component, struct err *
 	if (!fs_exists(env->target_fd, manifest_path(component, true, aside)))
 		return 0;
 	return fs_exists(env->target_fd, manifest_path(component, false, path))
-		       ? fs_remove(env->sys, env->target_fd, aside, err)
+		       ? env_remove(env, aside, err)
 		       : aside_rename(env, aside, path, 0, err);
 }
 
@@ -123,8 +123,7 @@ static int share_port(const struct env *env, enum component component, struct er
 			json_string("--" SHARE_FLAG "=true")) < 0 ||
 			yaml_write(pod, &text) < 0,
 		err));
-	return fs_replace(env->sys, env->target_fd, path,
-		&(struct fs_content){text.bytes, text.len, 0600}, err);
+	return env_write(env, path, &text, 0600, err);
 }
 
 int self_host_prepare(const struct env *env, struct err *err)
@@ -370,15 +369,14 @@ static int find_ready(void *context UNUSED, const json_t *pod, struct err *err U
 static int step_aside(struct api *api, struct server *server, const char *node,
 	struct strlist *changes, struct err *err)
 {
-	char path[400];
 	int rc;
 
 	if (!fs_exists(server->env->target_fd, server->path) ||
 		count_listeners(server) < 2)
 		return 0;
-	(void)snprintf(path, sizeof(path), PODS "?labelSelector=k8s-app%%3D%s" ON_NODE,
-		server->name, node);
-	rc = api_each(api, path, find_ready, NULL, err);
+	rc = api_each(api,
+		PATH(PODS "?labelSelector=k8s-app%%3D%s" ON_NODE, server->name, node),
+		find_ready, NULL, err);
 	if (rc <= 0)
 		return rc;
 	if (survey(server, err) != SOME_SERVE)
@@ -397,23 +395,20 @@ static int refuse_pod(void *context UNUSED, const json_t *pod, struct err *err)
 
 int self_host_check_static(struct api *api, const char *name, struct err *err)
 {
-	char path[400];
-
-	(void)snprintf(path, sizeof(path),
-		PODS
-		"?labelSelector=k8s-app+in+(kube-apiserver,kube-controller-manager,kube-scheduler)" ON_NODE,
-		name);
-	return api_each(api, path, refuse_pod, NULL, err);
+	return api_each(api,
+		PATH(PODS
+			"?labelSelector=k8s-app+in+(kube-apiserver,kube-controller-manager,kube-scheduler)" ON_NODE,
+			name),
+		refuse_pod, NULL, err);
 }
 
 static int label_node(struct api *api, const char *name, bool runs_sets, struct err *err)
 {
 	json_t *patch CLEANUP(json_done) = json_pack("{s:{s:{s:s?}}}", "metadata",
 		"labels", NODE_LABEL, runs_sets ? "" : NULL);
-	char path[128];
 
-	(void)snprintf(path, sizeof(path), "/api/v1/nodes/%s", name);
-	return patch ? api_patch(api, API_PATCH_MERGE, path, patch, NULL, err)
+	return patch ? api_patch(api, API_PATCH_MERGE, PATH("/api/v1/nodes/%s", name),
+			       patch, NULL, err)
 		     : ERR_OOM(err);
 }
 

@@ -14,8 +14,6 @@
 #include "member/steps/steps.h"
 #include "record/record.h"
 #include "steps/edit/own_units.h"
-#include "steps/edit/trial.h"
-#include "steps/edit/unit_file.h"
 #include "steps/network/network_map.h"
 
 /* Flatcar and others have /usr/local in a /usr that takes no writes. In the initramfs every

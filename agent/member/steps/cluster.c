@@ -15,7 +15,6 @@
 #include "crypto/secret.h"
 #include "host/machine_key.h"
 #include "kube/pki/kubeconfig.h"
-#include "member/data/claim.h"
 #include "member/identity/leave.h"
 #include "member/kubelet/kubelet_parts.h"
 #include "member/steps/cluster_parts.h"
@@ -145,9 +144,9 @@ static int cluster_check(struct step_context *context, const struct step *step,
 /* Removes certificates of another CA or name: kubelet would use them until they expire. */
 static int remove_identity(const struct env *env, struct err *err)
 {
-	TRY(fs_remove(env->sys, env->target_fd, JOIN_KUBELET_CONF, err));
-	TRY(fs_remove(env->sys, env->target_fd, JOIN_BOOTSTRAP_CONF, err));
-	return fs_remove_tree(env->sys, env->target_fd, IDENTITY_PKI_DIR, err);
+	TRY(env_remove(env, JOIN_KUBELET_CONF, err));
+	TRY(env_remove(env, JOIN_BOOTSTRAP_CONF, err));
+	return env_remove_tree(env, IDENTITY_PKI_DIR, err);
 }
 
 /* client-go util/certificate/certificate_store.go: PREFIX-TIME.pem, certificates first,
@@ -187,28 +186,18 @@ static int add_files(struct edits *edits, const struct join_config *config,
 		"kubelet's kubeconfig");
 }
 
-/* step: whose record the file gets, so that what a person had there is kept; NULL: nobody's. */
-static int write_file(const struct join_config *config, const char *step,
-	const char *path, const struct buf *text, struct err *err)
-{
-	struct edits edits CLEANUP(edits_done) = EDITS_INIT;
-
-	edits.step = step;
-	edits_add_file(&edits, path, text, 0644, "");
-	return edits_apply(config->env, &edits, err);
-}
-
 static int write_files(
 	const struct join_config *config, const struct join_files *files, struct err *err)
 {
+	struct edits kept CLEANUP(edits_done) = {.step = step_kubelet_ops.name};
 	struct edits edits CLEANUP(edits_done) = EDITS_INIT;
 
 	if (files->identity_is_new)
 		TRY(remove_identity(config->env, err));
 	/* The one file that a person may have written here. The others hold credentials, of
 	 * which no copy shall be left. */
-	TRY(write_file(config, step_kubelet_ops.name, JOIN_KUBELET_CONFIG,
-		files->kubelet_config, err));
+	edits_add_file(&kept, JOIN_KUBELET_CONFIG, files->kubelet_config, 0644, "");
+	TRY(edits_apply(config->env, &kept, err));
 	TRY(OOM_IF(add_files(&edits, config, files) < 0, err));
 	return edits_apply(config->env, &edits, err);
 }
@@ -227,8 +216,7 @@ static int join_worker(struct step_context *context, struct err *err)
 	TRY(write_files(&config, &files, err));
 	TRY(join_register(join, err));
 	make_record(&config, &record);
-	return record_write(
-		config.env->sys, config.env->target_fd, RECORD_WORKER, &record, err);
+	return env_write_record(config.env, RECORD_WORKER, &record, err);
 }
 
 static int cluster_apply(

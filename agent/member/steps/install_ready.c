@@ -17,7 +17,6 @@
 #include "member/steps/steps.h"
 #include "member/worker/join.h"
 #include "steps/artifact_step.h"
-#include "steps/install/install_parts.h"
 
 #define SECRET_BYTES_MAX (256U * 1024U)
 #define LOOK_MS 10000U

@@ -6,7 +6,6 @@
 #include "member/steps/steps.h"
 #include "member/upgrade/survey.h"
 #include "report/events.h"
-#include "steps/install/install_parts.h"
 
 static void places(const struct step_context *context UNUSED, struct strlist *ret)
 {

@@ -68,7 +68,7 @@ static int check_pin(const struct env *env, const struct role *role, struct err 
 
 	/* control_plane_load_keys() reports a file that cannot be read. */
 	if (!role->cluster.ca_cert_hashes.count ||
-		fs_read(env->target_fd, IDENTITY_CA_PATH, FS_TEXT_MAX, &pem, &why) < 0 ||
+		env_read(env, IDENTITY_CA_PATH, &pem, &why) < 0 ||
 		certificate_read(buf_text(&pem), pem.len, "ca.crt", &info, &why) < 0 ||
 		certificate_pin_check(
 			&(struct certificate_text){pem.bytes, pem.len, "ca.crt"},

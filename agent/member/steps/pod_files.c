@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "base/fs.h"
 #include "crypto/secret.h"
 #include "crypto/verify.h"
 #include "formats/json.h"
@@ -74,7 +73,7 @@ int pod_files_check_encryption(struct env *env, const struct role *role, struct 
 	version_read_earlier(env, &earlier);
 	if (!find_delivered(&earlier, in_use.file, before) || strcmp(before, wanted) != 0)
 		return 0;
-	TRY(fs_read(env->target_fd, in_use.file, FS_TEXT_MAX, &text, err));
+	TRY(env_read(env, in_use.file, &text, err));
 	TRY(verify_sha256_of(buf_text(&text), text.len, found, err));
 	TRY(made_read(env, &made, err));
 	if (strcmp(found, wanted) == 0 || made_find(&made, in_use.file, found))

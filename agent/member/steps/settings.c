@@ -7,7 +7,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/fs.h"
 #include "crypto/secret.h"
 #include "formats/json.h"
 #include "formats/url.h"
@@ -16,10 +15,8 @@
 #include "kube/assets/manifests.h"
 #include "member/control/join_record.h"
 #include "member/identity/move.h"
-#include "member/steps/cluster_parts.h"
 #include "member/steps/member_address.h"
 #include "member/steps/steps.h"
-#include "member/upgrade/member_version.h"
 #include "member/worker/join.h"
 #include "net/address_owner.h"
 #include "record/record.h"
@@ -64,7 +61,7 @@ static int keep_networks(
 	/* What cannot be read has no value to keep. */
 	IGNORE_RESULT(manifest_read(
 		env->target_fd, "", COMPONENT_CONTROLLER_MANAGER, &manager, &ignored));
-	if (fs_read(env->target_fd, JOIN_KUBELET_CONFIG, FS_TEXT_MAX, &text, NULL) == 0)
+	if (env_read(env, JOIN_KUBELET_CONFIG, &text, NULL) == 0)
 		IGNORE_RESULT(yaml_read(buf_text(&text), text.len, JOIN_KUBELET_CONFIG,
 			&kubelet, &ignored));
 	TRY(keep_network("serviceCIDR",
@@ -88,7 +85,7 @@ static bool read_kubeconfig(const struct env *env, const char *path,
 	struct buf text CLEANUP(secret_done) = BUF_INIT;
 	struct err ignored = ERR_INIT;
 
-	return fs_read(env->target_fd, path, FS_TEXT_MAX, &text, NULL) == 0 &&
+	return env_read(env, path, &text, NULL) == 0 &&
 	       kubeconfig_read(buf_text(&text), text.len, path, ret, &ignored) == 0 &&
 	       ret->ca_pem.len &&
 	       (!cluster->ca_cert_hashes.count ||

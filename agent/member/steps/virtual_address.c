@@ -7,12 +7,10 @@
 #include <string.h>
 
 #include "base/fs.h"
-#include "kube/api/client.h"
 #include "member/steps/cluster_parts.h"
 #include "member/steps/settings.h"
 #include "member/steps/steps.h"
 #include "steps/edit/own_units.h"
-#include "steps/edit/unit_file.h"
 
 #define PROGRAM "/usr/sbin/keepalived"
 
@@ -22,7 +20,7 @@ bool virtual_address_read(
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	const char *id, *block;
 
-	if (fs_read(env->target_fd, VIRTUAL_ADDRESS_CONFIG, FS_TEXT_MAX, &text, NULL) < 0)
+	if (env_read(env, VIRTUAL_ADDRESS_CONFIG, &text, NULL) < 0)
 		return false;
 	id = strstr(buf_text(&text), "virtual_router_id");
 	block = strstr(buf_text(&text), "virtual_ipaddress {");

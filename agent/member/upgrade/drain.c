@@ -84,10 +84,8 @@ int drain_undo(struct api *api, const char *name, struct err *err)
 static int check_cordon(struct api *api, const char *name, struct err *err)
 {
 	json_t *node CLEANUP(json_done) = NULL;
-	char path[128];
 
-	(void)snprintf(path, sizeof(path), "/api/v1/nodes/%s", name);
-	TRY(api_get(api, path, &node, err));
+	TRY(api_get(api, PATH("/api/v1/nodes/%s", name), &node, err));
 	if (json_is_true(json_object_get(json_object_get(node, "spec"), "unschedulable")))
 		return 0;
 	return err_set(

@@ -2,7 +2,6 @@
 #include "member/upgrade/member_version.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -54,12 +53,10 @@ static int take_archives(
 {
 	for (size_t i = 0; i < earlier->archive_count; i++) {
 		struct role_archive *archive = &earlier->archives[i];
-		char path[sizeof(RECORD_IMAGES) + 72];
 
-		(void)snprintf(path, sizeof(path), RECORD_IMAGES "/%s.tar",
-			archive->source.sha256);
 		if (has_archive(cluster, archive->source.sha256) ||
-			!fs_exists(env->target_fd, path))
+			!fs_exists(env->target_fd,
+				PATH(RECORD_IMAGES "/%s.tar", archive->source.sha256)))
 			continue;
 		TRY(array_append(&cluster->archives, &cluster->archive_count, archive,
 			sizeof(*archive)));
@@ -135,14 +132,13 @@ static int pin_kubelet(struct env *env, struct role *role, struct err *err)
 
 	for (size_t i = 0; i < role->artifact_count; i++) {
 		struct role_artifact *artifact = &role->artifacts[i];
-		char hex[65], path[512];
+		char hex[65];
 		int rc;
 
 		if (!params_is_kubelet(role, artifact) ||
 			(!*top && is_in_place(env, artifact)))
 			continue;
-		(void)snprintf(path, sizeof(path), "%s%s", top, artifact->path);
-		rc = artifact_identify(env, path, hex, err);
+		rc = artifact_identify(env, PATH("%s%s", top, artifact->path), hex, err);
 		if (rc < 0 && rc != -ENOENT)
 			return rc;
 		if (rc == 0 && hex[0])

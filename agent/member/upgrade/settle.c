@@ -4,13 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/fs.h"
 #include "formats/json.h"
 #include "kube/api/client.h"
 #include "kube/api/shared_config.h"
 #include "member/data/local_etcd.h"
 #include "member/running/self_host.h"
-#include "member/upgrade/turn.h"
 #include "record/record.h"
 
 #define PAUSE_MS 1000U

@@ -39,9 +39,9 @@ static bool find_member(struct env *env, const struct role *role, struct fact_me
 	unsigned int minor, patch;
 
 	for (int is_aside = 0; is_aside < 2 && !text.len; is_aside++)
-		IGNORE_RESULT(fs_read(env->target_fd,
-			manifest_path(COMPONENT_API_SERVER, is_aside, path), FS_TEXT_MAX,
-			&text, NULL));
+		IGNORE_RESULT(
+			env_read(env, manifest_path(COMPONENT_API_SERVER, is_aside, path),
+				&text, NULL));
 	if (text.len)
 		image = strstr(buf_text(&text), API_SERVER_IMAGE);
 	ret->control_plane = text.len || join_record_exists(env);

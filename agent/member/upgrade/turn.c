@@ -75,14 +75,14 @@ int turn_write(struct turn *turn, enum turn_state state, struct err *err)
 
 	note->state = state;
 	if (state == TURN_NONE)
-		return fs_remove(env->sys, env->target_fd, RECORD_TURN, err);
+		return env_remove(env, RECORD_TURN, err);
 	(void)env_boot_id(env, note->boot);
 	json = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "state", state_names[state],
 		"role", note->role, "before", note->before, "boot", note->boot,
 		"fleetLock", note->fleet_lock, "group", note->group);
 	text = json_dumps(json, JSON_INDENT(1));
 	TRY(OOM_IF(!text, err));
-	return record_write(env->sys, env->target_fd, RECORD_TURN, BUF_OF(text), err);
+	return env_write_record(env, RECORD_TURN, BUF_OF(text), err);
 }
 
 static bool is_worker(const struct turn *turn)

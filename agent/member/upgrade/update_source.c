@@ -13,7 +13,6 @@
 #include "model/template.h"
 #include "record/record.h"
 #include "steps/edit/own_units.h"
-#include "steps/edit/unit_file.h"
 
 /* Lines of a word and its value: url, header, proxy, noproxy. */
 #define REQUEST_PATH RECORD_SOURCE "/request"

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/fs.h"
 #include "base/fs_copy.h"
 #include "crypto/verify.h"
 #include "formats/json.h"
@@ -65,15 +64,15 @@ int upgrade_write(
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	if (record->state == UPGRADE_NONE)
-		return fs_remove(env->sys, env->target_fd, RECORD_UPGRADE, err);
+		return env_remove(env, RECORD_UPGRADE, err);
 	if (record->state == UPGRADE_PROVEN || record->state == UPGRADE_FAILED)
-		TRY(fs_remove_tree(env->sys, env->target_fd, UPGRADE_ROOM, err));
+		TRY(env_remove_tree(env, UPGRADE_ROOM, err));
 	buf_printf(&text,
 		"state=%s\nfrom=%s\nfromEtcd=%s\nto=%s\ntoEtcd=%s\nnewKubelet=%d\nrole=%s\nboot=%s\nreason=%s\n",
 		state_names[record->state], record->from.kubernetes, record->from.etcd,
 		record->to.kubernetes, record->to.etcd, record->new_kubelet, record->role,
 		record->boot, record->reason);
-	return record_write(env->sys, env->target_fd, RECORD_UPGRADE, &text, err);
+	return env_write_record(env, RECORD_UPGRADE, &text, err);
 }
 
 int upgrade_digest(const char *text, size_t len, char hex[65], struct err *err)
@@ -149,12 +148,11 @@ int upgrade_begin(const struct env *env, const struct strlist *paths,
 	struct upgrade_record *record, struct err *err)
 {
 	/* Beside the record of an earlier failure, half a copy would be put back. */
-	TRY(fs_remove(env->sys, env->target_fd, RECORD_UPGRADE, err));
-	TRY(fs_remove_tree(env->sys, env->target_fd, RECORD_UPGRADE_COPY, err));
+	TRY(env_remove(env, RECORD_UPGRADE, err));
+	TRY(env_remove_tree(env, RECORD_UPGRADE_COPY, err));
 	if (make_copy(env, paths, *record->from.etcd, err) < 0) {
 		/* It may have filled the disk that etcd needs. */
-		IGNORE_RESULT(fs_remove_tree(
-			env->sys, env->target_fd, RECORD_UPGRADE_COPY, NULL));
+		IGNORE_RESULT(env_remove_tree(env, RECORD_UPGRADE_COPY, NULL));
 		return err_wrap(err, "keep a copy of what the upgrade replaces");
 	}
 	record->state = UPGRADE_BEGUN;
@@ -175,8 +173,7 @@ static int upgrade_pod(const struct env *env, const struct cluster_params params
 	TRY(manifest_read(env->target_fd, UPGRADE_FILES, component, &found, err));
 	pod = merge_upgrade(before, after, found);
 	TRY(OOM_IF(!pod || yaml_write(pod, &text) < 0, err));
-	return fs_replace(env->sys, env->target_fd, path,
-		&(struct fs_content){text.bytes, text.len, 0600}, err);
+	return env_write(env, path, &text, 0600, err);
 }
 
 static int upgrade_kubelet_config(const struct control_plane *node,
@@ -188,8 +185,7 @@ static int upgrade_kubelet_config(const struct control_plane *node,
 
 	TRY(kubelet_config_base(&params[0], &before, err));
 	TRY(kubelet_config_base(&params[1], &after, err));
-	TRY(fs_read(node->config->env->target_fd, UPGRADE_FILES JOIN_KUBELET_CONFIG,
-		FS_TEXT_MAX, &text, err));
+	TRY(env_read(node->config->env, UPGRADE_FILES JOIN_KUBELET_CONFIG, &text, err));
 	TRY(yaml_read(buf_text(&text), text.len, JOIN_KUBELET_CONFIG, &found, err));
 	config = merge_upgrade(before, after, found);
 	return config ? control_plane_write_kubelet_config(node, config, err)
@@ -210,10 +206,8 @@ int upgrade_control_plane(const struct control_plane *node,
 
 int upgrade_forget_policies(const struct env *env, struct err *err)
 {
-	TRY(fs_remove(
-		env->sys, env->target_fd, "/var/lib/kubelet/cpu_manager_state", err));
-	return fs_remove(
-		env->sys, env->target_fd, "/var/lib/kubelet/memory_manager_state", err);
+	TRY(env_remove(env, "/var/lib/kubelet/cpu_manager_state", err));
+	return env_remove(env, "/var/lib/kubelet/memory_manager_state", err);
 }
 
 static bool etcd_has_moved_on(const struct env *env, const struct upgrade_record *record)
@@ -251,9 +245,8 @@ int upgrade_go_back(
 	const struct env *env, const struct upgrade_record *record, struct err *err)
 {
 	if (etcd_has_moved_on(env, record) || aside_is_parked(env))
-		TRY(fs_remove(env->sys, env->target_fd,
-			UPGRADE_FILES MANIFEST_DIR "/etcd.yaml", err));
+		TRY(env_remove(env, UPGRADE_FILES MANIFEST_DIR "/etcd.yaml", err));
 	TRY(keep_data_dir(env, err));
 	TRY(fs_copy(env->sys, env->target_fd, UPGRADE_FILES, "", err));
-	return fs_remove_tree(env->sys, env->target_fd, UPGRADE_FILES, err);
+	return env_remove_tree(env, UPGRADE_FILES, err);
 }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* Gathers what the rules of an upgrade need, from the target and from the cluster as it runs. */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"
@@ -9,7 +8,6 @@
 #include "kube/api/shared_config.h"
 #include "kube/assets/manifests.h"
 #include "kube/pki/identity.h"
-#include "member/control/promote.h"
 #include "member/data/local_etcd.h"
 #include "member/etcd/scratch.h"
 #include "member/upgrade/rules.h"
@@ -116,7 +114,7 @@ static int check_files(const struct env *env, const struct role *role, struct er
 {
 	struct buf ca CLEANUP(buf_done) = BUF_INIT;
 
-	TRY(fs_read(env->target_fd, IDENTITY_CA_PATH, FS_TEXT_MAX, &ca, err));
+	TRY(env_read(env, IDENTITY_CA_PATH, &ca, err));
 	TRY(certificate_pin_check(
 		&(struct certificate_text){ca.bytes, ca.len, IDENTITY_CA_PATH},
 		&role->cluster.ca_cert_hashes, err));
@@ -133,12 +131,12 @@ static int check_room(const struct env *env, struct err *err)
 {
 	struct strlist files CLEANUP(strlist_done) = STRLIST_INIT;
 	const char *home = RECORD_LIB_DIR;
-	char pattern[ETCD_PATH_SIZE];
 	uint64_t bytes = 0;
 	struct stat st;
 
-	(void)snprintf(pattern, sizeof(pattern), "%s/*/*", etcd_paths(env).member);
-	TRY(OOM_IF(fs_glob(env->target_fd, pattern, &files) < 0, err));
+	TRY(OOM_IF(fs_glob(env->target_fd, PATH("%s/*/*", etcd_paths(env).member),
+			   &files) < 0,
+		err));
 	for (size_t i = 0; i < files.count; i++)
 		if (fs_stat(env->target_fd, files.items[i], true, &st) == 0)
 			bytes += (uint64_t)st.st_size;

@@ -51,7 +51,7 @@ static void warn_of_second_pods(const struct env *env, struct strlist *ret)
 		const char *path = paths.items[i], *name;
 		char own[128];
 
-		if (fs_read(env->target_fd, path, FS_TEXT_MAX, &text, NULL) < 0 ||
+		if (env_read(env, path, &text, NULL) < 0 ||
 			yaml_read(buf_text(&text), text.len, path, &pod, NULL) < 0)
 			continue;
 		name = json_text_at(json_object_get(pod, "metadata"), "name");
@@ -112,7 +112,7 @@ static int go_back(const struct step_context *context, struct err *err)
 	TRY(upgrade_go_back(env, &record, err));
 	if (context->plan->next.state == UPGRADE_FAILED)
 		return 0;
-	TRY(fs_remove_tree(env->sys, env->target_fd, RECORD_UPGRADE_COPY, err));
+	TRY(env_remove_tree(env, RECORD_UPGRADE_COPY, err));
 	record.state = UPGRADE_NONE;
 	return upgrade_write(env, &record, err);
 }

@@ -179,13 +179,11 @@ static int explain_timeout(const struct node_csr *csr, struct api *api,
 static int poll_certificate(const struct node_csr *csr, struct api *api, json_t **object,
 	struct buf *ret, struct err *err)
 {
-	char path[sizeof(CSR_PATH) + sizeof(csr->name) + 1];
 	const char *text;
 	int rc;
 
 	json_done(object);
-	(void)snprintf(path, sizeof(path), CSR_PATH "/%s", csr->name);
-	rc = api_get(api, path, object, err);
+	rc = api_get(api, PATH(CSR_PATH "/%s", csr->name), object, err);
 	if (rc == -E_NOT_FOUND)
 		return err_set(err, E_NOT_FOUND,
 			"CSR %s is gone: somebody deleted it before it was signed",

@@ -82,12 +82,10 @@ static int refuse_name(
 static int get_status(struct api *api, const struct node_object *node, json_t **ret,
 	const json_t **ret_status, struct err *err)
 {
-	char path[NODE_PATH_SIZE];
 	int rc;
 
 	*ret_status = NULL;
-	(void)snprintf(path, sizeof(path), NODES_PATH "/%s", node->name);
-	rc = api_get(api, path, ret, err);
+	rc = api_get(api, PATH(NODES_PATH "/%s", node->name), ret, err);
 	if (rc < 0)
 		return rc == -E_NOT_FOUND ? 0 : rc;
 	*ret_status = json_object_get(*ret, "status");
@@ -323,11 +321,10 @@ static int set_not_ready(struct api *api, const struct node_object *node, struct
 {
 	json_t *patch CLEANUP(json_done) =
 		json_pack("{s:o}", "status", make_status(node));
-	char path[NODE_PATH_SIZE];
 
 	TRY(OOM_IF(!patch, err));
-	(void)snprintf(path, sizeof(path), NODES_PATH "/%s/status", node->name);
-	return api_patch(api, API_PATCH_STRATEGIC, path, patch, NULL, err);
+	return api_patch(api, API_PATCH_STRATEGIC,
+		PATH(NODES_PATH "/%s/status", node->name), patch, NULL, err);
 }
 
 int node_object_register(struct api *api, const struct node_object *node, struct err *err)

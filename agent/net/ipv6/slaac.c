@@ -3,7 +3,6 @@
 
 #include <linux/rtnetlink.h>
 #include <netinet/icmp6.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -30,24 +29,23 @@ void slaac_prepare(const struct env *env, const char *link, bool ours)
 
 	for (size_t i = 0; i < ARRAY_LEN(settings); i++) {
 		const char *const *setting = settings[i], *value = setting[2];
-		char path[96], normal[16];
+		char normal[16];
 
-		(void)snprintf(path, sizeof(path), "proc/sys/net/ipv6/%s/default/%s",
-			setting[0], setting[1]);
-		if (!ours && fs_read_line(env->run_fd, path, normal, sizeof(normal)) == 0)
+		if (!ours && fs_read_line(env->run_fd,
+				     PATH("proc/sys/net/ipv6/%s/default/%s", setting[0],
+					     setting[1]),
+				     normal, sizeof(normal)) == 0)
 			value = normal;
-		(void)snprintf(path, sizeof(path), "proc/sys/net/ipv6/%s/%s/%s",
-			setting[0], link, setting[1]);
-		(void)fs_write_setting(env->sys, env->run_fd, path, value);
+		(void)fs_write_setting(env->sys, env->run_fd,
+			PATH("proc/sys/net/ipv6/%s/%s/%s", setting[0], link, setting[1]),
+			value);
 	}
 }
 
 void slaac_ignore_routers(const struct env *env, const char *link)
 {
-	char path[96];
-
-	(void)snprintf(path, sizeof(path), "proc/sys/net/ipv6/conf/%s/accept_ra", link);
-	(void)fs_write_setting(env->sys, env->run_fd, path, "0");
+	(void)fs_write_setting(env->sys, env->run_fd,
+		PATH("proc/sys/net/ipv6/conf/%s/accept_ra", link), "0");
 }
 
 static bool is_usable(const struct nlmsg_address *item)

@@ -246,15 +246,14 @@ static void begin(struct net *net, size_t i, bool first, uint64_t now_ms)
  * know. */
 static void publish(struct net *net, size_t i, const struct waits *waits)
 {
-	char text[WIRE_TEXT_MAX], line[WIRE_TEXT_MAX + 20], path[64], mac[MAC_TEXT_MAX];
+	char text[WIRE_TEXT_MAX], line[WIRE_TEXT_MAX + 20], mac[MAC_TEXT_MAX];
 
 	(void)wire_describe(&net->wires[i], UINT64_MAX, text);
 	if (!text[0])
 		return;
 	mac_format(net->links[i].link.mac, mac);
-	(void)snprintf(path, sizeof(path), FACT_WIRE_PATH "%s", mac);
-	IGNORE_RESULT(fs_replace(net->env->sys, net->env->run_fd, path,
-		&(struct fs_content){text, strlen(text), 0644}, NULL));
+	IGNORE_RESULT(env_write_run(
+		net->env, PATH(FACT_WIRE_PATH "%s", mac), BUF_OF(text), 0644, NULL));
 	if (!waits)
 		return;
 	(void)snprintf(line, sizeof(line), "%s: %s", net->links[i].link.name, text);

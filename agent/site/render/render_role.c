@@ -249,15 +249,13 @@ static int check_role(const struct render *render, const struct cluster_machine 
 static int add_signature(struct render *render, const char *path, const struct buf *text)
 {
 	struct buf signature CLEANUP(buf_done) = BUF_INIT;
-	char name[128];
 
 	if (!render->input->signing_key)
 		return 0;
 	if (key_sign(render->input->signing_key, buf_text(text), text->len, &signature,
 		    render->err) < 0)
 		return err_wrap(render->err, "sign '%s'", path);
-	(void)snprintf(name, sizeof(name), "%s.sig", path);
-	return render_add(render, name, &signature);
+	return render_add(render, PATH("%s.sig", path), &signature);
 }
 
 /* When the signed role in text was made; 0 where it is none, or half of its time is over. */

@@ -80,16 +80,16 @@ static int write_pki(const struct writer *work, struct err *err)
 
 	for (size_t i = 0; i < work->files->count; i++) {
 		const struct render_file *file = &work->files->items[i];
-		char path[96];
 
 		if (!is_pki(file))
 			continue;
 		if (!count++)
 			TRY(fs_remove_tree(
 				work->sys, work->out_fd, RECORD_SITE_PKI_STAGE, err));
-		(void)snprintf(path, sizeof(path), RECORD_SITE_PKI_STAGE "%s",
-			file->path + strlen(RECORD_SITE_PKI));
-		TRY(record_write(work->sys, work->out_fd, path, &file->bytes, err));
+		TRY(record_write(work->sys, work->out_fd,
+			PATH(RECORD_SITE_PKI_STAGE "%s",
+				file->path + strlen(RECORD_SITE_PKI)),
+			&file->bytes, err));
 	}
 	if (!count)
 		return 0;

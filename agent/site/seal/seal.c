@@ -134,13 +134,11 @@ static int seal_file(const struct seal_folders *folders, const struct seal_ask *
 	struct path path = path_of("", ask->name, kind->suffix);
 	struct buf plain CLEANUP(secret_done) = BUF_INIT,
 			 sealed CLEANUP(buf_done) = BUF_INIT;
-	struct fs_content content = {.mode = 0644};
 
 	TRY(fs_read(folders->from_fd, secret.text, SECRET_MAX, &plain, err));
 	TRY(hpke_seal(ask->key, &context, &plain, &sealed, err));
-	content.bytes = sealed.bytes;
-	content.len = sealed.len;
-	return fs_replace(folders->sys, folders->out_fd, path.text, &content, err);
+	return fs_replace(folders->sys, folders->out_fd, path.text,
+		&(struct fs_content){sealed.bytes, sealed.len, 0644}, err);
 }
 
 static int note_key(

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <sys/file.h>
 
-#include "base/fs.h"
 #include "base/wait.h"
 #include "host/machine_key.h"
 

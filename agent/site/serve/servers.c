@@ -412,9 +412,7 @@ int servers_install(const struct site *site, const char *more, char *ret, size_t
 			"'%s' is for another document of this name: rename this one, or move that unit to a backup directory",
 			path);
 	holes_expand(template_serve_service, holes, &unit);
-	TRY(OOM_IF(unit.failed, err));
-	TRY(fs_replace(site->env->sys, site->env->run_fd, path,
-		&(struct fs_content){unit.bytes, unit.len, 0644}, err));
+	TRY(env_write_run(site->env, path, &unit, 0644, err));
 	TRY(run_systemctl(site, "enable", ret, err));
 	if (!fs_exists(site->env->run_fd, "run/systemd/system")) {
 		screen_say(site->screen,

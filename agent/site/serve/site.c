@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "base/fs.h"
-#include "formats/json.h"
 #include "record/format.h"
 #include "site/render/cluster_record.h"
 #include "site/render/render.h"

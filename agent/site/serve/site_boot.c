@@ -12,7 +12,6 @@
 #include "arch.h"
 #include "base/fs.h"
 #include "formats/boot_menu.h"
-#include "role/role_value.h"
 #include "site/rack/rack.h"
 #include "site/render/render.h"
 #include "site/serve/site_parts.h"
@@ -94,12 +93,8 @@ static int write_image(struct site *site, struct err *err)
 static int put_twice(const struct site *site, const char *name, const struct buf *bytes,
 	struct err *err)
 {
-	char path[64];
-
-	(void)snprintf(path, sizeof(path), "serve/tftp/%s", name);
-	TRY(site_put(site, path, bytes, err));
-	(void)snprintf(path, sizeof(path), "serve/www/%s", name);
-	return site_put(site, path, bytes, err);
+	TRY(site_put(site, PATH("serve/tftp/%s", name), bytes, err));
+	return site_put(site, PATH("serve/www/%s", name), bytes, err);
 }
 
 /* By its line in the section .sbat, which each signed GRUB has (packages.md#secure-boot). */

@@ -447,13 +447,10 @@ static int publish(const struct site *site, const struct render_files *files, bo
 static int drop_credential(
 	const struct site *site, const char *name, const char *suffix, struct err *err)
 {
-	char path[PATH_SIZE];
-
-	(void)snprintf(path, sizeof(path), RECORD_SITE_SEALED "/%s.%s", name, suffix);
-	TRY(fs_remove(site->env->sys, site->fd, path, err));
-	(void)snprintf(
-		path, sizeof(path), RECORD_SITE_CREDENTIALS "/%s.%s", name, suffix);
-	return fs_remove(site->env->sys, site->fd, path, err);
+	TRY(fs_remove(site->env->sys, site->fd,
+		PATH(RECORD_SITE_SEALED "/%s.%s", name, suffix), err));
+	return fs_remove(site->env->sys, site->fd,
+		PATH(RECORD_SITE_CREDENTIALS "/%s.%s", name, suffix), err);
 }
 
 /* A worker that once was to make the cluster would wait for a code, and then get the cluster's keys. "roles" also has
@@ -489,14 +486,12 @@ static int drop_outdated_seals(
 {
 	for (size_t i = 0; i < files->count; i++) {
 		const char *name = files->items[i].path;
-		char path[PATH_SIZE];
 
 		if (!str_has_prefix(name, RECORD_SITE_CREDENTIALS "/") ||
 			!str_has_suffix(name, ".pem"))
 			continue;
-		(void)snprintf(
-			path, sizeof(path), RECORD_SITE_SEALED "%s", strchr(name, '/'));
-		TRY(fs_remove(site->env->sys, site->fd, path, err));
+		TRY(fs_remove(site->env->sys, site->fd,
+			PATH(RECORD_SITE_SEALED "%s", strchr(name, '/')), err));
 	}
 	return 0;
 }

@@ -228,11 +228,10 @@ static void note_releases(struct watch *watch)
 {
 	for (size_t i = 0; i < watch->rack.named_count; i++) {
 		struct rack_machine *machine = &watch->rack.machines[i];
-		char name[80];
 
-		(void)snprintf(name, sizeof(name), "%s.json", machine->name);
 		machine->lacks_code =
-			machine->lacks_code && !fs_exists(watch->folders.out_fd, name);
+			machine->lacks_code &&
+			!fs_exists(watch->folders.out_fd, PATH("%s.json", machine->name));
 	}
 }
 

@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/fs.h"
 #include "steps/containers/engine_parts.h"
 
 #define DATA_ROOT_DEFAULT "/var/lib/docker"
@@ -83,7 +82,7 @@ int engine_docker(struct step_context *context, const struct exec_flags *flags,
 	struct daemon_json_wish wish = {.storage_driver = NULL};
 	int rc;
 
-	rc = fs_read(context->env->target_fd, config, FS_TEXT_MAX, &text, err);
+	rc = env_read(context->env, config, &text, err);
 	if (rc < 0 && rc != -ENOENT)
 		return rc;
 	if (daemon_json_read(&text, &now, err) < 0)

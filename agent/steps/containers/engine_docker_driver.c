@@ -36,10 +36,10 @@ static void list_used(const struct env *env, const char *data_root, struct strli
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++) {
 		struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 		const char *slash = strchr(folders[i], '/');
-		char path[512];
 
-		(void)snprintf(path, sizeof(path), "%s/%s", data_root, folders[i]);
-		if (fs_list(env->target_fd, path, &names) == 0 && names.count)
+		if (fs_list(env->target_fd, PATH("%s/%s", data_root, folders[i]),
+			    &names) == 0 &&
+			names.count)
 			strlist_add(ret, slash ? slash + 1 : folders[i]);
 	}
 }
@@ -79,16 +79,14 @@ static void warn_of_hidden(const struct daemon_json_facts *now, const char *driv
 static bool has_own(const struct env *env, const struct daemon_json_facts *now,
 	const struct strlist *used)
 {
-	char path[512];
-
 	if (now->storage_driver[0])
 		return !is_dead(env, used, now->storage_driver);
 	for (size_t i = 0; i < used->count; i++)
 		if (!is_dead(env, used, used->items[i]))
 			return true;
 	/* The containerd image store of docker 29 has no folder before the first container. */
-	(void)snprintf(path, sizeof(path), "%s/containers", now->data_root);
-	return !used->count && fs_exists(env->target_fd, path);
+	return !used->count &&
+	       fs_exists(env->target_fd, PATH("%s/containers", now->data_root));
 }
 
 const char *engine_docker_driver(const struct env *env, const struct exec_flags *flags,

@@ -293,7 +293,7 @@ static int file_apply(const struct env *env, const struct edit *edit, struct err
 
 	/* Killed between the two, the next run finds no link and writes the file. */
 	if (edit_replaces_link(env, edit)) {
-		TRY(fs_remove(env->sys, env->target_fd, edit->path, err));
+		TRY(env_remove(env, edit->path, err));
 	} else if (fs_stat(env->target_fd, edit->path, true, &st) == 0) {
 		content.mode = wanted_mode(edit, &st);
 		owner = edit->exact || edit->secret || geteuid() != 0 ? NULL : &st;
@@ -313,7 +313,7 @@ static int edit_apply(const struct env *env, const struct edit *edit, struct err
 	case EDIT_DIR:
 		return fs_make_dirs(env->sys, env->target_fd, edit->path, err);
 	case EDIT_ABSENT:
-		return fs_remove(env->sys, env->target_fd, edit->path, err);
+		return env_remove(env, edit->path, err);
 	case EDIT_AS_IS:
 		return 0;
 	}

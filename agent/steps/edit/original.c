@@ -69,7 +69,7 @@ int original_copy(
 	TRY(fs_read(env->target_fd, from, COPY_BYTES_MAX, &text, err));
 	/* What is written to a link goes where it leads. */
 	if (fs_read_link(env->target_fd, to, target, sizeof(target)) == 0)
-		TRY(fs_remove(env->sys, env->target_fd, to, err));
+		TRY(env_remove(env, to, err));
 	return replace_like(env, to, from, &text, err);
 }
 
@@ -110,8 +110,7 @@ static bool read_text(const struct env *env, const char *path, struct buf *ret)
 	struct stat st;
 
 	return fs_stat(env->target_fd, path, false, &st) == 0 && S_ISREG(st.st_mode) &&
-	       fs_read(env->target_fd, path, FS_TEXT_MAX, ret, NULL) == 0 &&
-	       strlen(buf_text(ret)) == ret->len;
+	       env_read(env, path, ret, NULL) == 0 && strlen(buf_text(ret)) == ret->len;
 }
 
 int original_undo(const struct env *env, const struct made *made, const char *name,
@@ -144,15 +143,14 @@ static bool is_made(const struct made *made, const char *sha256)
 int original_forget(const struct env *env, const struct made *made, struct err *err)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
-	char path[NAME_MAX + sizeof(RECORD_WRITTEN) + 1];
 	int rc = fs_list(env->target_fd, RECORD_WRITTEN, &names);
 
 	if (rc < 0 && rc != -ENOENT)
 		return err_errno(err, -rc, "list '" RECORD_WRITTEN "'");
 	for (size_t i = 0; i < names.count; i++) {
-		(void)snprintf(path, sizeof(path), RECORD_WRITTEN "/%s", names.items[i]);
 		if (!is_made(made, names.items[i]))
-			TRY(fs_remove(env->sys, env->target_fd, path, err));
+			TRY(env_remove(
+				env, PATH(RECORD_WRITTEN "/%s", names.items[i]), err));
 	}
 	return 0;
 }
@@ -216,8 +214,8 @@ static int note(const struct env *env, const struct edit *edit, const char *sha2
 	(void)snprintf(path, sizeof(path), RECORD_WRITTEN "/%s", sha256);
 	return fs_exists(env->target_fd, path)
 		       ? 0
-		       : record_write(env->sys, env->target_fd, path,
-				 BUF_VIEW(edit->content, edit->len), err);
+		       : env_write_record(
+				 env, path, BUF_VIEW(edit->content, edit->len), err);
 }
 
 /* What has the program's name in its path was never the OS's, unless the role has put it

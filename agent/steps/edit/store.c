@@ -31,11 +31,8 @@ static bool leads_into_store(const struct env *env, const char *path)
 /* Both systems keep in /etc/static what they make /etc of; some files they copy. */
 static bool is_made_by_os(const struct env *env, const char *path)
 {
-	char made[4096];
-
 	if (str_has_prefix(path, "/etc/")) {
-		(void)snprintf(made, sizeof(made), "/etc/static/%s", path + 5);
-		if (fs_exists(env->target_fd, made))
+		if (fs_exists(env->target_fd, PATH("/etc/static/%s", path + 5)))
 			return true;
 	}
 	return leads_into_store(env, path);

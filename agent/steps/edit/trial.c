@@ -10,7 +10,6 @@
 #include "fetch/artifact/artifact.h"
 #include "record/record.h"
 #include "steps/edit/original.h"
-#include "steps/edit/unit_file.h"
 #include "steps/made.h"
 #include "units/units.h"
 
@@ -99,7 +98,7 @@ static int copy_all(struct env *env, const char *from, const char *to, struct er
 			continue;
 		rc = original_copy(env, source, dest, err);
 		if (rc == -ENOENT)
-			rc = fs_remove(env->sys, env->target_fd, dest, err);
+			rc = env_remove(env, dest, err);
 		TRY(rc);
 	}
 	return OOM_IF(paths.failed, err);
@@ -114,7 +113,7 @@ static int keep_earlier(struct env *env, struct err *err)
 	if (fs_stat(env->target_fd, BACK, false, &st) < 0 || !st.st_size)
 		return 0;
 	TRY(copy_all(env, "", EARLIER, err));
-	return record_write(env->sys, env->target_fd, BACK, BUF_OF(""), err);
+	return env_write_record(env, BACK, BUF_OF(""), err);
 }
 
 int trial_turn(struct env *env, bool back, struct err *err)
@@ -122,19 +121,19 @@ int trial_turn(struct env *env, bool back, struct err *err)
 	const char *from = back ? EARLIER : TRIED;
 
 	/* `nmcli networking off`, by which a turn begins, must not outlast a power cut. */
-	IGNORE_RESULT(fs_remove(env->sys, env->target_fd, NM_STATE, NULL));
+	IGNORE_RESULT(env_remove(env, NM_STATE, NULL));
 	if (back && !trial_is_back(env)) {
 		TRY(fs_make_dirs(env->sys, env->target_fd, TRIED, err));
 		TRY(copy_all(env, "", TRIED, err));
-		TRY(record_write(env->sys, env->target_fd, BACK, BUF_OF(""), err));
+		TRY(env_write_record(env, BACK, BUF_OF(""), err));
 	}
 	TRY(keep_earlier(env, err));
 	/* Somebody may have removed it. Without any file there would be no network. */
 	if (!fs_exists(env->target_fd, from))
 		return err_errno(err, ENOENT, "give back '%s'", from);
 	TRY(copy_all(env, from, "", err));
-	return back ? record_write(env->sys, env->target_fd, BACK, BUF_OF("whole\n"), err)
-		    : fs_remove(env->sys, env->target_fd, BACK, err);
+	return back ? env_write_record(env, BACK, BUF_OF("whole\n"), err)
+		    : env_remove(env, BACK, err);
 }
 
 /* Of a step that changes no such file, and of what is taken back, only the step counts. */
@@ -160,12 +159,12 @@ static int append(const struct env *env, const char *from, const char *more,
 	const char *to, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = fs_read(env->target_fd, from, FS_TEXT_MAX, &text, err);
+	int rc = env_read(env, from, &text, err);
 
 	if (rc < 0 && rc != -ENOENT)
 		return rc;
 	buf_add_str(&text, more);
-	return record_write(env->sys, env->target_fd, to, &text, err);
+	return env_write_record(env, to, &text, err);
 }
 
 #define DHCP_FILE "/etc/systemd/network/zz-promenade-dhcp.network"
@@ -189,8 +188,7 @@ static int keep_way_back(const struct env *env, struct err *err)
 	if (!any) {
 		TRY(verify_sha256_of(text, strlen(text), hex, err));
 		(void)snprintf(made, sizeof(made), "network %s " DHCP_FILE "\n", hex);
-		TRY(fs_replace(env->sys, env->target_fd, EARLIER DHCP_FILE,
-			&(struct fs_content){text, strlen(text), 0644}, err));
+		TRY(env_write(env, EARLIER DHCP_FILE, BUF_OF(text), 0644, err));
 	}
 	return append(env, RECORD_MADE, made, EARLIER "/made", err);
 }
@@ -213,7 +211,7 @@ static int note_asked(const struct env *env, const struct edits *edits, struct e
 			buf_printf(&ret, "%s\n", line);
 	}
 	buf_printf(&ret, "%s %s\n", digest, step);
-	return record_write(env->sys, env->target_fd, RECORD, &ret, err);
+	return env_write_record(env, RECORD, &ret, err);
 }
 
 int trial_begin(struct env *env, const struct edits *edits, struct err *err)
@@ -225,9 +223,9 @@ int trial_begin(struct env *env, const struct edits *edits, struct err *err)
 			   strcmp(edits->items[i].path, RESOLV_CONF) != 0;
 	if (!changes || !fs_exists(env->target_fd, UNIT_DIR "/" TRIAL_UNIT))
 		return 0;
-	TRY(fs_remove(env->sys, env->target_fd, REFUSED, err));
+	TRY(env_remove(env, REFUSED, err));
 	if (!goes_on) { /* the power may have gone while the last one ended */
-		TRY(fs_remove(env->sys, env->target_fd, BACK, err));
+		TRY(env_remove(env, BACK, err));
 		TRY(copy_all(env, "", EARLIER, err));
 		TRY(keep_way_back(env, err));
 	}
@@ -243,7 +241,7 @@ static int add_made(const struct env *env, const char *from, bool of_network,
 	struct buf *ret, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = fs_read(env->target_fd, from, FS_TEXT_MAX, &text, err);
+	int rc = env_read(env, from, &text, err);
 
 	for (char *rest = text.bytes, *line; rest && (line = strsep(&rest, "\n"));) {
 		const char *path = strchr(line, '/');
@@ -262,7 +260,7 @@ static int remember_made(const struct env *env, struct err *err)
 
 	TRY(add_made(env, EARLIER "/made", true, &text, err));
 	TRY(add_made(env, RECORD_MADE, false, &text, err));
-	return record_write(env->sys, env->target_fd, RECORD_MADE, &text, err);
+	return env_write_record(env, RECORD_MADE, &text, err);
 }
 
 int trial_end(struct env *env, struct err *err)
@@ -276,12 +274,12 @@ int trial_end(struct env *env, struct err *err)
 		TRY(append(env, RECORD, serial, REFUSED, err));
 	}
 	/* It goes first: without it, what is left means nothing. */
-	TRY(fs_remove(env->sys, env->target_fd, RECORD, err));
+	TRY(env_remove(env, RECORD, err));
 	if (!trial_has_refused(env))
-		return fs_remove_tree(env->sys, env->target_fd, RECORD_NETWORK, err);
-	TRY(fs_remove(env->sys, env->target_fd, BACK, err));
+		return env_remove_tree(env, RECORD_NETWORK, err);
+	TRY(env_remove(env, BACK, err));
 	/* TRIED stays: it has what a person has written since the trial began. */
-	return fs_remove_tree(env->sys, env->target_fd, EARLIER, err);
+	return env_remove_tree(env, EARLIER, err);
 }
 
 int trial_settle(struct env *env, struct err *err)
@@ -290,8 +288,8 @@ int trial_settle(struct env *env, struct err *err)
 		return 0;
 	TRY(trial_turn(env, true, err));
 	TRY(remember_made(env, err));
-	TRY(fs_remove(env->sys, env->target_fd, RECORD, err));
-	return fs_remove_tree(env->sys, env->target_fd, RECORD_NETWORK, err);
+	TRY(env_remove(env, RECORD, err));
+	return env_remove_tree(env, RECORD_NETWORK, err);
 }
 
 int trial_leave_refused(const struct env *env, struct edits *edits)

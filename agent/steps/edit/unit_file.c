@@ -176,7 +176,7 @@ static int read_unit(const struct unit_set *set, const char *name, struct buf *r
 		return err_set(err, E_ROLE,
 			"enable '%s': the installed OS has no such unit; give its content or install its package",
 			name);
-	return fs_read(set->env->target_fd, path, FS_TEXT_MAX, ret, err);
+	return env_read(set->env, path, ret, err);
 }
 
 static int read_install(struct unit_reader *reader, struct install *ret)

@@ -3,7 +3,6 @@
  * record of the steps that follow once on the new OS. */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -103,16 +102,14 @@ int install_record(struct step_context *context, const struct step *step,
 	const struct err *failure, struct err *err)
 {
 	const char *guid = context->plan->install.disk->table;
-	char path[64];
 
 	if (failure) {
 		context->put_off = *failure;
 		return 0;
 	}
-	(void)snprintf(
-		path, sizeof(path), RECORD_INSTALL "/%s", step_kind_name(step->kind));
-	return record_write(
-		context->env->sys, context->env->target_fd, path, BUF_OF(guid), err);
+	return env_write_record(context->env,
+		PATH(RECORD_INSTALL "/%s", step_kind_name(step->kind)), BUF_OF(guid),
+		err);
 }
 
 int install_read_table(const struct env *env, const struct fact_disk *disk,

@@ -13,10 +13,8 @@
 #include "base/fs.h"
 #include "record/format.h"
 #include "steps/edit/own_units.h"
-#include "steps/edit/unit_file.h"
 #include "steps/install/install_parts.h"
 #include "steps/ops.h"
-#include "steps/root/proof.h"
 
 #define SEED_DIR "/var/lib/cloud/seed/nocloud"
 #define AUTHORIZED_KEYS "/root/.ssh/authorized_keys"
@@ -67,8 +65,7 @@ static bool find_setting(
 		struct buf text CLEANUP(buf_done) = BUF_INIT;
 		char key[24];
 
-		IGNORE_RESULT(fs_read(
-			env->target_fd, paths.items[i], FS_TEXT_MAX, &text, NULL));
+		IGNORE_RESULT(env_read(env, paths.items[i], &text, NULL));
 		for (char *rest = text.bytes; rest;) {
 			if (sscanf(strsep(&rest, "\n"),
 				    " %23[A-Za-z]%*[ \t=\"]%255[^#\r]", key,
@@ -126,8 +123,7 @@ static int add_keys(
 {
 	const struct strlist *keys = &context->role->os.install.ssh_keys;
 	struct buf old CLEANUP(buf_done) = BUF_INIT, new CLEANUP(buf_done) = BUF_INIT;
-	int rc =
-		fs_read(context->env->target_fd, AUTHORIZED_KEYS, FS_TEXT_MAX, &old, err);
+	int rc = env_read(context->env, AUTHORIZED_KEYS, &old, err);
 
 	if (!keys->count && !strstr(buf_text(&old), KEY_MARK))
 		return 0;
@@ -200,10 +196,8 @@ static int write_storage_names(const struct env *env, const char *hex, struct er
 		struct stat st;
 
 		if (fs_stat(env->target_fd, storage_names[i].path, true, &st) == 0)
-			TRY(fs_replace(env->sys, env->target_fd, storage_names[i].path,
-				&(struct fs_content){
-					text, (size_t)len, st.st_mode & 0777},
-				err));
+			TRY(env_write(env, storage_names[i].path,
+				BUF_VIEW(text, (size_t)len), st.st_mode & 0777, err));
 	}
 	return 0;
 }
@@ -213,14 +207,13 @@ static int write_ids(const struct env *env, struct err *err)
 {
 	uint8_t bytes[32];
 	char hex[65];
-	const struct fs_content content = {hex, 33, 0444};
 
 	if (getrandom(bytes, sizeof(bytes), 0) != sizeof(bytes))
 		return err_errno(err, errno, "make a machine ID");
 	str_hex32(bytes, hex);
 	TRY(write_storage_names(env, hex + 32, err));
 	hex[32] = '\n';
-	return fs_replace(env->sys, env->target_fd, "/etc/machine-id", &content, err);
+	return env_write(env, "/etc/machine-id", BUF_VIEW(hex, 33), 0444, err);
 }
 
 /* fs_glob() passes over a link that leads nowhere, which is no key but has the name of one. */
@@ -252,13 +245,13 @@ static int identity_apply(
 	for (size_t i = 0; i < ARRAY_LEN(shared_files); i++)
 		TRY(OOM_IF(fs_glob(env->target_fd, shared_files[i], &paths) < 0, err));
 	for (size_t i = 0; i < paths.count; i++)
-		TRY(fs_remove(env->sys, env->target_fd, paths.items[i], err));
+		TRY(env_remove(env, paths.items[i], err));
 	if (!uses_kept_role)
 		TRY(record_forget(env->sys, env->target_fd,
 			record_scopes_of_clone(env->target_fd), err));
 	for (size_t i = 0;
 		i < ARRAY_LEN(seed_blockers) && context->role->os.install.user_data; i++)
-		TRY(fs_remove(env->sys, env->target_fd, seed_blockers[i], err));
+		TRY(env_remove(env, seed_blockers[i], err));
 	TRY(write_ids(env, err));
 	return install_record(context, step, NULL, err);
 }

@@ -46,7 +46,7 @@ static unsigned int find_line(const struct env *env, const char *path, const cha
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	unsigned int number = 0;
 
-	if (fs_read(env->target_fd, path, FS_TEXT_MAX, &text, NULL) < 0)
+	if (env_read(env, path, &text, NULL) < 0)
 		return 0;
 	for (char *line = text.bytes, *next; line; line = next) {
 		next = strchr(line, '\n');

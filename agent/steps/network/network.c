@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/fs.h"
 #include "base/log.h"
 #include "formats/json.h"
 #include "role/yaml.h"
@@ -170,20 +169,18 @@ static int add_networkd_copies(const struct pin *pin, struct edits *edits)
 static int pin_networkd(const struct pin *pin, struct edits *edits)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	char path[128];
 
 	TRY(add_networkd_copies(pin, edits));
 	/* Earlier agents wrote this one, which came before the OS's files. */
-	(void)snprintf(path, sizeof(path), NETWORKD_DIR "/05-promenade-%s.network",
-		pin->mac_hex);
-	TRY(edits_add_absent(edits, path, "the OS's own files hold"));
+	TRY(edits_add_absent(edits,
+		PATH(NETWORKD_DIR "/05-promenade-%s.network", pin->mac_hex),
+		"the OS's own files hold"));
 	if (!os_needs_link(pin->os))
 		return 0;
 	write_networkd(pin, NULL, &text);
-	(void)snprintf(path, sizeof(path), NETWORKD_DIR "/zz-promenade-%s.network",
-		pin->mac_hex);
-	return edits_add_file(
-		edits, path, &text, 0644, "the link, where the OS has no file for it");
+	return edits_add_file(edits,
+		PATH(NETWORKD_DIR "/zz-promenade-%s.network", pin->mac_hex), &text, 0644,
+		"the link, where the OS has no file for it");
 }
 
 /* The UUID is of version 8 (RFC 9562) and has the MAC: the same at every boot. Of profiles
@@ -194,7 +191,6 @@ static int pin_networkd(const struct pin *pin, struct edits *edits)
 static int add_profile(const struct pin *pin, struct edits *edits)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	char path[128];
 
 	buf_printf(&text,
 		PIN_WRITTEN_BY "[connection]\n"
@@ -203,10 +199,10 @@ static int add_profile(const struct pin *pin, struct edits *edits)
 			       "type=ethernet\n",
 		pin->mac_hex, pin->mac_hex);
 	map_add_keyfile(&pin->map, pin->map.links, &text);
-	(void)snprintf(path, sizeof(path),
-		"/etc/NetworkManager/system-connections/promenade-%s.nmconnection",
-		pin->mac_hex);
-	return edits_add_file(edits, path, &text, 0600, "node address by MAC");
+	return edits_add_file(edits,
+		PATH("/etc/NetworkManager/system-connections/promenade-%s.nmconnection",
+			pin->mac_hex),
+		&text, 0600, "node address by MAC");
 }
 
 /* The setting for all profiles of the OS that leave it open (NetworkManager.conf(5)). */

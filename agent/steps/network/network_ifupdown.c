@@ -5,7 +5,6 @@
  * a mapping leads it to our stanza (interfaces(5), PATTERN MATCHING, MAPPINGS).
  */
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -13,7 +12,6 @@
 #include "host/probe/probe.h"
 #include "steps/edit/own_units.h"
 #include "steps/network/network_pin.h"
-#include "steps/ops.h"
 
 #define OWN_FILE PIN_INTERFACES_DIR "/" PIN_OWN_NAME
 #define RESOLV_CONF "/etc/resolv.conf"
@@ -21,13 +19,9 @@
 
 static bool has_program(const struct pin *pin, const char *name)
 {
-	char path[64];
-
-	(void)snprintf(path, sizeof(path), "/usr/sbin/%s", name);
-	if (fs_exists(pin->env->target_fd, path))
+	if (fs_exists(pin->env->target_fd, PATH("/usr/sbin/%s", name)))
 		return true;
-	(void)snprintf(path, sizeof(path), "/sbin/%s", name);
-	return fs_exists(pin->env->target_fd, path);
+	return fs_exists(pin->env->target_fd, PATH("/sbin/%s", name));
 }
 
 /* True for a stanza that only asks for DHCP, where the address is a fixed one. */
@@ -102,7 +96,7 @@ static int add_setting(const struct pin *pin, const struct pin_setting *setting,
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT, out CLEANUP(buf_done) = BUF_INIT;
 	struct stat st = {.st_mode = 0644};
-	int rc = fs_read(pin->env->target_fd, setting->path, FS_TEXT_MAX, &text, err);
+	int rc = env_read(pin->env, setting->path, &text, err);
 
 	if (rc < 0 && rc != -ENOENT)
 		return rc;

@@ -147,8 +147,7 @@ static int keep_ruled_name(
 	char name[16], *save = NULL;
 
 	if (!*mac ||
-		fs_read(context->env->target_fd,
-			"/etc/udev/rules.d/70-persistent-net.rules", FS_TEXT_MAX, &text,
+		env_read(context->env, "/etc/udev/rules.d/70-persistent-net.rules", &text,
 			NULL) < 0 ||
 		!text.len)
 		return 0;

@@ -139,7 +139,7 @@ static int read_before(const struct aside *aside, const char *path, struct buf *
 		else if (original_undo(env, &aside->made, path, &at, ret, NULL) > 0)
 			return 0;
 	}
-	rc = fs_read(env->target_fd, path, FS_TEXT_MAX, ret, NULL);
+	rc = env_read(env, path, ret, NULL);
 	return rc == -ENOMEM ? rc : 0;
 }
 

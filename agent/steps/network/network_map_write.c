@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "crypto/verify.h"
-#include "formats/json.h"
 #include "steps/network/network_map.h"
 #include "steps/network/network_pin.h"
 
@@ -211,12 +210,10 @@ static void add_settings(struct buf *text, const struct style *style,
 static int add_file(struct edits *edits, const char *folder, const struct map_link *link,
 	const char *suffix, const struct buf *text)
 {
-	char path[256];
-
-	(void)snprintf(path, sizeof(path), "%s/%s-promenade-%s%s", folder,
-		strcmp(suffix, ".network") == 0 ? "0" : "00", link->id, suffix);
-	return edits_add_file(edits, path, text,
-		strcmp(suffix, ".nmconnection") == 0 ? 0600 : 0644,
+	return edits_add_file(edits,
+		PATH("%s/%s-promenade-%s%s", folder,
+			strcmp(suffix, ".network") == 0 ? "0" : "00", link->id, suffix),
+		text, strcmp(suffix, ".nmconnection") == 0 ? 0600 : 0644,
 		"the role's 'network'");
 }
 

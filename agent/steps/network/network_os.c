@@ -173,8 +173,7 @@ static int read_settings(struct file *file, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char section[64] = "", *at;
-	int rc = fs_read(
-		file->os->env->target_fd, file->place.path, FS_TEXT_MAX, &text, err);
+	int rc = env_read(file->os->env, file->place.path, &text, err);
 
 	if (rc < 0 || !text.len)
 		return rc == -ENOENT || rc == -EISDIR || rc == -EACCES ? 0 : rc;

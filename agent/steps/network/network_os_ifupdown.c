@@ -222,7 +222,7 @@ static bool find_identifier(const struct os_network *os, const char *path,
 	unsigned int line = 0;
 	char *at;
 
-	if (fs_read(os->env->target_fd, path, FS_TEXT_MAX, &text, NULL) < 0)
+	if (env_read(os->env, path, &text, NULL) < 0)
 		return false;
 	at = text.bytes;
 	while (at) {

@@ -148,7 +148,7 @@ static int read_definitions(struct os_network *os, const char *name, struct err 
 
 	for (size_t i = 0; i < ARRAY_LEN(folders) && rc == -ENOENT; i++) {
 		(void)snprintf(place.path, sizeof(place.path), "%s/%s", folders[i], name);
-		rc = fs_read(os->env->target_fd, place.path, FS_TEXT_MAX, &text, err);
+		rc = env_read(os->env, place.path, &text, err);
 	}
 	if (rc < 0) /* a dangling link says nothing */
 		return rc == -ENOENT ? 0 : rc;

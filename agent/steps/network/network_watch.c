@@ -60,9 +60,8 @@ static void name_nics(const struct env *env)
 
 	/* By a file of this name an OS has the kernel's names. */
 	if (!fs_exists(env->target_fd, "/etc/systemd/network/99-default.link"))
-		IGNORE_RESULT(fs_replace(env->sys, env->run_fd,
-			"run/systemd/network/98-promenade.link",
-			&(struct fs_content){text, strlen(text), 0644}, NULL));
+		IGNORE_RESULT(env_write_run(env, "run/systemd/network/98-promenade.link",
+			BUF_OF(text), 0644, NULL));
 	run(env, programs, ARRAY_LEN(programs));
 }
 

@@ -36,7 +36,7 @@ static void take_address(const char *text, char address[64])
 static int read_flag(const struct env *env, const char *path, char address[64])
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = fs_read(env->target_fd, path, FS_TEXT_MAX, &text, NULL);
+	int rc = env_read(env, path, &text, NULL);
 	char *rest = rc == 0 ? text.bytes : NULL;
 
 	while (rest) {

@@ -47,11 +47,11 @@ static bool find_path(const struct env *env, const char *const *patterns, size_t
 /* Arch Linux names it by the package of the kernel, "linux", whatever its release. */
 static bool find_initrd(const struct env *env, const char *release, char ret[256])
 {
-	char path[256], package[64];
+	char package[64];
 
-	(void)snprintf(path, sizeof(path), "/usr/lib/modules/%s/pkgbase", release);
 	return find_path(env, initrd_paths, ARRAY_LEN(initrd_paths), release, ret) ||
-	       (fs_read_line(env->target_fd, path, package, sizeof(package)) == 0 &&
+	       (fs_read_line(env->target_fd, PATH("/usr/lib/modules/%s/pkgbase", release),
+			package, sizeof(package)) == 0 &&
 		       find_path(
 			       env, initrd_paths, ARRAY_LEN(initrd_paths), package, ret));
 }
@@ -96,8 +96,7 @@ static int add_default_cmdline(struct env *env, const struct fact_partition *roo
 	struct buf nixos CLEANUP(buf_done) = BUF_INIT;
 	char *own CLEANUP(str_free) = ret->len ? buf_steal(ret) : NULL;
 
-	if (fs_read(env->target_fd, NIXOS "/kernel-params", FS_TEXT_MAX, &nixos, NULL) ==
-		0)
+	if (env_read(env, NIXOS "/kernel-params", &nixos, NULL) == 0)
 		buf_printf(ret, "init=" NIXOS "/init %s", str_trim(nixos.bytes));
 	else if (root && root->uuid[0])
 		buf_printf(ret, "root=UUID=%s %s", root->uuid, own ? "rw" : "ro");
@@ -268,10 +267,7 @@ static int append_initrd(
 /* The kernel takes no file that is open for writing. Returns the fd. */
 static int open_copy(int fd, struct err *err)
 {
-	char link[64];
-
-	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-	fd = open(link, O_RDONLY | O_CLOEXEC);
+	fd = open(PATH("/proc/self/fd/%d", fd), O_RDONLY | O_CLOEXEC);
 	return fd < 0 ? err_errno(err, errno, "open a copy in memory") : fd;
 }
 

@@ -16,8 +16,6 @@
 #include "host/firmware.h"
 #include "host/probe/probe.h"
 #include "record/record.h"
-#include "steps/edit/trial.h"
-#include "steps/edit/unit_file.h"
 #include "steps/root/kexec.h"
 #include "steps/root/root.h"
 #include "units/units.h"
@@ -45,8 +43,7 @@ static bool is_answered(const struct step_context *context)
 	if (context->behind)
 		return true;
 	return !context->plan->as_is &&
-	       fs_read(context->env->target_fd, UNIT_DIR "/" TRIAL_UNIT, FS_TEXT_MAX,
-		       &unit, NULL) == 0 &&
+	       env_read(context->env, UNIT_DIR "/" TRIAL_UNIT, &unit, NULL) == 0 &&
 	       strstr(buf_text(&unit), KEXEC_NOTE_UP);
 }
 
@@ -76,8 +73,7 @@ static void write_note(
 	(void)snprintf(text, sizeof(text), "%s%s\nfor %s%s%s\n", word, kernels,
 		context->facts->uuid, root[0] ? " " : "", root);
 	if (root_open_place(env, RECORD_KEXEC, &why) == 0 &&
-		record_write(
-			env->sys, env->target_fd, RECORD_KEXEC, BUF_OF(text), &why) == 0)
+		env_write_record(env, RECORD_KEXEC, BUF_OF(text), &why) == 0)
 		return;
 	log_event(LOG_LEVEL_WARN, "pivot", "warn",
 		"%s; a kexec that does not come up will be tried again", why.text);

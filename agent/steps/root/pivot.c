@@ -24,7 +24,6 @@
 #include "net/net.h"
 #include "steps/artifact_step.h"
 #include "steps/root/kexec.h"
-#include "steps/made.h"
 #include "steps/network/network_map.h"
 #include "steps/ops.h"
 #include "steps/root/root.h"
@@ -179,10 +178,7 @@ static void keep_disk_writes(const struct step_context *context)
 			name + 1, sectors);
 	}
 	if (text.len) {
-		struct fs_content content = {text.bytes, text.len, 0644};
-
-		IGNORE_RESULT(
-			fs_replace(env->sys, env->run_fd, DISKSTAT_FILE, &content, NULL));
+		IGNORE_RESULT(env_write_run(env, DISKSTAT_FILE, &text, 0644, NULL));
 	}
 }
 
@@ -258,9 +254,8 @@ static void say_left_out(const struct strlist *names)
 static int cover_for_resolved(const struct env *env, struct err *err)
 {
 	const char *text = unit_text("resolved-cmdline.conf");
-	const struct fs_content content = {text, strlen(text), 0644};
 
-	return fs_replace(env->sys, env->run_fd, RESOLVED_FILE, &content, err);
+	return env_write_run(env, RESOLVED_FILE, BUF_OF(text), 0644, err);
 }
 
 /* What the installed OS reads in /proc/cmdline: what cmdline_for_os() leaves, then the words of
@@ -273,7 +268,6 @@ static int write_cmdline(const struct step_context *context, struct err *err)
 	struct cmdline cmdline CLEANUP(cmdline_done) = {.text = NULL};
 	struct strlist left_out CLEANUP(strlist_done) = STRLIST_INIT;
 	struct buf seen CLEANUP(buf_done) = BUF_INIT;
-	struct fs_content content = {.mode = 0444};
 	struct err minor = ERR_INIT;
 
 	if (policy_load(context->env, &policy, &minor) < 0)
@@ -285,9 +279,7 @@ static int write_cmdline(const struct step_context *context, struct err *err)
 				   words ? words : "") < 0,
 		err));
 	say_left_out(&left_out);
-	content.bytes = seen.bytes;
-	content.len = seen.len;
-	TRY(fs_replace(env->sys, env->run_fd, CMDLINE_FILE, &content, err));
+	TRY(env_write_run(env, CMDLINE_FILE, &seen, 0444, err));
 	return cover_for_resolved(env, err);
 }
 

@@ -44,15 +44,13 @@ static int unmount_root(struct env *env, struct err *err)
 
 static bool holds_os(const struct env *env, const char *subvolume)
 {
-	char path[300];
 	struct stat st;
 
-	(void)snprintf(path, sizeof(path), "%s/etc/os-release", subvolume);
 	/* Not followed: NixOS has an absolute link there. */
-	if (fs_stat(env->target_fd, path, false, &st) == 0)
+	if (fs_stat(env->target_fd, PATH("%s/etc/os-release", subvolume), false, &st) ==
+		0)
 		return true;
-	(void)snprintf(path, sizeof(path), "%s/usr/lib/os-release", subvolume);
-	return fs_exists(env->target_fd, path);
+	return fs_exists(env->target_fd, PATH("%s/usr/lib/os-release", subvolume));
 }
 
 /* Finds the btrfs subvolume that holds the root; false when it is the default one. Installers

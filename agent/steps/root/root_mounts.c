@@ -11,7 +11,6 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "host/mount.h"
-#include "model/storage.h"
 #include "steps/root/root.h"
 #include "steps/root/root_parts.h"
 
@@ -26,15 +25,15 @@ static struct mount_point *mount_of(
 	const struct env *env, const struct mount_points *points, const char *path)
 {
 	struct mount_point *found = NULL;
-	char place[4096], link[64];
+	char place[4096];
 	int fd CLEANUP(fd_close) = -1;
 
 	if (!str_copy(place, sizeof(place), path))
 		return NULL;
 	(void)fs_go_up(place);
 	fd = fs_open_nearest(env->target_fd, place);
-	(void)snprintf(link, sizeof(link), "proc/self/fd/%d", fd);
-	if (fd < 0 || fs_read_link(env->run_fd, link, place, sizeof(place)) < 0)
+	if (fd < 0 || fs_read_link(env->run_fd, PATH("proc/self/fd/%d", fd), place,
+			      sizeof(place)) < 0)
 		return NULL;
 	for (size_t i = 0; i < points->count; i++) /* a parent is before its children */
 		if (str_is_beneath(place, points->items[i].path))

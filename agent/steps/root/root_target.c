@@ -38,7 +38,7 @@ static int name_arrays(const struct env *env, const char *conf, struct fstab *fs
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char array[80] = "", link[80], *rest, *line;
 
-	IGNORE_RESULT(fs_read(env->target_fd, conf, FS_TEXT_MAX, &text, NULL));
+	IGNORE_RESULT(env_read(env, conf, &text, NULL));
 	for (rest = text.bytes; rest && (line = strsep(&rest, "\n"));) {
 		line[strcspn(line, "#")] = '\0';
 		const char *uuid = strcasestr(line, "uuid=");
@@ -68,7 +68,7 @@ static int name_arrays(const struct env *env, const char *conf, struct fstab *fs
 int root_read_fstab(const struct env *env, struct fstab *ret, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = fs_read(env->target_fd, "/etc/fstab", FS_TEXT_MAX, &text, err);
+	int rc = env_read(env, "/etc/fstab", &text, err);
 
 	if (rc < 0 && rc != -ENOENT)
 		return rc;

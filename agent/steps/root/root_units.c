@@ -53,7 +53,7 @@ static int read_settings(
 	} settings[] = {{"What", &entry->spec}, {"Type", &entry->type},
 		{"Options", &entry->options}};
 
-	if (fs_read(env->target_fd, path, FS_TEXT_MAX, &reader.text, NULL) < 0)
+	if (env_read(env, path, &reader.text, NULL) < 0)
 		return 0;
 	while (unit_next_setting(&reader, "[Mount]"))
 		for (size_t i = 0; i < ARRAY_LEN(settings); i++) {
@@ -77,13 +77,9 @@ static int list_started(const struct env *env, struct strlist *ret)
 	struct strlist links CLEANUP(strlist_done) = STRLIST_INIT;
 
 	for (size_t d = 0; d < UNIT_DIR_COUNT; d++)
-		for (size_t k = 0; k < ARRAY_LEN(kinds); k++) {
-			char pattern[128];
-
-			(void)snprintf(pattern, sizeof(pattern), "%s/*.%s/*mount",
-				unit_dirs[d], kinds[k]);
-			TRY(fs_glob(env->target_fd, pattern, &links));
-		}
+		for (size_t k = 0; k < ARRAY_LEN(kinds); k++)
+			TRY(fs_glob(env->target_fd,
+				PATH("%s/*.%s/*mount", unit_dirs[d], kinds[k]), &links));
 	for (size_t i = 0; i < links.count; i++)
 		strlist_add(ret, last_component(links.items[i]));
 	return ret->failed ? -ENOMEM : 0;
@@ -92,11 +88,10 @@ static int list_started(const struct env *env, struct strlist *ret)
 /* True when the mount of this name, or the automount that stands for it, is started. */
 static bool is_started(const struct strlist *started, const char *name)
 {
-	char automount[UNIT_NAME_MAX + 8];
-
-	(void)snprintf(automount, sizeof(automount), "%.*s.automount",
-		(int)(strlen(name) - strlen(".mount")), name);
-	return strlist_has(started, name) || strlist_has(started, automount);
+	return strlist_has(started, name) ||
+	       strlist_has(
+		       started, PATH("%.*s.automount",
+					(int)(strlen(name) - strlen(".mount")), name));
 }
 
 /* The generator's units come after those of /etc, and before all others. A unit in /etc is
@@ -127,13 +122,9 @@ static int read_drop_ins(const struct env *env, struct fstab *fstab)
 {
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 
-	for (size_t d = UNIT_DIR_COUNT; d > 0; d--) {
-		char pattern[128];
-
-		(void)snprintf(pattern, sizeof(pattern), "%s/*.mount.d/*.conf",
-			unit_dirs[d - 1]);
-		TRY(fs_glob(env->target_fd, pattern, &paths));
-	}
+	for (size_t d = UNIT_DIR_COUNT; d > 0; d--)
+		TRY(fs_glob(env->target_fd, PATH("%s/*.mount.d/*.conf", unit_dirs[d - 1]),
+			&paths));
 	for (size_t i = 0; i < paths.count; i++) {
 		char file[UNIT_NAME_MAX + 1], folder[1024];
 
@@ -177,8 +168,7 @@ static int read_services(const struct env *env, struct fstab *fstab)
 	for (size_t i = 0; i < paths.count; i++) {
 		struct unit_reader reader CLEANUP(unit_reader_done) = {.next = 0};
 
-		if (fs_read(env->target_fd, paths.items[i], FS_TEXT_MAX, &reader.text,
-			    NULL) < 0)
+		if (env_read(env, paths.items[i], &reader.text, NULL) < 0)
 			continue;
 		while (unit_next_setting(&reader, "[Unit]"))
 			for (size_t k = 0; k < ARRAY_LEN(keys); k++) {

@@ -10,15 +10,11 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "record/record.h"
-#include "report/journal.h"
 #include "kube/assets/manifests.h"
 #include "kube/etcd/data_dir.h"
 #include "kube/assets/manifests.h"
 #include "steps/artifact_step.h"
-#include "steps/made.h"
-#include "steps/root/kexec.h"
 #include "steps/root/root.h"
-#include "units/units.h"
 
 #define RELABEL_FILE "run/systemd/relabel-extra.d/promenade.relabel"
 #define AUTORELABEL_FILE "/.autorelabel"
@@ -28,8 +24,7 @@ bool selinux_is_used(const struct env *env)
 	struct buf config CLEANUP(buf_done) = BUF_INIT;
 	char *rest;
 
-	if (fs_read(env->target_fd, "/etc/selinux/config", FS_TEXT_MAX, &config, NULL) <
-		0)
+	if (env_read(env, "/etc/selinux/config", &config, NULL) < 0)
 		return false;
 	rest = config.bytes;
 	while (rest) {
@@ -112,7 +107,7 @@ int selinux_leave(
 			"write '" AUTORELABEL_FILE
 			"': at its next start the OS labels all its files, and reboots once");
 		/* Before it could say that it is up. */
-		IGNORE_RESULT(fs_remove(env->sys, env->target_fd, RECORD_KEXEC, NULL));
+		IGNORE_RESULT(env_remove(env, RECORD_KEXEC, NULL));
 		return fs_replace(
 			env->sys, env->target_fd, AUTORELABEL_FILE, &content, err);
 	}

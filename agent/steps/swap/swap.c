@@ -9,7 +9,6 @@
 
 #include "host/probe/probe.h"
 #include "steps/edit/own_units.h"
-#include "steps/edit/unit_file.h"
 #include "steps/ops.h"
 #include "steps/swap/swap_parts.h"
 

@@ -100,7 +100,7 @@ static void look_in_unit_file(const struct env *env, const char *path, struct pl
 	struct unit_reader reader CLEANUP(unit_reader_done) = {.next = 0};
 	struct place at = {.line = 0};
 
-	IGNORE_RESULT(fs_read(env->target_fd, path, FS_TEXT_MAX, &reader.text, NULL));
+	IGNORE_RESULT(env_read(env, path, &reader.text, NULL));
 	(void)str_copy(at.path, sizeof(at.path), path);
 	while (unit_next_setting(&reader, "[Service]")) {
 		at.line = reader.line;
@@ -118,11 +118,9 @@ static void look_in_unit(
 	look_in_unit_file(env, path, ret);
 	for (size_t d = UNIT_DIR_COUNT; d-- > 0;) {
 		struct strlist dropins CLEANUP(strlist_done) = STRLIST_INIT;
-		char pattern[UNIT_PATH_MAX];
 
-		(void)snprintf(
-			pattern, sizeof(pattern), "%s/%s.d/*.conf", unit_dirs[d], name);
-		IGNORE_RESULT(fs_glob(env->target_fd, pattern, &dropins));
+		IGNORE_RESULT(fs_glob(env->target_fd,
+			PATH("%s/%s.d/*.conf", unit_dirs[d], name), &dropins));
 		for (size_t i = 0; i < dropins.count; i++)
 			look_in_unit_file(env, dropins.items[i], ret);
 	}
@@ -153,7 +151,6 @@ static void edit_services(const struct env *env, struct edits *edits)
 	for (size_t i = 0; i < paths.count; i++) {
 		const char *name = strrchr(paths.items[i], '/') + 1;
 		struct place place = {.line = 0};
-		char path[UNIT_PATH_MAX];
 
 		if (!is_masked(env, edits, name))
 			look_in_unit(env, paths.items[i], name, &place);
@@ -161,10 +158,8 @@ static void edit_services(const struct env *env, struct edits *edits)
 			add_warning(&place, edits);
 			continue;
 		}
-		(void)snprintf(
-			path, sizeof(path), UNIT_DIR "/%s.d/90-promenade.conf", name);
-		edits_add_text(edits, path, unit_text("swap-service.conf"),
-			"it makes swap: never started");
+		edits_add_text(edits, PATH(UNIT_DIR "/%s.d/90-promenade.conf", name),
+			unit_text("swap-service.conf"), "it makes swap: never started");
 	}
 }
 

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/fs.h"
 #include "formats/fstab.h"
 #include "steps/swap/swap_parts.h"
 
@@ -64,7 +63,7 @@ int swap_edit_fstab(
 	struct buf before CLEANUP(buf_done) = BUF_INIT,
 			  after CLEANUP(buf_done) = BUF_INIT;
 	struct strlist changes CLEANUP(strlist_done) = STRLIST_INIT;
-	int rc = fs_read(env->target_fd, FSTAB, FS_TEXT_MAX, &before, err);
+	int rc = env_read(env, FSTAB, &before, err);
 
 	if (rc < 0 && rc != -ENOENT)
 		return rc;

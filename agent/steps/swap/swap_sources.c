@@ -21,10 +21,7 @@ static const char *const services[] = {"zramswap.service", "zram-config.service"
 
 static void mask_unit(struct edits *edits, const char *name, const char *why)
 {
-	char path[UNIT_PATH_MAX];
-
-	(void)snprintf(path, sizeof(path), UNIT_DIR "/%s", name);
-	edits_add_link(edits, path, "/dev/null", why);
+	edits_add_link(edits, PATH(UNIT_DIR "/%s", name), "/dev/null", why);
 }
 
 /* A start script of the same name becomes a unit by systemd-sysv-generator. */
@@ -72,13 +69,10 @@ static void mask_zram(const struct env *env, struct edits *edits)
 	struct strlist dropins CLEANUP(strlist_done) = STRLIST_INIT;
 
 	IGNORE_RESULT(fs_list_layers(env->target_fd, dirs, ".conf", &dropins));
-	for (size_t i = 0; i < dropins.count; i++) {
-		char path[UNIT_PATH_MAX];
-
-		(void)snprintf(path, sizeof(path), "%s%s", dirs[0],
-			strrchr(dropins.items[i], '/'));
-		edits_add_link(edits, path, "/dev/null", "zram-generator drop-in masked");
-	}
+	for (size_t i = 0; i < dropins.count; i++)
+		edits_add_link(edits,
+			PATH("%s%s", dirs[0], strrchr(dropins.items[i], '/')),
+			"/dev/null", "zram-generator drop-in masked");
 	for (size_t i = 0; i < ARRAY_LEN(files); i++)
 		if (fs_exists(env->target_fd, files[i]))
 			edits_add_link(
@@ -150,8 +144,7 @@ static void edit_switches(const struct env *env, struct edits *edits)
 		struct buf before CLEANUP(buf_done) = BUF_INIT,
 				  after CLEANUP(buf_done) = BUF_INIT;
 		struct strlist changes CLEANUP(strlist_done) = STRLIST_INIT;
-		int rc = fs_read(
-			env->target_fd, switches[i].path, FS_TEXT_MAX, &before, NULL);
+		int rc = env_read(env, switches[i].path, &before, NULL);
 
 		if (!fs_exists(env->target_fd, switches[i].user) ||
 			(rc < 0 && rc != -ENOENT))
@@ -197,8 +190,7 @@ void swap_warn_of_cmdline(const struct step_context *context, struct strlist *wa
 	for (size_t i = 0; i < paths.count; i++) {
 		struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-		if (fs_read(env->target_fd, paths.items[i], FS_TEXT_MAX, &text, NULL) ==
-				0 &&
+		if (env_read(env, paths.items[i], &text, NULL) == 0 &&
 			strstr(buf_text(&text), "systemd.swap-extra="))
 			strlist_printf(warnings,
 				"'%s' has systemd.swap-extra= on a kernel command line, which turns swap on: take it out there",
