@@ -20,7 +20,6 @@
 #define KEY_BYTES_MAX (64U * 1024U)
 
 struct work {
-	const struct sys_ops *sys;
 	struct cluster_document document;
 	struct key *signing_key;
 	struct render_files files;
@@ -114,7 +113,7 @@ static int render_cluster(
 	input.signing_key = work->signing_key;
 	TRY(render_make(&input, &work->files, err));
 	TRY(make_out(work, options->out, err));
-	rc = render_write(work->sys, work->out_fd, &work->files, &done, err);
+	rc = render_write(sys_default(), work->out_fd, &work->files, &done, err);
 	for (size_t i = 0; i < done.count; i++)
 		(void)puts(done.items[i]);
 	return rc;
@@ -122,7 +121,7 @@ static int render_cluster(
 
 int command_render(const struct options *options)
 {
-	struct work work CLEANUP(work_done) = {.sys = sys_default(), .out_fd = -1};
+	struct work work CLEANUP(work_done) = {.out_fd = -1};
 	struct err err = ERR_INIT;
 
 	if (!options->cluster || !options->out) {

@@ -61,12 +61,12 @@ static int remove_others(const struct env *env, const char *name, struct err *er
 static int write_script(
 	const struct env *env, const char *name, const char *reason, struct err *err)
 {
-	char path[sizeof(FOLDER) + NAME_MAX + 2], text[ERR_TEXT_MAX + 16];
+	char text[ERR_TEXT_MAX + 16];
 
 	(void)snprintf(text, sizeof(text), PREFIX "%s\n", reason);
 	TRY(env_write_record(env, RECORD_REASON, BUF_OF(text), err));
-	(void)snprintf(path, sizeof(path), FOLDER "/%s", name);
-	return env_write(env, path, BUF_OF(unit_text("first-boot-notice.sh")), 0755, err);
+	return env_write(env, PATH(FOLDER "/%s", name),
+		BUF_OF(unit_text("first-boot-notice.sh")), 0755, err);
 }
 
 void first_boot_notice(const struct env *env, const char *reason)

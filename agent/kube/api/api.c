@@ -254,11 +254,10 @@ static int discover_kind(struct api *api, const char *root, const char *kind,
 	struct api_kind *ret, struct err *err)
 {
 	uint64_t start = api->env->now_ms();
-	struct call call = {.method = "GET", .path = root, .settle_ms = SETTLE_MS};
 
 	for (;;) {
 		json_t *list CLEANUP(json_done) = NULL;
-		int rc = exchange_json(api, &call, NULL, &list, err);
+		int rc = api_get_early(api, root, &list, err);
 
 		if (rc < 0)
 			return err_wrap(err, "find kind '%.100s'", kind);
@@ -284,10 +283,10 @@ int api_object_path(
 	TRY(api_kind_root(version, ret, err));
 	if (!api_kind_builtin(version, kind, &found))
 		TRY(discover_kind(api, buf_text(ret), kind, &found, err));
-	if (found.namespaced)
+	if (found.namespaced) {
 		TRY(api_kind_segment(ret, "namespaces", err));
-	if (found.namespaced)
 		TRY(api_kind_segment(ret, namespace[0] ? namespace : "default", err));
+	}
 	TRY(api_kind_segment(ret, found.plural, err));
 	return api_kind_segment(ret, json_text_at(metadata, "name"), err);
 }

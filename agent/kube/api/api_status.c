@@ -49,6 +49,14 @@ char *api_json_dump(const json_t *value)
 	return text;
 }
 
+json_t *api_json_find(const json_t *list, const char *key, const char *value)
+{
+	for (size_t i = 0; i < json_array_size(list); i++)
+		if (strcmp(json_text_at(json_array_get(list, i), key), value) == 0)
+			return json_array_get(list, i);
+	return NULL;
+}
+
 int api_json_parse(
 	const char *where, const struct buf *body, json_t **ret, struct err *err)
 {

@@ -20,6 +20,9 @@ json_t *api_json_load(const struct buf *body, json_error_t *why) MUST_USE;
  * NULL: no memory. */
 char *api_json_dump(const json_t *value) MUST_USE;
 
+/* The first item of a list that has this string at key, or NULL. Borrowed. */
+json_t *api_json_find(const json_t *list, const char *key, const char *value) MUST_USE;
+
 /* An answer of status 2xx: a JSON object with apiVersion and kind, and no Status that
  * says Failure. Duplicate keys and more than 2048 levels are refused. where is for
  * messages. Caller json_decref()s. Errors: E_FORMAT. */

@@ -6,27 +6,25 @@
 
 #include "base/compiler.h"
 #include "base/err.h"
-#include "crypto/jws.h"
 #include "host/env.h"
 #include "fetch/fetch.h"
+#include "kube/api/api.h"
 
 /* What is done with a token. All borrowed. */
 struct token_use {
 	struct env *env;
-	struct fetch *fetch; /* NULL: no network; the token must be injected */
-	const char *url;
+	struct fetch *fetch;     /* NULL: no network; the token must be injected */
 	const struct role *role; /* whose token it is */
-	unsigned int timeout_s;
-	/* One attempt with one token, "id.secret" as text. E_UNAUTHORIZED asks for
-	 * another token. */
-	int (*use)(void *context, const struct jws_token *token, const char *text,
-		struct err *err);
+	const struct strlist *endpoints; /* of the API */
+	struct buf *ca; /* of the cluster: empty until a token has verified it */
+	/* One attempt, by a client that has one token. E_UNAUTHORIZED asks for another token. */
+	int (*use)(void *context, struct api *api, struct err *err);
 	void *context;
 };
 
 /* Calls use with a token, and while that gives E_UNAUTHORIZED again with a new one, until
- * the timeout: a token may expire while a slow machine boots. Blocks. Errors: those of
- * delivery_get() and of use. */
+ * cluster.timeouts.api: a token may expire while a slow machine boots. Blocks. Errors: those of
+ * delivery_get(), discovery_ca() and use. */
 int token_run(const struct token_use *use, struct err *err) MUST_USE;
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "base/str.h"
 #include "formats/json.h"
+#include "kube/api/api_status.h"
 #include "kube/assets/manifests.h"
 
 /* The list with word *i of command and args together; *i becomes the index in that list. */
@@ -94,14 +95,9 @@ static bool append(char ret[HOST_PATH_SIZE], const char *path)
 static const char *volume_path(const json_t *pod, const char *name)
 {
 	const json_t *volumes = json_object_get(json_object_get(pod, "spec"), "volumes");
+	const json_t *volume = api_json_find(volumes, "name", name);
 
-	for (size_t i = 0; i < json_array_size(volumes); i++) {
-		const json_t *volume = json_array_get(volumes, i);
-
-		if (strcmp(json_text_at(volume, "name"), name) == 0)
-			return json_text_at(json_object_get(volume, "hostPath"), "path");
-	}
-	return "";
+	return json_text_at(json_object_get(volume, "hostPath"), "path");
 }
 
 bool host_path_of(const json_t *pod, const char *path, char ret[HOST_PATH_SIZE])

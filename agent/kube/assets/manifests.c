@@ -7,6 +7,7 @@
 
 #include "base/fs.h"
 #include "formats/json.h"
+#include "formats/url.h"
 #include "kube/assets/blueprint.h"
 #include "kube/assets/host_path.h"
 #include "role/yaml.h"
@@ -104,6 +105,13 @@ const char *manifest_flag(const json_t *pod, const char *name)
 
 	/* The word after a boolean flag is the next flag. */
 	return value && !str_has_prefix(value, "--") ? value : "";
+}
+
+const char *manifest_api_port(const json_t *pod)
+{
+	const char *port = manifest_flag(pod, "secure-port");
+
+	return *port ? port : URL_API_PORT;
 }
 
 int manifest_command(const struct cluster_params *params, enum component component,

@@ -55,6 +55,9 @@ json_t *manifest_container(const json_t *pod) MUST_USE;
  * there is none. Borrowed. */
 const char *manifest_flag(const json_t *pod, const char *name) MUST_USE;
 
+/* The port of the API server with this pod; the default one for NULL. Borrowed. */
+const char *manifest_api_port(const json_t *pod) MUST_USE;
+
 /* Appends the command of the pod's container, argv[0] first. Errors: as manifest_write().
  */
 int manifest_command(const struct cluster_params *params, enum component component,

@@ -393,23 +393,6 @@ int params_finish(struct cluster_params *params, struct err *err)
 	return 0;
 }
 
-/* Features by anything else. The flag of etcd's corruption check is experimental before
- * 3.6, and 3.7 has no experimental ones (help.go of v3.6.0 and v3.7.1): there the image
- * of etcd decides, not the version of Kubernetes. */
-static bool has_other_feature(
-	const struct cluster_params *params, const char *name, bool *ret_known)
-{
-	*ret_known = true;
-	if (strcmp(name, "etcd36") == 0)
-		return params->etcd_minor >= 6;
-	if (strcmp(name, "etcd35") == 0)
-		return params->etcd_minor < 6;
-	if (strcmp(name, "leases") == 0)
-		return params->lease_duration != 0;
-	*ret_known = false;
-	return false;
-}
-
 bool params_has(const struct cluster_params *params, const char *feature, bool *ret_known)
 {
 	*ret_known = true;
@@ -421,7 +404,17 @@ bool params_has(const struct cluster_params *params, const char *feature, bool *
 		if (strcmp(switches[i].name, feature) == 0)
 			return *(const bool *)((const char *)params +
 					       switches[i].offset) == switches[i].wanted;
-	return has_other_feature(params, feature, ret_known);
+	/* Features by anything else. The flag of etcd's corruption check is experimental before
+	 * 3.6, and 3.7 has no experimental ones (help.go of v3.6.0 and v3.7.1): there the image
+	 * of etcd decides, not the version of Kubernetes. */
+	if (strcmp(feature, "etcd36") == 0)
+		return params->etcd_minor >= 6;
+	if (strcmp(feature, "etcd35") == 0)
+		return params->etcd_minor < 6;
+	if (strcmp(feature, "leases") == 0)
+		return params->lease_duration != 0;
+	*ret_known = false;
+	return false;
 }
 
 const char *params_text(const struct cluster_params *params, const char *variable)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "formats/json.h"
+#include "kube/api/api_status.h"
 
 #define ALLOCATE "allocate-node-cidrs"
 #define CERTIFICATES "k8s-certs"
@@ -191,14 +192,6 @@ static int add_flags(
 	return flags ? 0 : -ENOMEM;
 }
 
-json_t *settings_find(const json_t *list, const char *key, const char *value)
-{
-	for (size_t i = 0; i < json_array_size(list); i++)
-		if (strcmp(json_text_at(json_array_get(list, i), key), value) == 0)
-			return json_array_get(list, i);
-	return NULL;
-}
-
 /* Takes entry. Of two entries with one key, that of the higher rank stays. */
 static int add_entry(json_t *entries, const char *key, json_t *entry,
 	const struct settings_source *source)
@@ -249,7 +242,7 @@ static int add_env(struct settings *settings, const json_t *list,
 static int relocate_flags(json_t *flags, const json_t *mounts)
 {
 	const char *pki =
-		json_text_at(settings_find(mounts, "name", CERTIFICATES), "mountPath");
+		json_text_at(api_json_find(mounts, "name", CERTIFICATES), "mountPath");
 	const char *name;
 	json_t *values;
 
@@ -291,7 +284,7 @@ int settings_add_pod(struct settings *settings, const json_t *pod,
 		if (strcmp(json_text_at(mount, "name"), CERTIFICATES) == 0)
 			continue;
 		TRY(add_mount(settings, mount,
-			settings_find(volumes, "name", json_text_at(mount, "name")),
+			api_json_find(volumes, "name", json_text_at(mount, "name")),
 			source));
 	}
 	for (size_t i = 0; i < json_array_size(hosts); i++)

@@ -96,9 +96,6 @@ bool settings_is_network(const char *name) MUST_USE;
  * json_decref()s. NULL: out of memory. */
 json_t *settings_flags_of(const json_t *pod) MUST_USE;
 
-/* The item of a list that has this string at key, or NULL. Borrowed. */
-json_t *settings_find(const json_t *list, const char *key, const char *value) MUST_USE;
-
 /* Adds the settings to pod, except network ranges, and mounts what adopted flags name. Appends
  * the names of the changed flags and variables to ret_adopted. ret_paths gets an object for each
  * host path that they need: {path, by, from, output}; output is true for a directory that the

@@ -8,6 +8,7 @@
 
 #include "base/fs.h"
 #include "formats/json.h"
+#include "kube/api/api_status.h"
 #include "kube/assets/host_path.h"
 #include "kube/assets/settings.h"
 
@@ -58,7 +59,7 @@ static int add_volume(struct edit *edit, const json_t *mount, const json_t *volu
 	char name[64];
 
 	(void)str_copy(name, sizeof(name), given);
-	for (unsigned int i = 2; settings_find(volumes, "name", name); i++)
+	for (unsigned int i = 2; api_json_find(volumes, "name", name); i++)
 		(void)snprintf(name, sizeof(name), "%.50s-%u", given, i);
 	TRY(json_object_set_new(own_mount, "name", json_string(name)));
 	TRY(json_object_set_new(own_volume, "name", json_string(name)));
@@ -84,7 +85,7 @@ static int adopt_mount(
 	const bool is_directory = strcmp(type, "Directory") == 0;
 	char by[96];
 
-	if (settings_find(
+	if (api_json_find(
 		    json_object_get(edit->container, "volumeMounts"), "mountPath", at))
 		return 0;
 	if (is_log && strcmp(type, "File") == 0) {
@@ -116,7 +117,7 @@ static int mount_file(struct edit *edit, const char *path, bool output)
 		str_is_beneath("/var/lib", at);
 	/* The file is in an emptyDir, or its path has a variable. */
 	if (strchr(path, '$') ||
-		settings_find(json_object_get(edit->container, "volumeMounts"),
+		api_json_find(json_object_get(edit->container, "volumeMounts"),
 			"mountPath", alone ? path : at))
 		return 0;
 	mount = json_pack(
@@ -297,7 +298,7 @@ static int adopt(const struct settings *settings, struct edit *edit)
 		const char *value = json_text_at(json_object_get(entry, "item"), "value");
 		char host[HOST_PATH_SIZE];
 
-		if (settings_find(json_object_get(edit->container, "env"), "name", key))
+		if (api_json_find(json_object_get(edit->container, "env"), "name", key))
 			continue;
 		if (str_has_suffix(key, "_FILE") && host_path_of(edit->pod, value, host))
 			TRY(need_file(edit, key, value, json_text_at(entry, "from")));
@@ -310,7 +311,7 @@ static int adopt(const struct settings *settings, struct edit *edit)
 		json_t *hosts =
 			list_at(json_object_get(edit->pod, "spec"), "hostAliases");
 
-		if (settings_find(hosts, "ip", key))
+		if (api_json_find(hosts, "ip", key))
 			continue;
 		TRY(json_array_append(hosts, json_object_get(entry, "item")));
 		TRY(strlist_printf(edit->adopted, "hostAliases[%s]", key));

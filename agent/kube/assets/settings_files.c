@@ -6,6 +6,7 @@
 #include "base/fs.h"
 #include "crypto/secret.h"
 #include "formats/json.h"
+#include "kube/api/api_status.h"
 #include "kube/assets/host_path.h"
 #include "kube/assets/settings.h"
 #include "role/yaml.h"
@@ -60,7 +61,7 @@ static int mount_socket(json_t *pod, const char *socket)
 
 	if (*socket != '/' || host_path_of(pod, socket, dir) ||
 		!str_copy(dir, sizeof(dir), socket) || !fs_go_up(dir) || !*dir ||
-		settings_find(mounts, "mountPath", dir))
+		api_json_find(mounts, "mountPath", dir))
 		return 0;
 	(void)snprintf(name, sizeof(name), "adopted-socket-%zu", json_array_size(mounts));
 	return host_path_mount(

@@ -129,6 +129,16 @@ int identity_check(const struct identity *identity, const struct identity_wanted
 	return check_key(identity, name, err);
 }
 
+int identity_check_ca(const struct env *env, const struct strlist *pins, struct err *err)
+{
+	struct buf pem CLEANUP(buf_done) = BUF_INIT;
+
+	TRY(env_read(env, IDENTITY_CA_PATH, &pem, err));
+	return certificate_pin_check(
+		&(struct certificate_text){buf_text(&pem), pem.len, IDENTITY_CA_PATH},
+		pins, err);
+}
+
 void identity_done(struct identity *identity)
 {
 	buf_done(&identity->ca);

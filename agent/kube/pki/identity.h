@@ -57,6 +57,10 @@ int64_t identity_time(const struct identity *identity, int64_t now) MUST_USE;
 int identity_check(const struct identity *identity, const struct identity_wanted *wanted,
 	const char *name, struct err *err) MUST_USE;
 
+/* 0: the machine's CA is one of these. Errors: E_TRUST (it is another), those of reading it. */
+int identity_check_ca(
+	const struct env *env, const struct strlist *pins, struct err *err) MUST_USE;
+
 /* Wipes and frees; takes an empty one. For CLEANUP. */
 void identity_done(struct identity *identity);
 

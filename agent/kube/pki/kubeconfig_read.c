@@ -5,21 +5,16 @@
 #include "crypto/base64.h"
 #include "crypto/secret.h"
 #include "formats/json.h"
+#include "kube/api/api_status.h"
 #include "kube/pki/kubeconfig.h"
 #include "role/yaml.h"
 
 /* The map `inner` of the entry of a list that has this name; "": of the first entry. */
 static const json_t *find_entry(const json_t *list, const char *name, const char *inner)
 {
-	const json_t *entry;
-	size_t i;
-
-	json_array_foreach(list, i, entry)
-	{
-		if (!*name || strcmp(json_text_at(entry, "name"), name) == 0)
-			return json_object_get(entry, inner);
-	}
-	return NULL;
+	return json_object_get(
+		*name ? api_json_find(list, "name", name) : json_array_get(list, 0),
+		inner);
 }
 
 static int read_data(const json_t *map, const char *key, const char *name,

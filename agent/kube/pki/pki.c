@@ -84,8 +84,7 @@ static int save_replaced(
 	const struct buf *certificate = &old.certificate;
 	char path[PKI_PATH_SIZE];
 
-	if (!spec->member ||
-		!pki_stored_read(spec->member->root_fd, pki_row_path(row, path), &old) ||
+	if (!spec->member || !pki_row_read(spec->member->root_fd, row, &old) ||
 		certificate_is_issued_by(certificate,
 			&spec->authorities->all[row->signer].certificate_pem))
 		return 0;

@@ -24,19 +24,12 @@ static const struct verifier {
 	{"pki/apiserver-etcd-client", COMPONENT_ETCD, "trusted-ca-file"},
 };
 
-static bool read_row(int root_fd, const struct pki_row *row, struct pki_stored *ret)
-{
-	char path[PKI_PATH_SIZE];
-
-	return pki_stored_read(root_fd, pki_row_path(row, path), ret);
-}
-
 static bool read_signer(int root_fd, const struct pki_row *row, struct pki_stored *ret)
 {
 	for (size_t i = 0; i < PKI_ENTRIES; i++)
 		if (pki_rows[i].kind == PKI_AUTHORITY &&
 			pki_rows[i].signer == row->signer)
-			return read_row(root_fd, &pki_rows[i], ret);
+			return pki_row_read(root_fd, &pki_rows[i], ret);
 	return false;
 }
 
@@ -79,7 +72,7 @@ bool pki_external_read(int root_fd, const struct pki_row *row, struct pki_stored
 {
 	struct pki_stored ca CLEANUP(pki_stored_done) = {.server = ""};
 
-	return row->kind == PKI_LEAF && read_row(root_fd, row, ret) &&
+	return row->kind == PKI_LEAF && pki_row_read(root_fd, row, ret) &&
 	       read_signer(root_fd, row, &ca) &&
 	       !certificate_names_issuer(&ret->certificate, &ca.certificate) &&
 	       !is_left_over(root_fd, row->name, &ret->certificate);

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "kube/pki/pki.h"
+#include "kube/pki/pki_stored.h"
 
 #define PKI_FOLDER "/etc/kubernetes/"
 #define PKI_PATH_SIZE 96
@@ -60,5 +61,9 @@ void pki_wanted_done(struct pki_wanted *wanted);
 
 /* The file with a row's certificate or kubeconfig, beneath the root. Returns ret. */
 const char *pki_row_path(const struct pki_row *row, char ret[PKI_PATH_SIZE]);
+
+/* pki_stored_read() of that file. */
+bool pki_row_read(
+	int root_fd, const struct pki_row *row, struct pki_stored *ret) MUST_USE;
 
 #endif

@@ -103,6 +103,13 @@ const char *pki_row_path(const struct pki_row *row, char ret[PKI_PATH_SIZE])
 	return ret;
 }
 
+bool pki_row_read(int root_fd, const struct pki_row *row, struct pki_stored *ret)
+{
+	char path[PKI_PATH_SIZE];
+
+	return pki_stored_read(root_fd, pki_row_path(row, path), ret);
+}
+
 static int bad_spec(struct err *err, const char *what, const char *text)
 {
 	return err_set(err, E_FORMAT,
@@ -161,13 +168,12 @@ static bool find_kept_server(
 	const struct pki_spec *spec, const struct pki_row *row, char *ret, size_t size)
 {
 	struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
-	char path[PKI_PATH_SIZE];
 	bool is_kept;
 
 	if (!spec->member || (!row->local && row->kind != PKI_KUBECONFIG))
 		return false;
-	IGNORE_RESULT(pki_stored_read(spec->member->root_fd, pki_row_path(row, path),
-		&stored)); /* only the server counts */
+	IGNORE_RESULT(pki_row_read(
+		spec->member->root_fd, row, &stored)); /* only the server counts */
 	is_kept = row->local ? !spec->member->serves_at_address ||
 				       is_chosen_server(spec, stored.server)
 			     : url_is_loopback(stored.server);
@@ -258,10 +264,9 @@ static void keep_current(
 	const struct buf *ca = &spec->authorities->all[row->signer].certificate_pem;
 	struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
 	const struct certificate_info *info = &stored.info;
-	char path[PKI_PATH_SIZE];
 
 	if ((row->kind != PKI_LEAF && row->kind != PKI_KUBECONFIG) ||
-		!pki_stored_read(spec->member->root_fd, pki_row_path(row, path), &stored))
+		!pki_row_read(spec->member->root_fd, row, &stored))
 		return;
 	add_names(wanted, &info->dns);
 	add_names(wanted, &info->addresses);
@@ -304,10 +309,9 @@ static void add_trusted(
 		const struct pki_row *from =
 			&pki_rows[((size_t)(row - pki_rows) + i) % PKI_ENTRIES];
 		struct pki_stored stored CLEANUP(pki_stored_done) = {.server = ""};
-		char path[PKI_PATH_SIZE];
 
-		IGNORE_RESULT(pki_stored_read(spec->member->root_fd,
-			pki_row_path(from, path), &stored)); /* only the CAs count */
+		IGNORE_RESULT(pki_row_read(
+			spec->member->root_fd, from, &stored)); /* only the CAs count */
 		buf_add_str(ret, buf_text(&stored.trusted));
 	}
 	if (!ret->len)

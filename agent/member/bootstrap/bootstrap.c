@@ -40,26 +40,6 @@ static bool is_withheld(const struct control_plane_config *config)
 	       !bootstrap_record_has_marker(config->env);
 }
 
-static bool has_cluster_ca(const struct control_plane_config *config)
-{
-	const struct strlist *pins = &config->role->cluster.ca_cert_hashes;
-	struct buf pem CLEANUP(buf_done) = BUF_INIT;
-
-	return pins->count && env_read(config->env, IDENTITY_CA_PATH, &pem, NULL) == 0 &&
-	       certificate_pin_check(
-		       &(struct certificate_text){buf_text(&pem), pem.len, "ca.crt"},
-		       pins, NULL) == 0;
-}
-
-static int write_files(const struct control_plane *node, struct err *err)
-{
-	json_t *config CLEANUP(json_done) = NULL;
-
-	TRY(control_plane_write_pki(node, err));
-	TRY(kubelet_config_base(&node->params, &config, err));
-	return control_plane_write_kubelet_config(node, config, err);
-}
-
 /* A bootstrap writes the static pods last, so a machine that has etcd's pod and this cluster's CA
  * has been one of its control planes. The pod of any cluster stops it if that names another directory:
  * the default one may then hold data from before a restore. */
@@ -81,16 +61,16 @@ static int make_cluster(struct bootstrap *bootstrap, struct err *err)
 {
 	struct control_plane *node = &bootstrap->node;
 	const struct env *env = node->config->env;
-	const bool had_ca = has_cluster_ca(node->config);
+	const struct strlist *pins = &node->config->role->cluster.ca_cert_hashes;
+	const bool had_ca = pins->count && identity_check_ca(env, pins, NULL) == 0;
 	uint64_t cluster_id;
 	bool had_keys;
 
 	TRY(review_role_ranges(node->config->role, err));
 	TRY(bootstrap_check_clock(node->config, err));
 	control_plane_say(node, "take the cluster's CA");
-	had_keys = !is_withheld(node->config) &&
-		   control_plane_keys_found(
-			   node, &node->config->role->cluster.ca_cert_hashes) == 0;
+	had_keys =
+		!is_withheld(node->config) && control_plane_keys_found(node, pins) == 0;
 	if (!had_keys)
 		TRY(control_plane_keys_delivered(node, err));
 	TRY(control_plane_clients(node, err));
@@ -100,7 +80,7 @@ static int make_cluster(struct bootstrap *bootstrap, struct err *err)
 	TRY(bootstrap_check_alone(bootstrap, err));
 	TRY(check_never_member(env, had_ca, err));
 	TRY(bootstrap_record_begin(env, &bootstrap->claim, err));
-	TRY(write_files(node, err));
+	TRY(control_plane_write_first(node, err));
 	control_plane_say(node, "start etcd and kube-apiserver");
 	TRY(bootstrap_fill(bootstrap, err));
 	control_plane_say(node, "stop kube-apiserver and etcd");

@@ -122,18 +122,6 @@ static int add_origin(struct bootstrap *bootstrap, json_t *objects, struct err *
 		err);
 }
 
-static int make_objects(struct bootstrap *bootstrap, json_t **ret, struct err *err)
-{
-	json_t *objects CLEANUP(json_done) = NULL;
-
-	TRY(objects_make(&bootstrap->node.params,
-		bootstrap->node.authorities.ca.certificate_pem.bytes, &objects, err));
-	TRY(add_origin(bootstrap, objects, err));
-	TRY(add_manifests(bootstrap, objects, err));
-	*ret = json_incref(objects);
-	return 0;
-}
-
 /* Compares data of ConfigMaps only: the server encodes the base64 of a Secret anew and
  * drops empty values, and "data" of a custom kind may mean anything. */
 static bool has_data(const json_t *object, const json_t *found)
@@ -176,7 +164,10 @@ int bootstrap_apply_objects(struct bootstrap *bootstrap, struct err *err)
 	json_t *object;
 	size_t i;
 
-	TRY(make_objects(bootstrap, &objects, err));
+	TRY(objects_make(&bootstrap->node.params,
+		bootstrap->node.authorities.ca.certificate_pem.bytes, &objects, err));
+	TRY(add_origin(bootstrap, objects, err));
+	TRY(add_manifests(bootstrap, objects, err));
 	json_array_foreach(objects, i, object)
 	{
 		TRY(api_apply(api, object, err));

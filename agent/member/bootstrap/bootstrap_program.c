@@ -36,12 +36,10 @@ int bootstrap_extract(const struct env *env, const struct role_cluster *cluster,
 	int found = 1;
 
 	for (size_t i = 0; i < cluster->archive_count; i++) {
-		char archive[BOOTSTRAP_PATH_SIZE];
-		int rc;
+		const int rc = image_program_extract(env,
+			PATH(RECORD_IMAGES "/%s.tar", cluster->archives[i].source.sha256),
+			wanted, err);
 
-		(void)snprintf(archive, sizeof(archive), RECORD_IMAGES "/%s.tar",
-			cluster->archives[i].source.sha256);
-		rc = image_program_extract(env, archive, wanted, err);
 		if (rc <= 0 && rc != -E_ARCHIVE)
 			return rc;
 		if (rc < 0)

@@ -103,6 +103,9 @@ int control_plane_write_pki(const struct control_plane *node, struct err *err) M
 int control_plane_write_kubelet_config(
 	const struct control_plane *node, json_t *config, struct err *err) MUST_USE;
 
+/* Both of these for the first control plane, which has no cluster to ask for kubelet's config. */
+int control_plane_write_first(const struct control_plane *node, struct err *err) MUST_USE;
+
 /* Writes the static pods. Errors: those of manifest_write() and fs_replace(). */
 int control_plane_write_manifests(
 	const struct control_plane *node, struct err *err) MUST_USE;

@@ -19,14 +19,6 @@
 #define HOST_CHARACTERS                                                                  \
 	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.:"
 
-static int write_file(const struct control_plane *node, const char *path, mode_t mode,
-	const struct buf *text, struct err *err)
-{
-	const struct env *env = node->config->env;
-
-	return env_write(env, path, text, mode, err);
-}
-
 /* kubeadm gave this certificate the group system:masters before 1.29, and then its
  * administrators' until the releases below (cluster.md#pki). A cluster that it made may
  * have rights for that group alone; ours has them for the user name. */
@@ -96,7 +88,6 @@ static const struct pki_member *read_member(
 	const struct role_cluster *cluster = &config->role->cluster;
 	json_t *api CLEANUP(json_done) = NULL, *etcd CLEANUP(json_done) = NULL;
 	struct err ignored = ERR_INIT;
-	const char *port;
 
 	if (!join_record_exists(config->env))
 		return NULL;
@@ -104,8 +95,7 @@ static const struct pki_member *read_member(
 	IGNORE_RESULT(
 		manifest_read(ret->root_fd, "", COMPONENT_API_SERVER, &api, &ignored));
 	IGNORE_RESULT(manifest_read(ret->root_fd, "", COMPONENT_ETCD, &etcd, &ignored));
-	port = manifest_flag(api, "secure-port");
-	(void)str_copy(ret->api_port, sizeof(ret->api_port), *port ? port : URL_API_PORT);
+	(void)str_copy(ret->api_port, sizeof(ret->api_port), manifest_api_port(api));
 	ret->serves_at_address = serves_at(api, config->address);
 	add_hosts(api, "bind-address", &ret->api_names);
 	add_hosts(api, "advertise-address", &ret->api_names);
@@ -187,7 +177,7 @@ int control_plane_write_pki(const struct control_plane *node, struct err *err)
 		else if (spec.member)
 			TRY(renew_file(node, file, err));
 		else
-			TRY(write_file(node, file->path, file->mode, &file->bytes, err));
+			TRY(env_write(env, file->path, &file->bytes, file->mode, err));
 	}
 	return 0;
 }
@@ -205,10 +195,19 @@ int control_plane_write_kubelet_config(
 		KUBELET_CONFIG_OF_CLUSTER, &text, err);
 	if (rc < 0)
 		return rc;
-	TRY(write_file(node, KUBELET_CONFIG, 0644, &text, err));
-	return instance.len
-		       ? write_file(node, KUBELET_INSTANCE_CONFIG, 0644, &instance, err)
-		       : 0;
+	TRY(env_write(node->config->env, KUBELET_CONFIG, &text, 0644, err));
+	return instance.len ? env_write(node->config->env, KUBELET_INSTANCE_CONFIG,
+				      &instance, 0644, err)
+			    : 0;
+}
+
+int control_plane_write_first(const struct control_plane *node, struct err *err)
+{
+	json_t *config CLEANUP(json_done) = NULL;
+
+	TRY(control_plane_write_pki(node, err));
+	TRY(kubelet_config_base(&node->params, &config, err));
+	return control_plane_write_kubelet_config(node, config, err);
 }
 
 /* With the modes that kubeadm gives the folder and its files. */
@@ -219,12 +218,11 @@ int control_plane_write_manifests(const struct control_plane *node, struct err *
 	TRY(fs_make_private(env->sys, env->target_fd, MANIFEST_DIR, err));
 	for (int i = 0; i < COMPONENT_COUNT; i++) {
 		struct buf text CLEANUP(buf_done) = BUF_INIT;
-		char path[128];
+		char path[MANIFEST_PATH_SIZE];
 
-		(void)snprintf(path, sizeof(path), MANIFEST_DIR "/%s.yaml",
-			component_name((enum component)i));
 		TRY(manifest_write(&node->params, (enum component)i, &text, err));
-		TRY(write_file(node, path, 0600, &text, err));
+		TRY(env_write(env, manifest_path((enum component)i, false, path), &text,
+			0600, err));
 	}
 	return 0;
 }

@@ -114,9 +114,8 @@ static void add_former_peers(struct cp_join *join)
 
 	if (!aside_newest(env, aside))
 		return;
-	if (manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, NULL) == 0 &&
-		*manifest_flag(pod, "secure-port"))
-		port = manifest_flag(pod, "secure-port");
+	if (manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, NULL) == 0)
+		port = manifest_api_port(pod);
 	if (fs_map(env->target_fd, PATH("%s/snap/db", aside), &map, NULL) < 0 ||
 		etcd_database_read(map.bytes, map.len, &database, NULL) < 0)
 		return;

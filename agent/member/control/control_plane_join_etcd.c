@@ -48,13 +48,11 @@ static int add_etcd_urls(struct cp_join *join, const char *path,
  * so the addresses of the API servers are tried, too: etcd runs beside each. */
 static int look_for_etcd(struct cp_join *join, struct err *err)
 {
-	char path[256];
-
 	TRY(add_etcd_urls(join, PODS_PATH, member_urls_of_pods, err));
 	/* discovery.k8s.io/v1 came with 1.21. */
-	(void)snprintf(path, sizeof(path), SLICES_PATH,
-		join->node.params.minor < 21 ? "beta1" : "");
-	return add_etcd_urls(join, path, member_urls_of_slices, err);
+	return add_etcd_urls(join,
+		PATH(SLICES_PATH, join->node.params.minor < 21 ? "beta1" : ""),
+		member_urls_of_slices, err);
 }
 
 /* An API server is listed some seconds after its start. */
@@ -270,7 +268,7 @@ static int take_step(struct cp_join *join, const char *peer_url, uint64_t end,
 		TRY(remove_stale_member(join, choice.member, err));
 		break;
 	case MEMBER_WIPE:
-		TRY(join_record_wipe(join->node.config->env, err));
+		TRY(aside_put(join->node.config->env, err));
 		join->record.data = false;
 		break;
 	case MEMBER_AWAIT:

@@ -13,9 +13,9 @@
 #include "formats/json.h"
 #include "formats/url.h"
 #include "kube/api/delivery.h"
-#include "kube/api/discovery.h"
 #include "kube/api/token.h"
 #include "kube/assets/host_path.h"
+#include "kube/etcd/etcd_files.h"
 #include "kube/etcd/etcd_json.h"
 #include "kube/etcd/etcd_member.h"
 #include "kube/pki/kubeadm_certs.h"
@@ -49,23 +49,13 @@ static int get_secret(struct api *api, json_t **ret, struct err *err)
 	return rc;
 }
 
-static int try_token(
-	void *context, const struct jws_token *token, const char *text, struct err *err)
+static int try_token(void *context, struct api *api, struct err *err)
 {
 	struct download *download = context;
 	struct control_plane *node = &download->join->node;
-	const struct role_cluster *cluster = &node->config->role->cluster;
-	struct call_config call = api_config(cluster, &download->join->endpoints, NULL);
-	struct api *api CLEANUP(api_free) = NULL;
 	json_t *secret CLEANUP(json_done) = NULL;
 	int rc;
 
-	if (!download->ca.len)
-		TRY(discovery_ca(node->config->env, &call, token,
-			&cluster->ca_cert_hashes, &download->ca, err));
-	call.ca_pem = download->ca.bytes;
-	call.token = text;
-	TRY(api_new(node->config->env, &call, &api, err));
 	TRY(get_secret(api, &secret, err));
 	rc = kubeadm_certs_read(
 		secret, &download->key, node->config->now, &node->authorities, err);
@@ -95,13 +85,12 @@ static int get_key(
 
 int cp_join_keys_uploaded(struct cp_join *join, struct err *err)
 {
-	const struct role_cluster *cluster = &join->node.config->role->cluster;
 	struct download download CLEANUP(download_done) = {.join = join};
 	const struct token_use use = {.env = join->node.config->env,
 		.fetch = join->node.config->fetch,
-		.url = cluster->token_url,
 		.role = join->node.config->role,
-		.timeout_s = cluster->timeouts.api,
+		.endpoints = &join->endpoints,
+		.ca = &download.ca,
 		.use = try_token,
 		.context = &download};
 
@@ -115,7 +104,6 @@ int cp_join_keys_uploaded(struct cp_join *join, struct err *err)
  * whose values begin with "k8s:enc:PROVIDER:VERSION:NAME:" when they are encrypted.
  */
 #define FLAG "encryption-provider-config"
-#define ENCRYPTED "k8s:enc:"
 #define PAGE_ITEMS 64U
 #define PAGES_MAX 64U /* the Secrets of a larger cluster are sampled */
 
@@ -236,7 +224,8 @@ static int compare_digests(const struct check *check, struct err *err)
 static bool has_key(
 	const json_t *keys, const char *kind, const char *name, const struct buf *value)
 {
-	const size_t skip = strlen(ENCRYPTED ":v1::") + strlen(kind) + strlen(name);
+	const size_t skip =
+		strlen(ETCD_ENCRYPTED_PREFIX ":v1::") + strlen(kind) + strlen(name);
 
 	for (size_t i = 0; i < json_array_size(keys) && skip <= value->len; i++) {
 		const json_t *key = json_array_get(keys, i);
@@ -276,8 +265,8 @@ static int check_secret(struct check *check, const json_t *item, struct err *err
 	if (base64_decode(key, strlen(key), &check->next) < 0 ||
 		base64_decode(coded, strnlen(coded, 400), &value) < 0)
 		return err_set(err, E_FORMAT, "etcd's list of Secrets is not in base64");
-	if (sscanf(buf_text(&value), ENCRYPTED "%15[a-z]:v%*[0-9]:%255[^:]", kind,
-		    name) != 2)
+	if (sscanf(buf_text(&value), ETCD_ENCRYPTED_PREFIX "%15[a-z]:v%*[0-9]:%255[^:]",
+		    kind, name) != 2)
 		*kind = '\0';
 	if (etcd_json_u64(item, "mod_revision", &revision) && revision > check->newest) {
 		check->newest = revision;

@@ -226,12 +226,11 @@ static int add_pod(void *context, const json_t *pod, struct err *err)
 static int add_pods(struct survey *survey, const char *label, enum settings_rank rank,
 	struct err *err)
 {
-	char path[160];
-
-	(void)snprintf(path, sizeof(path), SYSTEM "/pods?labelSelector=%s%%3D%s", label,
-		component_name(survey->component));
 	survey->rank = rank;
-	return api_each(survey->join->api, path, add_pod, survey, err);
+	return api_each(survey->join->api,
+		PATH(SYSTEM "/pods?labelSelector=%s%%3D%s", label,
+			component_name(survey->component)),
+		add_pod, survey, err);
 }
 
 static int collect(struct survey *survey, struct err *err)

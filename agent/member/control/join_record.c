@@ -103,11 +103,6 @@ int join_record_member(const struct env *env, const struct claim *claim, uint64_
 		env, claim_marker(env, RECORD_JOIN_MARKER).path, claim, more, err);
 }
 
-int join_record_wipe(const struct env *env, struct err *err)
-{
-	return aside_put(env, err);
-}
-
 /* Without a static pod no etcd can start, and the join writes all of them. */
 int join_record_anew(const struct env *env, const struct claim *claim, struct err *err)
 {

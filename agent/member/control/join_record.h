@@ -75,9 +75,6 @@ int join_record_member(const struct env *env, const struct claim *claim, uint64_
 int join_record_anew(
 	const struct env *env, const struct claim *claim, struct err *err) MUST_USE;
 
-/* Sets the data of a member aside that etcd no longer has. Errors: errno. */
-int join_record_wipe(const struct env *env, struct err *err) MUST_USE;
-
 /* Writes the record. pin is the CA's; names are the API server's further ones, which a
  * renewal of its certificate needs. Errors: errno. */
 int join_record_done(const struct env *env, const struct claim *claim, const char *pin,

@@ -220,18 +220,26 @@ int temporary_wait(
 		program->name, probe->timeout_s, said.text, program->log, tail);
 }
 
-int temporary_finish(struct temporary *program, unsigned int timeout_s, struct err *err)
+/* False: the program still runs after the timeout. */
+static bool await_end(struct temporary *program, const char *what, unsigned int timeout_s)
 {
-	struct wait wait = {.what = program->name, .since_ms = program->env->now_ms()};
+	struct wait wait = {.what = what, .since_ms = program->env->now_ms()};
 
 	wait.end_ms = wait.since_ms + 1000ULL * timeout_s;
 	while (!has_ended(program)) {
 		if (program->env->now_ms() >= wait.end_ms)
-			return err_set(err, E_TIMEOUT,
-				"%s did not end within %u s; its log is '%s'",
-				program->name, timeout_s, program->log);
+			return false;
 		env_wait(program->env, POLL_MS, &wait);
 	}
+	return true;
+}
+
+int temporary_finish(struct temporary *program, unsigned int timeout_s, struct err *err)
+{
+	if (!await_end(program, program->name, timeout_s))
+		return err_set(err, E_TIMEOUT,
+			"%s did not end within %u s; its log is '%s'", program->name,
+			timeout_s, program->log);
 	return program->status ? temporary_check(program, err) : 0;
 }
 
@@ -239,7 +247,6 @@ int temporary_stop(struct temporary **pointer, unsigned int timeout_s, struct er
 {
 	struct temporary *program CLEANUP(temporary_free) = *pointer;
 	char what[80];
-	struct wait wait = {.what = what};
 
 	*pointer = NULL;
 	if (!program)
@@ -247,15 +254,10 @@ int temporary_stop(struct temporary **pointer, unsigned int timeout_s, struct er
 	(void)snprintf(what, sizeof(what), "%s to shut down", program->name);
 	TRY(temporary_check(program, err));
 	(void)kill(program->pid, SIGTERM);
-	wait.since_ms = program->env->now_ms();
-	wait.end_ms = wait.since_ms + 1000ULL * timeout_s;
-	while (!has_ended(program)) {
-		if (program->env->now_ms() >= wait.end_ms)
-			return err_set(err, E_TIMEOUT,
-				"%s did not end within %u s and was killed; its log is '%s'",
-				program->name, timeout_s, program->log);
-		env_wait(program->env, POLL_MS, &wait);
-	}
+	if (!await_end(program, what, timeout_s))
+		return err_set(err, E_TIMEOUT,
+			"%s did not end within %u s and was killed; its log is '%s'",
+			program->name, timeout_s, program->log);
 	return 0;
 }
 

@@ -100,14 +100,11 @@ int local_etcd_connect(struct env *env, struct local_etcd *local,
 	const struct call_limits *limits, struct err *err)
 {
 	struct call_config config = {.endpoints = &local->urls, .limits = *limits};
-	const int fd = env->target_fd;
 
 	disconnect(local);
-	TRY(fs_read(fd, ETCD_PKI "ca.crt", FS_TEXT_MAX, &local->ca, err));
-	TRY(fs_read(fd, ETCD_PKI "healthcheck-client.crt", FS_TEXT_MAX,
-		&local->certificate, err));
-	TRY(fs_read(
-		fd, ETCD_PKI "healthcheck-client.key", FS_TEXT_MAX, &local->key, err));
+	TRY(env_read(env, ETCD_PKI "ca.crt", &local->ca, err));
+	TRY(env_read(env, ETCD_PKI "healthcheck-client.crt", &local->certificate, err));
+	TRY(env_read(env, ETCD_PKI "healthcheck-client.key", &local->key, err));
 	config.ca_pem = local->ca.bytes;
 	config.client_cert_pem = local->certificate.bytes;
 	config.client_key_pem = local->key.bytes;
@@ -145,12 +142,10 @@ int local_etcd_api_urls(const struct env *env, const struct local_etcd *local,
 {
 	json_t *pod CLEANUP(json_done) = NULL;
 	char url[URL_SERVER_SIZE];
-	const char *port;
 
 	TRY(manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, err));
-	port = manifest_flag(pod, "secure-port");
 	for (size_t i = 0; i < local->urls.count; i++)
-		strlist_add(ret, url_at_port(local->urls.items[i],
-					 *port ? port : URL_API_PORT, url));
+		strlist_add(ret,
+			url_at_port(local->urls.items[i], manifest_api_port(pod), url));
 	return OOM_IF(ret->failed, err);
 }

@@ -122,13 +122,11 @@ int member_pod_plan(struct member_pod *plan, const struct env *env,
 static int copy_marker(const struct env *env, const char *dir, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	char path[ETCD_PATH_SIZE];
 
-	(void)snprintf(path, sizeof(path), "%s/" RECORD_JOIN_MARKER, dir);
 	TRY(record_read(env->target_fd, DEFAULT_MARKER, &text, err));
 	if (!fs_exists(env->target_fd, dir))
 		TRY(fs_make_private(env->sys, env->target_fd, dir, err));
-	return env_write_record(env, path, &text, err);
+	return env_write_record(env, PATH("%s/" RECORD_JOIN_MARKER, dir), &text, err);
 }
 
 int member_pod_make(const struct member_pod *plan, const struct env *env,

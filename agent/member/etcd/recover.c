@@ -49,18 +49,6 @@ static struct work work_of(const struct env *env)
 	return work;
 }
 
-struct path {
-	char text[SCRATCH_PATH_SIZE];
-};
-
-static struct path below(const char *dir, const char *rest)
-{
-	struct path path;
-
-	(void)snprintf(path.text, sizeof(path.text), "%s%s", dir, rest);
-	return path;
-}
-
 bool recover_is_due(const struct env *env, const struct role *role)
 {
 	return role->cluster.recover.id > aside_recovered(env, RECORD_RECOVERED);
@@ -173,9 +161,8 @@ static int commit_log(const struct env *env, struct err *err)
 	struct buf file CLEANUP(buf_done) = BUF_INIT;
 	struct etcd_log_end end = {.index = 0};
 
-	TRY(OOM_IF(
-		fs_glob(env->target_fd,
-			below(work_of(env).copy, "/member/wal/*.wal").text, &paths) < 0,
+	TRY(OOM_IF(fs_glob(env->target_fd, PATH("%s/member/wal/*.wal", work_of(env).copy),
+			   &paths) < 0,
 		err));
 	for (size_t i = 0; i < paths.count; i++) {
 		buf_done(&file);
@@ -201,9 +188,8 @@ static int restore_folder(struct scratch *scratch, const char *member, struct er
 	const struct role_recover *recover = &scratch->role->cluster.recover;
 	const struct work work = work_of(env);
 
-	TRY(fs_copy(
-		env->sys, env->target_fd, member, below(work.copy, "/member").text, err));
-	TRY(env_remove(env, below(work.copy, "/member" RECOVER_ID_FILE).text, err));
+	TRY(fs_copy(env->sys, env->target_fd, member, PATH("%s/member", work.copy), err));
+	TRY(env_remove(env, PATH("%s/member" RECOVER_ID_FILE, work.copy), err));
 	TRY(commit_log(env, err));
 	TRY(scratch_start(scratch, work.copy, true, err));
 	/* This commits them to the database, however etcd ends. */
@@ -212,7 +198,7 @@ static int restore_folder(struct scratch *scratch, const char *member, struct er
 	TRY(scratch_stop(scratch, err));
 	if (!*scratch->etcdutl && !recover->file)
 		return aside_rename(env, work.copy, work.data, 0, err);
-	return restore_ahead(scratch, below(work.copy, "/member/snap/db").text, err);
+	return restore_ahead(scratch, PATH("%s/member/snap/db", work.copy), err);
 }
 
 static int restore(const struct control_plane_config *config, struct scratch *scratch,
@@ -231,7 +217,7 @@ static int restore(const struct control_plane_config *config, struct scratch *sc
 		log_event(LOG_LEVEL_NOTICE, "cluster", "recover",
 			"its data are those in '%s'", from);
 	TRY(recover_check_source(env, from, err));
-	if (fs_stat(env->target_fd, below(from, "/snap/db").text, true, &db) == 0) {
+	if (fs_stat(env->target_fd, PATH("%s/snap/db", from), true, &db) == 0) {
 		TRY(scratch_check_room(env, work.dir, 2 * (uint64_t)db.st_size, err));
 		return restore_folder(scratch, from, err);
 	}
@@ -269,7 +255,7 @@ static int make_data(const struct control_plane *node, struct err *err)
 		TRY(networks_check(&scratch, &node->params, err));
 	TRY(mark_data(&scratch, err));
 	TRY(scratch_stop(&scratch, err));
-	TRY(note_id(config, below(work.data, "/member" RECOVER_ID_FILE).text, err));
+	TRY(note_id(config, PATH("%s/member" RECOVER_ID_FILE, work.data), err));
 	fd = fs_open(env->target_fd, work.dir, O_RDONLY | O_DIRECTORY);
 	if (fd < 0 || env->sys->syncfs(fd) < 0)
 		return err_errno(err, fd < 0 ? -fd : errno, "sync '%s'", work.dir);
@@ -282,14 +268,10 @@ static int make_data(const struct control_plane *node, struct err *err)
 /* Certificates and kubelet's configuration, for a machine with a new disk. */
 static int write_files(struct control_plane *node, struct err *err)
 {
-	json_t *config CLEANUP(json_done) = NULL;
-
 	if (control_plane_keys_found(node, &node->config->role->cluster.ca_cert_hashes))
 		TRY(control_plane_keys_delivered(node, err));
 	TRY(control_plane_clients(node, err));
-	TRY(control_plane_write_pki(node, err));
-	TRY(kubelet_config_base(&node->params, &config, err));
-	return control_plane_write_kubelet_config(node, config, err);
+	return control_plane_write_first(node, err);
 }
 
 /* The marker of a bootstrap would have the new data deleted, so it goes before they come. */
@@ -305,7 +287,7 @@ static int replace_data(const struct control_plane *node, struct err *err)
 	TRY(bootstrap_record_end(env, err));
 	TRY(env_remove(env, RECORD_PROMOTE, err));
 	TRY(env_remove(env, claim_marker(env, RECORD_JOIN_MARKER).path, err));
-	return aside_replace(env, below(work_of(env).data, "/member").text, err);
+	return aside_replace(env, PATH("%s/member", work_of(env).data), err);
 }
 
 /* The static pods of the role, but with the data directory and the key file that were found. */
@@ -410,7 +392,7 @@ static bool is_foreign(const struct env *env)
 	       fs_exists(env->target_fd, etcd_paths(env).member) &&
 	       !join_record_has_marker(env) &&
 	       !fs_exists(env->target_fd,
-		       below(etcd_paths(env).member, RECOVER_ID_FILE).text);
+		       PATH("%s" RECOVER_ID_FILE, etcd_paths(env).member));
 }
 
 int recover_run(const struct control_plane_config *config, struct err *err)

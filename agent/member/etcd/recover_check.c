@@ -23,10 +23,8 @@ bool recover_is_on(const struct role *role)
 
 bool recover_has_data(const struct env *env, const struct role *role)
 {
-	char path[ETCD_PATH_SIZE];
-
-	(void)snprintf(path, sizeof(path), "%s" RECOVER_ID_FILE, etcd_paths(env).member);
-	return aside_recovered(env, path) >= role->cluster.recover.id;
+	return aside_recovered(env, PATH("%s" RECOVER_ID_FILE, etcd_paths(env).member)) >=
+	       role->cluster.recover.id;
 }
 
 struct recover_source recover_source_of(

@@ -41,9 +41,7 @@ void control_plane_taints(const struct role *role, struct strlist *ret)
 	const json_t *taint;
 	size_t i;
 
-	if (role->cluster.action == ROLE_CLUSTER_NONE ||
-		(role->cluster.action == ROLE_CLUSTER_JOIN &&
-			role->cluster.role == ROLE_NODE_WORKER))
+	if (!role_runs_control_plane(role))
 		return;
 	marks = make_marks(role);
 	json_array_foreach(
@@ -114,12 +112,11 @@ static int connect_local(struct env *env, struct client *client, struct err *err
 {
 	json_t *pod CLEANUP(json_done) = NULL;
 	char text[URL_SERVER_SIZE], *url = text;
-	const char *address, *port;
+	const char *address;
 
 	TRY(manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, err));
 	address = manifest_flag(pod, "advertise-address");
-	port = manifest_flag(pod, "secure-port");
-	(void)url_of_server(address, *port ? port : URL_API_PORT, text);
+	(void)url_of_server(address, manifest_api_port(pod), text);
 	return client_open(env, CLIENT_ADMIN, &url, *address ? 1 : 0, client, err);
 }
 

@@ -19,11 +19,10 @@ static int check_log(const struct env *env, const char *from, struct err *err)
 {
 	struct strlist files CLEANUP(strlist_done) = STRLIST_INIT;
 	const struct claim_marker marker = claim_marker(env, MARKER);
-	char pattern[ETCD_PATH_SIZE], to[ETCD_PATH_SIZE];
+	char to[ETCD_PATH_SIZE];
 
-	(void)snprintf(pattern, sizeof(pattern), "%s/*.wal", from);
 	(void)snprintf(to, sizeof(to), "%s/wal", etcd_paths(env).member);
-	TRY(OOM_IF(fs_glob(env->target_fd, pattern, &files) < 0, err));
+	TRY(OOM_IF(fs_glob(env->target_fd, PATH("%s/*.wal", from), &files) < 0, err));
 	if (!files.count)
 		return err_set(err, E_UNSUPPORTED,
 			"etcd's --wal-dir '%.100s' has no write-ahead log, or is not mounted. Stop kubelet and etcd, copy the log to '%.100s', and remove that flag from etcd's static pod. If the log is lost, remove the flag and name a snapshot in cluster.recover",
@@ -55,16 +54,14 @@ static int clear_flag(const struct env *env, struct err *err)
 
 	for (size_t i = 0; i < ARRAY_LEN(tops); i++) {
 		json_t *pod CLEANUP(json_done) = NULL;
-		char path[2 * MANIFEST_PATH_SIZE];
 
-		(void)snprintf(
-			path, sizeof(path), "%s" MANIFEST_DIR "/etcd.yaml", tops[i]);
 		if (manifest_read(env->target_fd, tops[i], COMPONENT_ETCD, &pod, NULL) <
 				0 ||
 			!*etcd_pod_flag(pod, "wal-dir"))
 			continue;
 		TRY(OOM_IF(host_path_set_flag(pod, "wal-dir", "") < 0, err));
-		TRY(aside_write_pod(env, path, pod, err));
+		TRY(aside_write_pod(
+			env, PATH("%s" MANIFEST_DIR "/etcd.yaml", tops[i]), pod, err));
 	}
 	return env_remove(env, claim_marker(env, MARKER).path, err);
 }

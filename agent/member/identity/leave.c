@@ -38,22 +38,12 @@ static const char *const files[] = {JOIN_KUBELET_CONF, JOIN_BOOTSTRAP_CONF, CLIE
 static const char *const folders[] = {MANIFEST_DIR, RECORD_PARKED, "/etc/kubernetes/pki",
 	"/etc/kubernetes/tmp", ETCD_DEFAULT_DATA_DIR, "/var/lib/kubelet", "/var/lib/cni"};
 
-/* 0: the machine's CA is one of these; E_TRUST: it is another. */
-static int check_ca(const struct env *env, const struct strlist *pins, struct err *err)
-{
-	struct buf pem CLEANUP(buf_done) = BUF_INIT;
-
-	TRY(env_read(env, IDENTITY_CA_PATH, &pem, err));
-	return certificate_pin_check(
-		&(struct certificate_text){buf_text(&pem), pem.len, IDENTITY_CA_PATH},
-		pins, err);
-}
-
 /* While a CA is replaced, the file has the old one and the new one. */
 static bool stays(const struct env *env, const struct role_cluster *cluster)
 {
 	return cluster->action != ROLE_CLUSTER_NONE &&
-	       check_ca(env, &cluster->ca_cert_hashes, &(struct err)ERR_INIT) == 0;
+	       identity_check_ca(env, &cluster->ca_cert_hashes, &(struct err)ERR_INIT) ==
+		       0;
 }
 
 bool leave_has_begun(const struct env *env)
@@ -67,7 +57,7 @@ bool leave_is_due(const struct env *env, const struct role *role)
 	const struct strlist pins = {.items = &pin, .count = 1};
 
 	return leave_has_begun(env) ||
-	       (pin && check_ca(env, &pins, &(struct err)ERR_INIT) == 0 &&
+	       (pin && identity_check_ca(env, &pins, &(struct err)ERR_INIT) == 0 &&
 		       !stays(env, &role->cluster));
 }
 
@@ -88,7 +78,7 @@ int leave_check_pin(const struct env *env, const struct role *role, struct err *
 	char *pin = role->cluster.leave.ca_cert_hash, left[CERTIFICATE_PIN_SIZE + 1];
 
 	if (!pin || stays(env, &role->cluster) ||
-		check_ca(env, &(struct strlist){.items = &pin, .count = 1},
+		identity_check_ca(env, &(struct strlist){.items = &pin, .count = 1},
 			&(struct err)ERR_INIT) != -E_TRUST ||
 		(fs_read_line(env->target_fd, RECORD_LEFT, left, sizeof(left)) == 0 &&
 			strcmp(left, pin) == 0))
@@ -253,7 +243,7 @@ static int leave_api(const struct leave *leave, const struct strlist *servers,
 	(void)snprintf(path, sizeof(path), "/api/v1/nodes/%s", name);
 	while ((rc = api_get(client.api, path, &node, err)) < 0 &&
 		(rc == -E_FORBIDDEN || err_class(rc) == ERR_CLASS_RETRY) &&
-		rc != -E_NOT_FOUND && env->now_ms() < end_ms)
+		env->now_ms() < end_ms)
 		env->sleep_ms(1000);
 	if ((rc < 0 && rc != -E_NOT_FOUND) || is_of_another(env, node))
 		return rc;

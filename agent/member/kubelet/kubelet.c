@@ -50,7 +50,7 @@ struct kubelet_config_local kubelet_local(const struct step_context *context)
 	const struct role_node *node = &context->role->node;
 
 	return (struct kubelet_config_local){
-		.runtime_endpoint = kubelet_runtime_endpoint(node->engine),
+		.runtime_endpoint = engines[node->engine].socket,
 		.cgroupfs = !node->systemd_cgroup,
 		.systemd_resolved = probe_unit_enabled(
 			context->env->target_fd, "systemd-resolved.service"),
@@ -149,11 +149,6 @@ static int add_extra_args(
 	return 0;
 }
 
-const char *kubelet_runtime_endpoint(enum role_engine engine)
-{
-	return engines[engine].socket;
-}
-
 const char *kubelet_engine_order(enum role_engine engine)
 {
 	return engines[engine].order;
@@ -166,7 +161,7 @@ static int collect_flags(
 {
 	const struct role_node *node = &context->role->node;
 	const struct role_kubelet *kubelet = &node->kubelet;
-	const char *socket = kubelet_runtime_endpoint(node->engine);
+	const char *socket = engines[node->engine].socket;
 	struct buf labels CLEANUP(buf_done) = BUF_INIT,
 			  taints CLEANUP(buf_done) = BUF_INIT;
 	struct strlist all_taints CLEANUP(strlist_done) = STRLIST_INIT;

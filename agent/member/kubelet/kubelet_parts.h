@@ -12,9 +12,6 @@
 
 #define KUBELET_PATH_MAX 256
 
-/* The engine's CRI socket, NULL without engine. Static storage. */
-const char *kubelet_runtime_endpoint(enum role_engine engine) MUST_USE;
-
 /* Lines of [Unit] that start kubelet after the engine. Static storage. */
 const char *kubelet_engine_order(enum role_engine engine) MUST_USE;
 

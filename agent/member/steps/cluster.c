@@ -85,7 +85,7 @@ bool cluster_worker_version(
 	if (record_read(env->target_fd, RECORD_WORKER, &record, NULL) < 0)
 		return false;
 	record_value(&record, "version", version, size);
-	return join_look(&config, &found, &conf, why, sizeof(why), &err) == 0 &&
+	return join_look(&config, &found, &conf, why, &err) == 0 &&
 	       found == JOIN_FOUND_GOOD;
 }
 
@@ -97,7 +97,7 @@ static int check_worker(const struct join_config *config, const struct step *ste
 	char why[ERR_TEXT_MAX];
 	bool conf = false;
 
-	TRY(join_look(config, &found, &conf, why, sizeof(why), err));
+	TRY(join_look(config, &found, &conf, why, err));
 	make_record(config, &record);
 	TRY(OOM_IF(record.failed, err));
 	if (found == JOIN_FOUND_STALE)

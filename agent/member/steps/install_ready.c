@@ -14,6 +14,7 @@
 #include "kube/assets/params.h"
 #include "member/bootstrap/bootstrap.h"
 #include "member/control/control_plane.h"
+#include "member/etcd/recover_check.h"
 #include "member/steps/steps.h"
 #include "member/worker/join.h"
 #include "steps/artifact_step.h"
@@ -163,9 +164,7 @@ static int reserve_secret(struct cluster *cluster, const char *what, const char 
 /* Such a machine needs neither a running cluster nor its old disk. */
 static bool restores_upload(const struct role *role)
 {
-	const struct role_recover *recover = &role->cluster.recover;
-
-	return recover->url && strcmp(recover->on, role->name) == 0;
+	return role->cluster.recover.url && recover_is_on(role);
 }
 
 /*

@@ -10,7 +10,6 @@
 #include "formats/json.h"
 #include "kube/api/api.h"
 #include "kube/api/delivery.h"
-#include "kube/api/discovery.h"
 #include "kube/api/shared_config.h"
 #include "kube/api/token.h"
 #include "kube/assets/params.h"
@@ -90,13 +89,11 @@ static int find_earlier(const struct join_config *config, struct identity *ident
 }
 
 int join_look(const struct join_config *config, enum join_found *ret, bool *ret_conf,
-	char *why, size_t size, struct err *err)
+	char why[ERR_TEXT_MAX], struct err *err)
 {
 	struct identity identity CLEANUP(identity_done) = IDENTITY_INIT;
-	char text[ERR_TEXT_MAX];
 
-	TRY(find_earlier(config, &identity, ret, text, err));
-	(void)str_copy(why, size, text);
+	TRY(find_earlier(config, &identity, ret, why, err));
 	*ret_conf = *ret == JOIN_FOUND_GOOD && conf_fits(config, &identity);
 	return 0;
 }
@@ -156,22 +153,13 @@ static int check_name_by_token(const struct join *join, struct api *api, struct 
 	return rc == -E_FORBIDDEN ? 0 : rc;
 }
 
-/* Gets the CA and the certificate with one token; what an earlier token has got stays. */
-static int try_token(
-	void *context, const struct jws_token *token, const char *text, struct err *err)
+/* Gets the certificate with one token; what an earlier token has got stays. */
+static int try_token(void *context, struct api *api, struct err *err)
 {
 	struct request *request = context;
 	struct join *join = request->join;
 	const struct role_cluster *cluster = &join->config.role->cluster;
-	struct call_config call = api_config(cluster, &join->endpoints, NULL);
-	struct api *api CLEANUP(api_free) = NULL;
 
-	if (!join->identity.ca.len)
-		TRY(discovery_ca(join->config.env, &call, token, &cluster->ca_cert_hashes,
-			&join->identity.ca, err));
-	call.ca_pem = join->identity.ca.bytes;
-	call.token = text;
-	TRY(api_new(join->config.env, &call, &api, err));
 	TRY(check_name_by_token(join, api, err));
 	return node_csr_run(&request->csr, join->config.env, api,
 		cluster->timeouts.certificate, &join->identity.certificates, err);
@@ -183,9 +171,9 @@ static int request_certificate(struct join *join, struct err *err)
 	struct request request CLEANUP(request_done) = {.join = join};
 	const struct token_use use = {.env = join->config.env,
 		.fetch = join->config.fetch,
-		.url = join->config.role->cluster.token_url,
 		.role = join->config.role,
-		.timeout_s = join->config.role->cluster.timeouts.api,
+		.endpoints = &join->endpoints,
+		.ca = &join->identity.ca,
 		.use = try_token,
 		.context = &request};
 

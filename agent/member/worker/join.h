@@ -49,9 +49,9 @@ enum join_found {
 };
 
 /* Looks for it; *ret_conf says whether kubelet.conf fits the role and that identity.
- * why[size] is one line for people. Reads only. Errors: errno of reading, -ENOMEM. */
+ * why is one line for people. Reads only. Errors: errno of reading, -ENOMEM. */
 int join_look(const struct join_config *config, enum join_found *ret, bool *ret_conf,
-	char *why, size_t size, struct err *err) MUST_USE;
+	char why[ERR_TEXT_MAX], struct err *err) MUST_USE;
 
 /* Asks the role's API server for its version, and refuses a role that it would refuse later:
  * of a newer kubelet, or a control plane of another minor. Before the CA is known any server

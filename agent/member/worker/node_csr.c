@@ -71,17 +71,9 @@ static int send_request(struct node_csr *csr, struct api *api, struct err *err)
 
 static const json_t *condition_of(const json_t *object, const char *type)
 {
-	const json_t *list =
-		json_object_get(json_object_get(object, "status"), "conditions");
-	const json_t *item;
-	size_t i;
+	const json_t *status = json_object_get(object, "status");
 
-	json_array_foreach(list, i, item)
-	{
-		if (strcmp(json_text_at(item, "type"), type) == 0)
-			return item;
-	}
-	return NULL;
+	return api_json_find(json_object_get(status, "conditions"), "type", type);
 }
 
 /* Reason and message of a condition, printable. */

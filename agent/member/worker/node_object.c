@@ -16,28 +16,16 @@
 
 static bool is_ready(const json_t *status)
 {
-	const json_t *item;
-	size_t i;
+	const json_t *ready =
+		api_json_find(json_object_get(status, "conditions"), "type", "Ready");
 
-	json_array_foreach(json_object_get(status, "conditions"), i, item)
-	{
-		if (strcmp(json_text_at(item, "type"), "Ready") == 0)
-			return strcmp(json_text_at(item, "status"), "True") == 0;
-	}
-	return false;
+	return strcmp(json_text_at(ready, "status"), "True") == 0;
 }
 
 static bool has_address(const json_t *status, const char *address)
 {
-	const json_t *item;
-	size_t i;
-
-	json_array_foreach(json_object_get(status, "addresses"), i, item)
-	{
-		if (*address && strcmp(json_text_at(item, "address"), address) == 0)
-			return true;
-	}
-	return false;
+	return *address &&
+	       api_json_find(json_object_get(status, "addresses"), "address", address);
 }
 
 static const char *first_address(const json_t *status)
@@ -78,41 +66,30 @@ static int refuse_name(
 		*node->machine_uuid ? node->machine_uuid : "none", node->name);
 }
 
-/* The status of the Node of that name, borrowed from ret; NULL: there is no such Node. */
-static int get_status(struct api *api, const struct node_object *node, json_t **ret,
-	const json_t **ret_status, struct err *err)
+/* Refuses the name if another machine's Node has it; with only_ready, only while that is Ready. */
+static int check_name(
+	struct api *api, const struct node_object *node, bool only_ready, struct err *err)
 {
-	int rc;
+	json_t *object CLEANUP(json_done) = NULL;
+	const int rc = api_get(api, PATH(NODES_PATH "/%s", node->name), &object, err);
+	const json_t *status = json_object_get(object, "status");
 
-	*ret_status = NULL;
-	rc = api_get(api, PATH(NODES_PATH "/%s", node->name), ret, err);
 	if (rc < 0)
 		return rc == -E_NOT_FOUND ? 0 : rc;
-	*ret_status = json_object_get(*ret, "status");
-	return 0;
+	if (!status || (only_ready && !is_ready(status)) || is_ours(status, node))
+		return 0;
+	return refuse_name(status, node, err);
 }
 
 int node_object_check(struct api *api, const struct node_object *node, struct err *err)
 {
-	json_t *object CLEANUP(json_done) = NULL;
-	const json_t *status;
-	int rc = get_status(api, node, &object, &status, err);
-
-	if (rc < 0 || !is_ready(status) || is_ours(status, node))
-		return rc;
-	return refuse_name(status, node, err);
+	return check_name(api, node, true, err);
 }
 
 int node_object_check_owner(
 	struct api *api, const struct node_object *node, struct err *err)
 {
-	json_t *object CLEANUP(json_done) = NULL;
-	const json_t *status;
-	int rc = get_status(api, node, &object, &status, err);
-
-	if (rc < 0 || !status || is_ours(status, node))
-		return rc;
-	return refuse_name(status, node, err);
+	return check_name(api, node, false, err);
 }
 
 /* The labels that kubelet itself would set (pkg/kubelet/kubelet_node_status.go), and the

@@ -62,11 +62,9 @@ static int create_authorities(struct render *render)
 	for (size_t i = 0; i < AUTHORITIES_PARTS; i++) {
 		const struct authorities_part *part = &authorities_parts[i];
 		struct buf pem CLEANUP(secret_done) = BUF_INIT;
-		char path[64];
 
-		(void)snprintf(path, sizeof(path), RECORD_SITE_PKI "/%s", part->path);
 		TRY(authorities_part_pem(&render->authorities, part, &pem, render->err));
-		TRY(render_add(render, path, &pem));
+		TRY(render_add(render, PATH(RECORD_SITE_PKI "/%s", part->path), &pem));
 	}
 	return 0;
 }
