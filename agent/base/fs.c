@@ -77,6 +77,21 @@ bool fs_exists(int dirfd, const char *path)
 	return fs_stat(dirfd, path, true, &st) == 0;
 }
 
+bool fs_has_entry(int dirfd, const char *path)
+{
+	struct stat st;
+
+	return fs_stat(dirfd, path, false, &st) == 0;
+}
+
+bool fs_any_exists(int dirfd, const char *const *paths)
+{
+	for (; *paths; paths++)
+		if (fs_exists(dirfd, *paths))
+			return true;
+	return false;
+}
+
 int fs_read_fd(int fd, const char *name, size_t max, struct buf *ret, struct err *err)
 {
 	struct buf buf CLEANUP(buf_done) = BUF_INIT;

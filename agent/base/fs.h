@@ -49,6 +49,12 @@ int fs_stat(int dirfd, const char *path, bool follow, struct stat *ret) MUST_USE
 /* True when path exists beneath dirfd (links followed inside the root). */
 bool fs_exists(int dirfd, const char *path) MUST_USE;
 
+/* As fs_exists(), but a last symlink counts wherever it leads. */
+bool fs_has_entry(int dirfd, const char *path) MUST_USE;
+
+/* True when one of the paths, which end with NULL, exists. */
+bool fs_any_exists(int dirfd, const char *const *paths) MUST_USE;
+
 /* Reads the whole file, at most max bytes, into ret (caller buf_done()s; untouched on
  * failure). Works on /proc and /sys files, whose size is 0. A FIFO, a socket or a device
  * (/dev/null masks a file) is not opened and reads as empty. Returns 0 or negative.

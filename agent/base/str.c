@@ -99,6 +99,14 @@ char *buf_steal(struct buf *buf)
 	return bytes;
 }
 
+struct buf buf_move(struct buf *buf)
+{
+	const struct buf moved = *buf;
+
+	*buf = (struct buf)BUF_INIT;
+	return moved;
+}
+
 void buf_done(struct buf *buf)
 {
 	free(buf->bytes);
@@ -136,6 +144,12 @@ static int strlist_take(struct strlist *list, char *text)
 int strlist_add(struct strlist *list, const char *text)
 {
 	return strlist_take(list, strdup(text));
+}
+
+void strlist_add_all(struct strlist *list, const struct strlist *more)
+{
+	for (size_t i = 0; i < more->count; i++)
+		strlist_add(list, more->items[i]);
 }
 
 int strlist_printf(struct strlist *list, const char *fmt, ...)
@@ -222,6 +236,30 @@ bool str_has_suffix(const char *text, const char *suffix)
 	return len >= tail && strcmp(text + len - tail, suffix) == 0;
 }
 
+bool str_equals_any(const char *text, const char *const *words, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(text, words[i]) == 0)
+			return true;
+	return false;
+}
+
+bool str_has_any_prefix(const char *text, const char *const *words, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (str_has_prefix(text, words[i]))
+			return true;
+	return false;
+}
+
+bool str_contains_any(const char *text, const char *const *words, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (strstr(text, words[i]))
+			return true;
+	return false;
+}
+
 bool str_is_beneath(const char *path, const char *dir)
 {
 	size_t len = strlen(dir);
@@ -229,9 +267,31 @@ bool str_is_beneath(const char *path, const char *dir)
 	return strncmp(path, dir, len) == 0 && (!path[len] || path[len] == '/');
 }
 
+const char *str_base_name(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+
+	return slash ? slash + 1 : path;
+}
+
+const char *str_next_line(const char *line)
+{
+	line += strcspn(line, "\n");
+	return line + (*line == '\n');
+}
+
 bool str_copy(char *dest, size_t size, const char *text)
 {
 	return (size_t)snprintf(dest, size, "%s", text) < size;
+}
+
+void str_copy_bytes(char *dest, size_t size, const char *bytes, size_t len)
+{
+	if (len >= size)
+		len = size - 1;
+	if (len)
+		memcpy(dest, bytes, len);
+	dest[len] = '\0';
 }
 
 void str_add_item(char *text, size_t size, const char *fmt, ...)
@@ -269,6 +329,13 @@ char *str_trim(char *text)
 	text += str_trim_bytes(text, &len) - text;
 	text[len] = '\0';
 	return text;
+}
+
+void str_replace_char(char *text, char from, char to)
+{
+	for (; *text; text++)
+		if (*text == from)
+			*text = to;
 }
 
 void str_unescape_octal(char *text)

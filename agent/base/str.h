@@ -48,6 +48,9 @@ const char *buf_text(const struct buf *buf) MUST_USE;
  * memory runs out now. */
 char *buf_steal(struct buf *buf) MUST_USE;
 
+/* Returns what buf holds, which the caller owns from now on, and empties buf. */
+struct buf buf_move(struct buf *buf) MUST_USE;
+
 /* Frees and empties; takes an empty one. */
 void buf_done(struct buf *buf);
 
@@ -66,6 +69,9 @@ struct strlist {
 
 /* Appends a copy. Errors: -ENOMEM. */
 int strlist_add(struct strlist *list, const char *text);
+
+/* Appends a copy of each item of more; list->failed tells of a failure. */
+void strlist_add_all(struct strlist *list, const struct strlist *more);
 
 /* Appends formatted text. Errors: -ENOMEM. */
 int strlist_printf(struct strlist *list, const char *fmt, ...) PRINTF(2, 3);
@@ -97,11 +103,30 @@ bool str_has_prefix(const char *text, const char *prefix) MUST_USE;
 /* True when text ends with suffix. */
 bool str_has_suffix(const char *text, const char *suffix) MUST_USE;
 
+/* True when text equals one of the words. */
+bool str_equals_any(const char *text, const char *const *words, size_t count) MUST_USE;
+
+/* True when text begins with one of the words. */
+bool str_has_any_prefix(
+	const char *text, const char *const *words, size_t count) MUST_USE;
+
+/* True when text contains one of the words. */
+bool str_contains_any(const char *text, const char *const *words, size_t count) MUST_USE;
+
 /* True when path is dir or beneath it. Neither ends in '/'. */
 bool str_is_beneath(const char *path, const char *dir) MUST_USE;
 
+/* What follows the last '/' of path, or all of it. */
+const char *str_base_name(const char *path) MUST_USE;
+
+/* Where the next line begins, or the end of the text. */
+const char *str_next_line(const char *line) MUST_USE;
+
 /* Copies at most size-1 bytes, always terminates. True when everything fitted. */
 bool str_copy(char *dest, size_t size, const char *text);
+
+/* Copies len bytes, or size-1 if that is less, and terminates them. */
+void str_copy_bytes(char *dest, size_t size, const char *bytes, size_t len);
 
 struct str_path {
 	char text[4097]; /* PATH_MAX + 1: the kernel rejects a path that was truncated */
@@ -124,6 +149,9 @@ const char *str_trim_bytes(const char *text, size_t *len) MUST_USE;
 /* Removes white space (space, tab, CR, LF) at both ends in place; returns text moved to
  * its first other byte. */
 char *str_trim(char *text) MUST_USE;
+
+/* Replaces each occurrence of one character with another, in place. */
+void str_replace_char(char *text, char from, char to);
 
 /* Replaces in place the octal escapes by which /proc writes blanks, line breaks and
  * backslashes of names (the kernel's mangle_path() in fs/seq_file.c). */

@@ -72,12 +72,10 @@ static void read_path(struct nic_function *function, const char *key)
 static void read_driver(struct source *source, const char *dir, char *driver, size_t size)
 {
 	char target[300];
-	const char *slash;
 
 	if (source_link(source, PATH("%s/driver", dir), target, sizeof(target)) < 0)
 		return;
-	slash = strrchr(target, '/');
-	(void)str_copy(driver, size, slash ? slash + 1 : target);
+	(void)str_copy(driver, size, str_base_name(target));
 }
 
 /* The virtual functions of bnxt_en and bnx2x (their pci_tbl). A guest that was given one sees
@@ -117,18 +115,6 @@ static void read_device(struct source *source, struct nic_function *function)
 		source_has(source, PATH("%s/physfn", function->dir)) ||
 		(function->wanted && is_virtual_id(function->device));
 	read_driver(source, function->dir, function->driver, sizeof(function->driver));
-}
-
-static int add_function(struct inventory *inventory, const struct nic_function *function)
-{
-	struct nic_function *all = realloc(
-		inventory->items, (inventory->count + 1) * sizeof(*inventory->items));
-
-	if (!all)
-		return -ENOMEM;
-	inventory->items = all;
-	all[inventory->count++] = *function;
-	return 0;
 }
 
 /* virtio's and USB's netdev have a device of their own bus between PCI and themselves:
@@ -183,7 +169,8 @@ static int add_netdev(
 	read_nearest_driver(source, &function);
 	function.is_slave = source_has(source, PATH("%s/master", function.netdir));
 	function.is_up = read_hex(source, function.netdir, "flags") & FLAG_UP;
-	return add_function(inventory, &function);
+	return array_append(
+		&inventory->items, &inventory->count, &function, sizeof(function));
 }
 
 static bool has_bdf(const struct inventory *inventory, const char *bdf)
@@ -212,7 +199,8 @@ static int add_bare(struct source *source, const char *bdf, struct inventory *in
 	read_device(source, &function);
 	if (is_given_away(source, &function))
 		function.wanted = NULL;
-	return add_function(inventory, &function);
+	return array_append(
+		&inventory->items, &inventory->count, &function, sizeof(function));
 }
 
 int inventory_take(struct source *source, struct inventory *ret)

@@ -370,6 +370,16 @@ int source_read(struct source *source, const char *key, struct buf *ret)
 	return buf_add(ret, answer->text, answer->len);
 }
 
+int source_read_at(struct source *source, bool later, const char *key, struct buf *ret)
+{
+	int rc;
+
+	source_look(source, later);
+	rc = source_read(source, key, ret);
+	source_look(source, false);
+	return rc;
+}
+
 int source_line(struct source *source, const char *key, char *line, size_t size)
 {
 	int rc;

@@ -65,6 +65,10 @@ bool source_has_later(const struct source *source) MUST_USE;
  * newline or tab become '?'. */
 int source_read(struct source *source, const char *key, struct buf *ret) MUST_USE;
 
+/* source_read() at one of the looks. The source is at the first one afterwards. */
+int source_read_at(
+	struct source *source, bool later, const char *key, struct buf *ret) MUST_USE;
+
 /* The first line, without white space at its ends. Errors as source_read(); -E2BIG. */
 int source_line(struct source *source, const char *key, char *line, size_t size) MUST_USE;
 

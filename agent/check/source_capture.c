@@ -133,7 +133,7 @@ static int take_answers(
 static int take_all(struct source *source, json_t *top, struct err *err)
 {
 	const char *format = json_string_value(json_object_get(top, "format"));
-	const char *header = json_string_value(json_object_get(top, "header"));
+	const char *header = json_text_at(top, "header");
 	json_t *answers = json_object_get(top, "answers");
 	json_t *later = json_object_get(top, "later");
 
@@ -149,7 +149,7 @@ static int take_all(struct source *source, json_t *top, struct err *err)
 	if (!json_is_object(answers) || (later && !json_is_object(later)))
 		return err_set(
 			err, E_FORMAT, "\"answers\" or \"later\" is not a JSON object");
-	source->header = strdup(header ? header : "");
+	source->header = strdup(header);
 	TRY(OOM_IF(!source->header, err));
 	source->has_later = later != NULL;
 	TRY(take_answers(source, answers, false, err));

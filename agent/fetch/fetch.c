@@ -200,8 +200,7 @@ int fetch_small(struct fetch *fetch, const struct fetch_request *request,
 	ret->length = exchange.head.has_length ? exchange.head.length : 0;
 	if (rc < 0) {
 		buf_done(&small.body);
-		small.body = exchange.error;
-		exchange.error = (struct buf)BUF_INIT;
+		small.body = buf_move(&exchange.error);
 	}
 	ret->body = small.body;
 	fetch_exchange_stop(&exchange);

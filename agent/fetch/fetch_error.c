@@ -260,14 +260,6 @@ static int certificate_error(const struct fetch_exchange *exchange, const char *
 	return 0;
 }
 
-static bool has_cut_sign(const char *text)
-{
-	for (size_t i = 0; i < ARRAY_LEN(tls_cut_signs); i++)
-		if (strstr(text, tls_cut_signs[i]))
-			return true;
-	return false;
-}
-
 /* An HTTPS server may have wanted a certificate and got none. */
 static bool showed_nothing(const struct fetch_exchange *exchange)
 {
@@ -378,7 +370,7 @@ int fetch_error_curl(
 		return err_set(err, E_NET,
 			"'%s': the connection was cut before any answer; does the server want a client certificate? %s (%s)",
 			url, words->wanted, detail);
-	if (has_cut_sign(detail))
+	if (str_contains_any(detail, tls_cut_signs, ARRAY_LEN(tls_cut_signs)))
 		return err_set(
 			err, E_NET, "'%s': the connection was cut (%s)", url, detail);
 	if (!detail[0])

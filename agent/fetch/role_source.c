@@ -165,8 +165,7 @@ static int unpack(struct buf *bytes, const char *from, struct err *err)
 			"role from %s: it is compressed with %s and cannot be unpacked; serve it as it is",
 			from, compression->name);
 	buf_done(bytes);
-	*bytes = plain;
-	plain = (struct buf)BUF_INIT;
+	*bytes = buf_move(&plain);
 	return 0;
 }
 

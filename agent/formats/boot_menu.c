@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/le.h"
+
 /* Many times what real ones have: the disk may be anybody's. */
 #define MENUS_MAX 4
 #define ITEMS_MAX 4096U
@@ -519,27 +521,23 @@ void boot_menu_sort(struct strlist *bls, bool by_key)
 			by_key ? compare_keys : compare_names);
 }
 
-static uint32_t u32(const unsigned char *p)
-{
-	return p[0] | (uint32_t)p[1] << 8 | (uint32_t)p[2] << 16 | (uint32_t)p[3] << 24;
-}
-
 /* The offsets are those of Microsoft's "PE Format": the signature, the COFF header behind it, and
  * the section table. Of an image with several profiles this takes the first section of that name. */
 bool boot_image_find(
 	const void *head, size_t len, const char *name, struct boot_section *ret)
 {
 	const unsigned char *bytes = head;
-	size_t at = len < 64 ? len : u32(bytes + 60), count;
+	size_t at = len < 64 ? len : le_read(bytes + 60, 4), count;
 
 	if (at + 24 > len || memcmp(bytes + at, "PE\0", 4) != 0)
 		return false;
-	count = u32(bytes + at + 4) >> 16;
-	at += 24 + (u32(bytes + at + 20) & 0xffff);
+	count = le_read(bytes + at + 6, 2);
+	at += 24 + le_read(bytes + at + 20, 2);
 	for (; count-- && at + 40 <= len; at += 40)
 		if (strncmp((const char *)bytes + at, name, 8) == 0) {
 			*ret = (struct boot_section){
-				u32(bytes + at + 20), u32(bytes + at + 8)};
+				(uint32_t)le_read(bytes + at + 20, 4),
+				(uint32_t)le_read(bytes + at + 8, 4)};
 			return true;
 		}
 	return false;

@@ -126,8 +126,7 @@ static int splice(struct buf *text, size_t start, size_t end, const char *middle
 	buf_add_str(&out, middle);
 	TRY(buf_add(&out, text->bytes + end, text->len - end));
 	buf_done(text);
-	*text = out;
-	out = (struct buf)BUF_INIT;
+	*text = buf_move(&out);
 	return 0;
 }
 
@@ -345,8 +344,7 @@ int daemon_json_merge(const struct buf *text, const struct daemon_json_wish *wis
 			(cgroup && set_cgroup(&out, open, cgroup, changes) < 0) ||
 			changes->failed,
 		err));
-	*ret = out;
-	out = (struct buf)BUF_INIT;
+	*ret = buf_move(&out);
 	return 0;
 }
 
@@ -357,16 +355,14 @@ int daemon_json_read(
 	const char *driver, *data_root;
 
 	TRY(load(text, &root, err));
-	driver = json_string_value(json_object_get(root, "storage-driver"));
+	driver = json_text_at(root, "storage-driver");
 	data_root = json_string_value(json_object_get(root, "data-root"));
 	if (!data_root) /* its name until docker 17.05 */
-		data_root = json_string_value(json_object_get(root, "graph"));
+		data_root = json_text_at(root, "graph");
 	*ret = (struct daemon_json_facts){
 		.live_restore = json_is_true(json_object_get(root, "live-restore"))};
-	if (!str_copy(ret->storage_driver, sizeof(ret->storage_driver),
-		    driver ? driver : "") ||
-		!str_copy(ret->data_root, sizeof(ret->data_root),
-			data_root ? data_root : ""))
+	if (!str_copy(ret->storage_driver, sizeof(ret->storage_driver), driver) ||
+		!str_copy(ret->data_root, sizeof(ret->data_root), data_root))
 		return err_set(
 			err, E_FORMAT, "'data-root' or 'storage-driver' is too long");
 	return 0;

@@ -256,9 +256,8 @@ static bool has_other_start(const struct fstab_entry *entry)
 	size_t len;
 
 	while ((p = next_word(&rest, &len)))
-		for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)
-			if (str_has_prefix(p, prefixes[i]))
-				return true;
+		if (str_has_any_prefix(p, prefixes, ARRAY_LEN(prefixes)))
+			return true;
 	return fstab_has_option(entry, "x-systemd.automount") ||
 	       fstab_has_option(entry, "comment=systemd.automount");
 }
@@ -296,10 +295,7 @@ static bool is_dropped(const char *word)
 	static const char *const words[] = {
 		"auto", "noauto", "nofail", "fail", "defaults", "sw", ""};
 
-	for (size_t i = 0; i < ARRAY_LEN(words); i++)
-		if (strcmp(word, words[i]) == 0)
-			return true;
-	return strchr(word, ',') != NULL;
+	return str_equals_any(word, words, ARRAY_LEN(words)) || strchr(word, ',') != NULL;
 }
 
 /* noauto comes first: in a file with CRLF the last word of a line may end in CR. */
@@ -351,8 +347,7 @@ int fstab_disable_swap(
 	}
 	if (buf_add(&out, text + done, len - done) < 0 || changes->failed)
 		return -ENOMEM;
-	*ret = out;
-	out = (struct buf)BUF_INIT;
+	*ret = buf_move(&out);
 	return 0;
 }
 
@@ -426,8 +421,7 @@ int fstab_mount_options(
 	if (data.failed)
 		return -ENOMEM;
 	*ret_flags = flags;
-	*ret_data = data;
-	data = (struct buf)BUF_INIT;
+	*ret_data = buf_move(&data);
 	return 0;
 }
 

@@ -11,6 +11,8 @@
 
 #include <zlib.h>
 
+#include "base/le.h"
+
 /* Offsets in a header, in an entry and in the MBR: UEFI 2.10, tables 5.5, 5.6 and 5.1. */
 enum { SIZE = 12, CRC = 16, OWN = 24, OTHER = 32, FIRST_USABLE = 40, LAST_USABLE = 48 };
 enum { GUID = 56, ENTRIES = 72, COUNT = 80, STRIDE = 84, ENTRIES_CRC = 88, HEADER = 92 };
@@ -25,15 +27,6 @@ enum { RECORD_TYPE = 4, RECORD_START = 8, RECORD_SIZE = 12 };
 /* Where each byte of a GUID stands in its text: the first three fields are little-endian. */
 static const unsigned char digits_at[16] = {
 	6, 4, 2, 0, 11, 9, 16, 14, 19, 21, 24, 26, 28, 30, 32, 34};
-
-static uint64_t get(const unsigned char *at, size_t len)
-{
-	uint64_t value = 0;
-
-	while (len--)
-		value = value << 8 | at[len];
-	return value;
-}
 
 static void put(unsigned char *at, size_t len, uint64_t value)
 {
@@ -58,19 +51,19 @@ static unsigned char *header_of(const struct gpt *gpt)
 
 static unsigned char *entry_of(const struct gpt *gpt, unsigned int number)
 {
-	return gpt->head + get(header_of(gpt) + ENTRIES, 8) * gpt->sector_bytes +
+	return gpt->head + le_read(header_of(gpt) + ENTRIES, 8) * gpt->sector_bytes +
 	       (size_t)(number - 1) * ENTRY;
 }
 
 static uint64_t entry_sectors(const struct gpt *gpt)
 {
-	return (get(header_of(gpt) + COUNT, 4) * ENTRY + gpt->sector_bytes - 1) /
+	return (le_read(header_of(gpt) + COUNT, 4) * ENTRY + gpt->sector_bytes - 1) /
 	       gpt->sector_bytes;
 }
 
 static uint64_t sum_entries(const struct gpt *gpt)
 {
-	return crc32_z(0, entry_of(gpt, 1), get(header_of(gpt) + COUNT, 4) * ENTRY);
+	return crc32_z(0, entry_of(gpt, 1), le_read(header_of(gpt) + COUNT, 4) * ENTRY);
 }
 
 /* The sum's own place counts as zeros. */
@@ -79,15 +72,15 @@ static uint64_t sum_header(const unsigned char *header)
 	static const unsigned char zeros[4];
 
 	return crc32_z(crc32_z(crc32_z(0, header, CRC), zeros, 4), header + CRC + 4,
-		get(header + SIZE, 4) - CRC - 4);
+		le_read(header + SIZE, 4) - CRC - 4);
 }
 
 /* The kernel reads no GPT without this record (block/partitions/efi.c, is_pmbr_valid). */
 static unsigned char *find_protective(unsigned char *head)
 {
 	for (unsigned char *at = head + RECORDS; at < head + SIGNATURE; at += RECORD)
-		if (at[RECORD_TYPE] == PROTECTIVE && get(at + RECORD_START, 4) == 1 &&
-			get(head + SIGNATURE, 2) == 0xaa55)
+		if (at[RECORD_TYPE] == PROTECTIVE && le_read(at + RECORD_START, 4) == 1 &&
+			le_read(head + SIGNATURE, 2) == 0xaa55)
 			return at;
 	return NULL;
 }
@@ -95,31 +88,32 @@ static unsigned char *find_protective(unsigned char *head)
 static bool is_sound(const struct gpt *gpt)
 {
 	const unsigned char *header = header_of(gpt);
-	uint64_t size = get(header + SIZE, 4), entries = get(header + ENTRIES, 8);
+	uint64_t size = le_read(header + SIZE, 4), entries = le_read(header + ENTRIES, 8);
 	uint64_t behind = entries + entry_sectors(gpt);
 
 	return size >= HEADER && size <= gpt->sector_bytes &&
-	       sum_header(header) == get(header + CRC, 4) && get(header + OWN, 8) == 1 &&
-	       get(header + STRIDE, 4) == ENTRY && entries >= 2 &&
-	       entries < SECTORS_MAX && behind <= GPT_HEAD_BYTES / gpt->sector_bytes &&
-	       behind <= get(header + FIRST_USABLE, 8) &&
-	       sum_entries(gpt) == get(header + ENTRIES_CRC, 4);
+	       sum_header(header) == le_read(header + CRC, 4) &&
+	       le_read(header + OWN, 8) == 1 && le_read(header + STRIDE, 4) == ENTRY &&
+	       entries >= 2 && entries < SECTORS_MAX &&
+	       behind <= GPT_HEAD_BYTES / gpt->sector_bytes &&
+	       behind <= le_read(header + FIRST_USABLE, 8) &&
+	       sum_entries(gpt) == le_read(header + ENTRIES_CRC, 4);
 }
 
 bool gpt_partition(const struct gpt *gpt, unsigned int number, struct gpt_partition *ret)
 {
 	const unsigned char *entry;
 
-	if (!number || number > get(header_of(gpt) + COUNT, 4))
+	if (!number || number > le_read(header_of(gpt) + COUNT, 4))
 		return false;
 	entry = entry_of(gpt, number);
-	ret->start_bytes = get(entry + FIRST, 8) * gpt->sector_bytes;
+	ret->start_bytes = le_read(entry + FIRST, 8) * gpt->sector_bytes;
 	ret->size_bytes =
-		(get(entry + LAST, 8) + 1) * gpt->sector_bytes - ret->start_bytes;
+		(le_read(entry + LAST, 8) + 1) * gpt->sector_bytes - ret->start_bytes;
 	ret->raw_uuid = entry + UUID;
 	guid_to_text(entry, ret->type);
 	guid_to_text(entry + UUID, ret->uuid);
-	return get(entry, 8) || get(entry + 8, 8);
+	return le_read(entry, 8) || le_read(entry + 8, 8);
 }
 
 static bool overlaps_earlier(
@@ -141,15 +135,15 @@ static bool find_last(struct gpt *gpt)
 	const unsigned char *header = header_of(gpt);
 	struct gpt_partition part;
 
-	for (unsigned int number = 1; number <= get(header + COUNT, 4); number++) {
-		uint64_t first = get(entry_of(gpt, number) + FIRST, 8);
-		uint64_t last = get(entry_of(gpt, number) + LAST, 8);
+	for (unsigned int number = 1; number <= le_read(header + COUNT, 4); number++) {
+		uint64_t first = le_read(entry_of(gpt, number) + FIRST, 8);
+		uint64_t last = le_read(entry_of(gpt, number) + LAST, 8);
 
 		if (!gpt_partition(gpt, number, &part))
 			continue;
-		if (number > GPT_NUMBER_MAX || first < get(header + FIRST_USABLE, 8) ||
-			last < first || last >= SECTORS_MAX ||
-			overlaps_earlier(gpt, number, &part))
+		if (number > GPT_NUMBER_MAX ||
+			first < le_read(header + FIRST_USABLE, 8) || last < first ||
+			last >= SECTORS_MAX || overlaps_earlier(gpt, number, &part))
 			return false;
 		if (part.start_bytes + part.size_bytes > gpt->end_bytes) {
 			gpt->end_bytes = part.start_bytes + part.size_bytes;
@@ -188,7 +182,7 @@ uint64_t gpt_least_bytes(const struct gpt *gpt)
 static void grow_last(struct gpt *gpt, uint64_t room_bytes, uint64_t grow_bytes)
 {
 	unsigned char *entry = entry_of(gpt, gpt->last);
-	uint64_t start = get(entry + FIRST, 8) * gpt->sector_bytes;
+	uint64_t start = le_read(entry + FIRST, 8) * gpt->sector_bytes;
 	uint64_t end = grow_bytes < room_bytes - start ? start + grow_bytes : room_bytes;
 
 	end -= end % GPT_HEAD_BYTES;

@@ -26,23 +26,17 @@ static void text_done(struct text *text)
 	free(text->same);
 }
 
-static const char *next_line(const char *line)
-{
-	line += strcspn(line, "\n");
-	return line + (*line == '\n');
-}
-
 static int split(const char *bytes, struct text *ret)
 {
 	size_t count = 0;
 
-	for (const char *p = bytes; *p; p = next_line(p))
+	for (const char *p = bytes; *p; p = str_next_line(p))
 		count++;
 	ret->lines = calloc(count + 1, sizeof(*ret->lines));
 	if (!ret->lines)
 		return -ENOMEM;
 	ret->count = count;
-	for (size_t i = 0; i <= count; i++, bytes = next_line(bytes))
+	for (size_t i = 0; i <= count; i++, bytes = str_next_line(bytes))
 		ret->lines[i] = bytes;
 	return 0;
 }

@@ -111,7 +111,6 @@ int credential_read(
 		rc = from_smbios(env, name, max, &value, err);
 	if (rc != 0)
 		return rc;
-	*ret = value;
-	value = (struct buf)BUF_INIT;
+	*ret = buf_move(&value);
 	return 0;
 }

@@ -124,6 +124,14 @@ int env_read(const struct env *env, const char *path, struct buf *ret, struct er
 	return fs_read(env->target_fd, path, FS_TEXT_MAX, ret, err);
 }
 
+int env_read_optional(
+	const struct env *env, const char *path, struct buf *ret, struct err *err)
+{
+	int rc = env_read(env, path, ret, err);
+
+	return rc == -ENOENT ? 0 : rc;
+}
+
 int env_write(const struct env *env, const char *path, const struct buf *text,
 	mode_t mode, struct err *err)
 {

@@ -65,6 +65,10 @@ int env_read_program(const struct env *env, struct buf *ret, struct err *err) MU
 int env_read(const struct env *env, const char *path, struct buf *ret,
 	struct err *err) MUST_USE;
 
+/* The same, but a missing file is no error: ret stays as it is. */
+int env_read_optional(const struct env *env, const char *path, struct buf *ret,
+	struct err *err) MUST_USE;
+
 /* fs_replace() in the installed OS. Fails with ENOMEM if text->failed is set. */
 int env_write(const struct env *env, const char *path, const struct buf *text,
 	mode_t mode, struct err *err) MUST_USE;

@@ -121,12 +121,11 @@ const uint8_t machine_key_nobody[HPKE_PUBLIC_LEN] = {0x04, 0x86, 0xc9, 0xe7, 0xf
 int machine_key_code_of(
 	struct env *env, const char *text, uint8_t ret[32], struct err *err)
 {
-	const struct buf bytes = {(char *)(uintptr_t)text, strlen(text), 0, false};
 	struct hpke_recipient key;
 	bool done;
 
 	TRY(tpm_key(env, TPM_TIMEOUT_MS, machine_key_nobody, &key, err));
-	done = hmac_sha256(key.agreed, sizeof(key.agreed), &bytes, ret);
+	done = hmac_sha256(key.agreed, sizeof(key.agreed), BUF_OF(text), ret);
 	explicit_bzero(&key, sizeof(key));
 	return done ? 0 : err_set(err, E_BUG, "compute an HMAC");
 }

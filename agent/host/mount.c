@@ -46,7 +46,6 @@ static const char *mount_hint(int code)
 int mount_device(struct env *env, int dirfd, const char *path,
 	const struct mount_wish *wish, struct err *err)
 {
-	char place[64];
 	int fd CLEANUP(fd_close) = fs_open(dirfd, path, O_PATH | O_DIRECTORY);
 
 	if (fd < 0)
@@ -57,9 +56,8 @@ int mount_device(struct env *env, int dirfd, const char *path,
 		IGNORE_RESULT(module_load(env, wish->type, NULL));
 	if (!mount_kernel_knows(env, wish->type) && module_load(env, wish->type, err) < 0)
 		return err_wrap(err, "mount '%s' on '%s'", wish->source, path);
-	(void)snprintf(place, sizeof(place), "/proc/self/fd/%d", fd);
-	if (env->sys->mount(wish->source, place, wish->type, wish->flags, wish->data) <
-		0) {
+	if (env->sys->mount(wish->source, PATH("/proc/self/fd/%d", fd), wish->type,
+		    wish->flags, wish->data) < 0) {
 		int code = errno;
 
 		return err_set(err, code, "mount '%s' (%s) on '%s': %s%s", wish->source,
@@ -74,14 +72,12 @@ int mount_bind(struct env *env, int dirfd, const char *source, const char *path,
 	int from CLEANUP(fd_close) = fs_open(dirfd, source, O_PATH | O_DIRECTORY);
 	int to CLEANUP(fd_close) = fs_open(dirfd, path, O_PATH | O_DIRECTORY);
 	unsigned long flags = with_mounts ? MS_BIND | MS_REC : MS_BIND;
-	char what[64], place[64];
 
 	if (from < 0 || to < 0)
 		return err_errno(err, from < 0 ? -from : -to,
 			"bind '%s' to '%s': open the directory", source, path);
-	(void)snprintf(what, sizeof(what), "/proc/self/fd/%d", from);
-	(void)snprintf(place, sizeof(place), "/proc/self/fd/%d", to);
-	if (env->sys->mount(what, place, NULL, flags, NULL) < 0)
+	if (env->sys->mount(PATH("/proc/self/fd/%d", from), PATH("/proc/self/fd/%d", to),
+		    NULL, flags, NULL) < 0)
 		return err_errno(err, errno, "bind '%s' to '%s'", source, path);
 	return 0;
 }
@@ -115,8 +111,7 @@ static int parse_mount(char *line, const char *top, struct mount_point *ret)
 		return 0;
 	(void)str_copy(point.path, sizeof(point.path), path);
 	point.writable = is_rw(options) && is_rw(super);
-	if (fstab_mount_options(options, &point.flags, &data) < 0)
-		return -ENOMEM;
+	TRY(fstab_mount_options(options, &point.flags, &data));
 	*ret = point;
 	return 1;
 }

@@ -36,10 +36,8 @@ static int run_systemctl(struct env *env, const struct sys_ops *sys,
 		return err_set(err, E_CHILD, "systemctl %s: %s: %.300s", words[0], how,
 			buf_text(&result.output));
 	}
-	if (ret) {
-		*ret = result.output;
-		result.output = (struct buf)BUF_INIT;
-	}
+	if (ret)
+		*ret = buf_move(&result.output);
 	return 0;
 }
 

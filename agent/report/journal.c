@@ -116,8 +116,7 @@ static int format_line(struct journal *journal, const char *step, const char *st
 		(unsigned long long)(ms / 1000), (unsigned int)(ms % 1000), step, state);
 	text_at = ret->len;
 	TRY(buf_add_shown(ret, text));
-	for (char *p = ret->bytes + text_at; (p = strchr(p, '"'));)
-		*p = '\'';
+	str_replace_char(ret->bytes + text_at, '"', '\'');
 	return buf_add_str(ret, "\"\n");
 }
 

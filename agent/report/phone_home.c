@@ -26,12 +26,11 @@ static void add_public_keys(const struct env *env, struct buf *form)
 {
 	for (size_t i = 0; i < ARRAY_LEN(key_types); i++) {
 		struct buf text CLEANUP(buf_done) = BUF_INIT;
-		char path[64], key[32];
+		char key[32];
 
-		(void)snprintf(
-			path, sizeof(path), "/etc/ssh/ssh_host_%s_key.pub", key_types[i]);
 		(void)snprintf(key, sizeof(key), "pub_key_%s", key_types[i]);
-		if (env_read(env, path, &text, NULL) == 0)
+		if (env_read(env, PATH("/etc/ssh/ssh_host_%s_key.pub", key_types[i]),
+			    &text, NULL) == 0)
 			add_value(form, key, buf_text(&text));
 	}
 }

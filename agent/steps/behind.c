@@ -145,9 +145,8 @@ static void mount_grubenv(
 	struct env *env, const struct facts *facts, const struct fact_partition *boot)
 {
 	static const char link[] = "/boot/grub2/grubenv";
-	struct stat st;
 
-	if (fs_stat(env->target_fd, link, false, &st) < 0)
+	if (!fs_has_entry(env->target_fd, link))
 		return;
 	for (size_t d = 0; d < facts->disk_count; d++)
 		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {

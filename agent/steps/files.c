@@ -28,8 +28,6 @@ static int files_compute(struct step_context *context, struct edits *ret, struct
 
 	for (size_t i = 0; i < node->file_count; i++) {
 		const struct role_file *file = &node->files[i];
-		struct buf content = {
-			.bytes = file->content, .len = strlen(file->content)};
 		const char *why = is_in_vain(context->env, file);
 
 		if (why) {
@@ -38,7 +36,7 @@ static int files_compute(struct step_context *context, struct edits *ret, struct
 			continue;
 		}
 		TRY(OOM_IF(
-			edits_add_file(ret, file->path, &content,
+			edits_add_file(ret, file->path, BUF_OF(file->content),
 				file->mode ? file->mode : 0644, "file of the role") < 0,
 			err));
 		edits_find(ret, file->path)->exact = file->mode != 0;

@@ -61,12 +61,6 @@ static bool line_has_name(const char *line, const char *name)
 	return false;
 }
 
-static const char *next_line(const char *line)
-{
-	line += strcspn(line, "\n");
-	return *line ? line + 1 : line;
-}
-
 /* What the machine is called, and was. */
 struct names {
 	const char *name; /* by the role */
@@ -162,7 +156,7 @@ static void rewrite_line(const struct names *names, const char *line, struct buf
 		buf_add_str(out, "\t");
 		add_own_names(names->name, domain, full, out);
 	}
-	buf_add(out, begin, (size_t)(next_line(begin) - begin));
+	buf_add(out, begin, (size_t)(str_next_line(begin) - begin));
 }
 
 /* What the file has of the machine. */
@@ -177,7 +171,7 @@ static struct hosts read_hosts(const char *text, const struct names *names)
 	struct hosts found = {.mapped = NULL};
 	struct word domain;
 
-	for (const char *line = text; *line; line = next_line(line)) {
+	for (const char *line = text; *line; line = str_next_line(line)) {
 		const char *rest = line;
 
 		found.has_name = found.has_name || line_has_name(line, names->name);
@@ -196,12 +190,12 @@ static void rewrite_hosts(const char *text, const struct names *names,
 	struct word domain;
 	char full[512];
 
-	for (const char *line = text; *line; line = next_line(line))
+	for (const char *line = text; *line; line = str_next_line(line))
 		if (hosts->has_old ? is_own_line(names, line, &domain)
 				   : line == hosts->mapped)
 			rewrite_line(names, line, out);
 		else
-			buf_add(out, line, (size_t)(next_line(line) - line));
+			buf_add(out, line, (size_t)(str_next_line(line) - line));
 	if (hosts->has_old || hosts->mapped)
 		return;
 	if (out->len && out->bytes[out->len - 1] != '\n')
@@ -218,7 +212,7 @@ static bool has_myhostname(const struct env *env)
 
 	if (env_read(env, "/etc/nsswitch.conf", &text, NULL) < 0)
 		return false;
-	for (const char *line = buf_text(&text); *line; line = next_line(line))
+	for (const char *line = buf_text(&text); *line; line = str_next_line(line))
 		if (str_has_prefix(line, "hosts:") && line_has_name(line, "myhostname"))
 			return true;
 	return false;
@@ -267,7 +261,7 @@ static void put_endpoint(
 	if (count)
 		(void)sscanf(cluster->endpoint, "https://%255[^:]", name);
 	for (const char *line = text, *end; *line; line = end) {
-		end = next_line(line);
+		end = str_next_line(line);
 		if ((size_t)(end - line) > mark &&
 			strncmp(end - mark, ENDPOINT_MARK, mark) == 0)
 			continue;
@@ -300,7 +294,7 @@ int hostname_control_planes(
 	if (!url_host(endpoint, name) || env_read(env, HOSTS, &text, NULL) < 0)
 		return 0;
 	(void)snprintf(rest, sizeof(rest), "\t%s" ENDPOINT_MARK, name);
-	for (const char *line = buf_text(&text); *line; line = next_line(line)) {
+	for (const char *line = buf_text(&text); *line; line = str_next_line(line)) {
 		const int len = (int)strcspn(line, "\t\n");
 
 		if (str_has_prefix(line + len, rest))
@@ -317,7 +311,7 @@ static void add_multi(struct step_context *context, struct edits *edits)
 	bool is_on = false;
 
 	IGNORE_RESULT(env_read(context->env, HOST_CONF, &text, NULL));
-	for (const char *line = buf_text(&text); *line; line = next_line(line))
+	for (const char *line = buf_text(&text); *line; line = str_next_line(line))
 		if (str_has_prefix(line, "multi"))
 			is_on = line_has_name(line, "on");
 	if (is_on || strlen(buf_text(&text)) < text.len)

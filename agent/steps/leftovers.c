@@ -163,7 +163,7 @@ static int take_back(const struct step_context *context, const struct made *made
 			thing->path, user);
 		return 1;
 	}
-	saved = fs_stat(env->target_fd, at.saved, false, &(struct stat){0}) == 0;
+	saved = fs_has_entry(env->target_fd, at.saved);
 	own = made_find(made, thing->path, rc == 0 ? hex : MADE_ABSENT);
 	if (ret->apply && (saved || own) && trial_concerns(thing->path))
 		TRY(trial_begin(
@@ -270,8 +270,7 @@ static int leftovers_check(struct step_context *context, const struct step *step
 		strlist_printf(&ret->changes,
 			"give back '%s': the role no longer asks for the change",
 			found.back.items[i]);
-	for (size_t i = 0; i < found.kept.count; i++)
-		strlist_add(&ret->changes, found.kept.items[i]);
+	strlist_add_all(&ret->changes, &found.kept);
 	strlist_add(&ret->changes, "write '" RECORD_MADE "': what this role has made");
 	return 0;
 }

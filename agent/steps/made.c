@@ -34,11 +34,10 @@ int made_add(struct made *made, const struct made_thing *thing)
 static bool has_original(const struct env *env, const char *path)
 {
 	struct original at;
-	struct stat st;
 
 	for (int follow = 0; follow < 2; follow++)
 		if (original_locate(env, path, follow, &at, NULL) == 0 &&
-			fs_stat(env->target_fd, at.saved, false, &st) == 0)
+			fs_has_entry(env->target_fd, at.saved))
 			return true;
 	return false;
 }

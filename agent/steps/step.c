@@ -76,8 +76,7 @@ static int compare_step(struct step_context *context, const struct step *step,
 	if (ops->fetches)
 		TRY(artifact_step_check(context, step, &ret->changes, err));
 	TRY(edits_check(context->env, &ret->edits, &ret->changes, err));
-	for (size_t i = 0; i < ret->edits.warnings.count; i++)
-		strlist_add(&ret->warnings, ret->edits.warnings.items[i]);
+	strlist_add_all(&ret->warnings, &ret->edits.warnings);
 	if (ops->check)
 		TRY(ops->check(context, step, ret, err));
 	TRY(OOM_IF(

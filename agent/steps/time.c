@@ -51,14 +51,6 @@ struct place {
 	bool own; /* a file for them alone */
 };
 
-static bool is_masked(const struct env *env, const char *unit)
-{
-	char path[UNIT_PATH_MAX];
-
-	(void)snprintf(path, sizeof(path), UNIT_DIR "/%s", unit);
-	return unit_is_mask(env, path);
-}
-
 /* The client that the OS starts, else the first that is installed and not masked. */
 static const struct client *find_client(const struct env *env)
 {
@@ -69,7 +61,8 @@ static const struct client *find_client(const struct env *env)
 			unit_find(env, clients[i].unit, path))
 			return &clients[i];
 	for (size_t i = 0; i < ARRAY_LEN(clients); i++)
-		if (clients[i].before && !is_masked(env, clients[i].unit) &&
+		if (clients[i].before &&
+			!probe_unit_masked(env->target_fd, clients[i].unit) &&
 			unit_find(env, clients[i].unit, path))
 			return &clients[i];
 	return NULL;
@@ -79,7 +72,7 @@ static const struct client *find_client(const struct env *env)
  * (chrony.conf(5)). */
 static bool find_own_file(const char *text, struct place *ret)
 {
-	for (char word[200]; *text; text += strcspn(text, "\n"), text += *text == '\n') {
+	for (char word[200]; *text; text = str_next_line(text)) {
 		const char *name = "/promenade.conf";
 
 		if (sscanf(text, "sourcedir %199s", word) == 1)
@@ -172,7 +165,7 @@ static const char *find_masked(const struct env *env)
 	char path[UNIT_PATH_MAX];
 
 	for (size_t i = 0; i < ARRAY_LEN(clients); i++)
-		if (is_masked(env, clients[i].unit) &&
+		if (probe_unit_masked(env->target_fd, clients[i].unit) &&
 			unit_find(env, clients[i].unit, path))
 			return "unmask its time client, or install another";
 	return "install chrony";

@@ -80,8 +80,7 @@ int kmsg_read(struct env *env, struct buf *ret)
 		ssize_t len = read(fd, record, sizeof(record));
 
 		if (len > 0) {
-			if (buf_add(ret, record, (size_t)len) < 0)
-				return -ENOMEM;
+			TRY(buf_add(ret, record, (size_t)len));
 			if (ret->len - before > LOG_MAX)
 				drop_oldest(ret, before);
 		} else if (len == 0 || errno == EAGAIN) {
@@ -120,10 +119,7 @@ static bool take_head(const char **at, struct kmsg_record *ret)
 
 static void take_text(const char *from, size_t len, char *text, size_t size)
 {
-	if (len >= size)
-		len = size - 1;
-	memcpy(text, from, len);
-	text[len] = '\0';
+	str_copy_bytes(text, size, from, len);
 	str_make_printable(text);
 }
 

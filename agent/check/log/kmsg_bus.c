@@ -79,7 +79,7 @@ static const char *find_before(const char *rest, const char *word, const char *s
 	/* The keys of /dev/kmsg, " DEVICE=...", belong to the record before. */
 	for (unsigned int lines = 0; *at && lines < KMSG_REPORT_LINES;
 		lines += *at && *at != ' ')
-		at += strcspn(at, "\n") + (at[strcspn(at, "\n")] == '\n');
+		at = str_next_line(at);
 	len = (size_t)(at - rest);
 	at = memmem(rest, len, word, strlen(word));
 	end = memmem(rest, len, stop, strlen(stop));

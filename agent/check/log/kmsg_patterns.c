@@ -361,10 +361,7 @@ bool kmsg_is_oops(const char *text)
 		"NMI watchdog: BUG: ", "watchdog: Watchdog detected hard LOCKUP",
 		"NMI watchdog: Watchdog detected hard LOCKUP"};
 
-	for (size_t i = 0; i < ARRAY_LEN(heads); i++)
-		if (str_has_prefix(text, heads[i]))
-			return true;
-	return false;
+	return str_has_any_prefix(text, heads, ARRAY_LEN(heads));
 }
 
 const char *kmsg_driver_in(const char *text)

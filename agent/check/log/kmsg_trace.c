@@ -14,10 +14,8 @@ bool kmsg_trace_is_nic(const char *module)
 		"atlantic", "be2net", "enic", "ionic", "hns3", "cxgb4", "sfc",
 		"virtio_net", "vmxnet3", "ena"};
 
-	for (size_t i = 0; i < ARRAY_LEN(others); i++)
-		if (strcmp(others[i], module) == 0)
-			return true;
-	return kmsg_driver_known(module);
+	return str_equals_any(module, others, ARRAY_LEN(others)) ||
+	       kmsg_driver_known(module);
 }
 
 /* "tg3_poll+0x9b/0x160 [tg3]", or with the build's id " [tg3 0123...]". */
@@ -43,9 +41,8 @@ static bool is_end(const struct kmsg_trace *trace, const char *line)
 	static const char *const ends[] = {"---[ end ", "netif_receive_skb", "netif_rx",
 		"napi_gro_", "napi_complete", "xdp_do_"};
 
-	for (size_t i = 0; i < ARRAY_LEN(ends); i++)
-		if (strstr(line, ends[i]))
-			return true;
+	if (str_contains_any(line, ends, ARRAY_LEN(ends)))
+		return true;
 	return trace->is_sure && (strstr(line, "</IRQ>") || strstr(line, "<EOI>") ||
 					 strstr(line, "Sending NMI "));
 }

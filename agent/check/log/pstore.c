@@ -68,8 +68,6 @@ int pstore_mount(struct env *env, struct err *err)
 {
 	int fd CLEANUP(fd_close) =
 		fs_open(env->run_fd, FOLDER, O_PATH | O_DIRECTORY | O_NOFOLLOW);
-	struct err unused = ERR_INIT;
-	char place[64];
 
 	if (fd < 0)
 		return err_errno(err, -fd, "mount pstore on '/" FOLDER "'");
@@ -78,10 +76,9 @@ int pstore_mount(struct env *env, struct err *err)
 	/* efi_pstore is a module in Debian's kernels; other backends (ERST) are built in.
 	 * If it does not load pstore stays empty, as on a machine without a backend. */
 	if (fs_exists(env->run_fd, "sys/firmware/efi"))
-		IGNORE_RESULT(module_load(env, "efi_pstore", &unused));
-	(void)snprintf(place, sizeof(place), "/proc/self/fd/%d", fd);
-	if (env->sys->mount("pstore", place, "pstore", MS_NOSUID | MS_NODEV | MS_NOEXEC,
-		    NULL) < 0)
+		IGNORE_RESULT(module_load(env, "efi_pstore", NULL));
+	if (env->sys->mount("pstore", PATH("/proc/self/fd/%d", fd), "pstore",
+		    MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) < 0)
 		return err_errno(err, errno, "mount pstore on '/" FOLDER "'");
 	return 0;
 }
@@ -101,8 +98,7 @@ int pstore_clear(struct env *env, const struct strlist *names, struct err *err)
 	int first = 0;
 
 	for (size_t i = 0; i < names->count; i++) {
-		struct err unused = ERR_INIT;
-		int code = remove_record(env, names->items[i], first ? &unused : err);
+		int code = remove_record(env, names->items[i], first ? NULL : err);
 
 		if (!first)
 			first = code;

@@ -52,8 +52,6 @@ static int by_id(const void *a, const void *b)
 /* The text of a line without "<4>[   12.345678] ", into line[size]. */
 static void copy_line(const char *text, char *line, size_t size)
 {
-	size_t len;
-
 	if (*text == '<') {
 		text += strcspn(text, ">\n");
 		text += *text == '>';
@@ -63,11 +61,7 @@ static void copy_line(const char *text, char *line, size_t size)
 		text += *text == ']';
 		text += *text == ' ';
 	}
-	len = strcspn(text, "\n");
-	if (len >= size)
-		len = size - 1;
-	memcpy(line, text, len);
-	line[len] = '\0';
+	str_copy_bytes(line, size, text, strcspn(text, "\n"));
 	str_make_printable(line);
 }
 
@@ -113,11 +107,10 @@ static void look_at_death(const char *text, struct death *ret)
 {
 	*ret = (struct death){.trace = {.left = INT_MAX}};
 	while (*text) {
-		size_t len = strcspn(text, "\n");
 		char line[512];
 
 		copy_line(text, line, sizeof(line));
-		text += len + (text[len] == '\n');
+		text = str_next_line(text);
 		look_at_line(line, text, ret);
 	}
 	/* The kernel panics with "Fatal exception" at the end of an oops (die()). Here the

@@ -34,11 +34,7 @@ static void copy_text(const struct nlmsg_bytes *from, char *text, size_t size)
 {
 	size_t len = strnlen((const char *)from->at, from->len);
 
-	if (len >= size)
-		len = size - 1;
-	if (len)
-		memcpy(text, from->at, len);
-	text[len] = '\0';
+	str_copy_bytes(text, size, (const char *)from->at, len);
 	str_make_printable(text);
 }
 
@@ -46,9 +42,7 @@ static void copy_text(const struct nlmsg_bytes *from, char *text, size_t size)
 static void copy_word(const struct nlmsg_bytes *from, char *word, size_t size)
 {
 	copy_text(from, word, size);
-	for (char *at = word; *at; at++)
-		if (*at == ' ')
-			*at = '?';
+	str_replace_char(word, ' ', '?');
 }
 
 /* A number of 1, 2, 4 or 8 bytes, in the machine's order. */

@@ -94,12 +94,7 @@ bool ethtool_value(const char *text, const char *name, char *value, size_t size)
 
 		if (line >= len + 2 && strncmp(text, name, len) == 0 &&
 			text[len] == ':' && text[len + 1] == ' ') {
-			size_t rest = line - len - 2;
-
-			if (rest >= size)
-				rest = size - 1;
-			memcpy(value, text + len + 2, rest);
-			value[rest] = '\0';
+			str_copy_bytes(value, size, text + len + 2, line - len - 2);
 			return true;
 		}
 		text += line + (text[line] == '\n');

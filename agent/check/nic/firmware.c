@@ -119,10 +119,9 @@ bool firmware_is_at_least(const char *version, const char *rule)
 {
 	unsigned long have[PARTS_MAX], want[PARTS_MAX];
 	size_t have_count = parse(version, have), want_count = parse(rule, want);
-	char *end;
 
 	if (!want_count) { /* ">= 218" */
-		want[0] = strtoul(rule + strspn(rule, ">= "), &end, 10);
+		want[0] = strtoul(rule + strspn(rule, ">= "), NULL, 10);
 		want_count = 1;
 	}
 	if (!have_count)
@@ -141,13 +140,12 @@ bool firmware_is_denied(const char *driver, const char *version, const char *rul
 	size_t len = strcspn(rule, " ");
 	unsigned long have[PARTS_MAX], want[PARTS_MAX];
 	size_t have_count = parse(version, have), want_count;
-	char *end;
 
 	if (strncmp(rule, driver, len) != 0 || driver[len] || !rule[len])
 		return false;
 	want_count = parse(rule + len, want);
 	if (!want_count) { /* "tg3 1.*" */
-		want[0] = strtoul(rule + len, &end, 10);
+		want[0] = strtoul(rule + len, NULL, 10);
 		want_count = 1;
 	}
 	if (!have_count || want_count > have_count ||

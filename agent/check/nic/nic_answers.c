@@ -73,14 +73,12 @@ static bool has_default_route6(const struct nic_look *look)
 	(void)snprintf(wanted, sizeof(wanted), " %s\n", look->function->name);
 	if (source_read(look->source, "proc/net/ipv6_route", &text) < 0)
 		return false;
-	for (line = buf_text(&text); *line; line += strcspn(line, "\n") + 1) {
+	for (line = buf_text(&text); *line; line = str_next_line(line)) {
 		const char *name =
 			str_has_prefix(line, any) ? strstr(line, wanted) : NULL;
 
 		if (name && strcspn(line, "\n") > (size_t)(name - line))
 			return true;
-		if (!strchr(line, '\n'))
-			break;
 	}
 	return false;
 }
@@ -180,10 +178,8 @@ static void say_reporter(const struct nic_look *look, const char *reporter,
 
 	(void)snprintf(key, sizeof(key), "devlink/diagnose/pci/%s/%s",
 		look->function->bdf, reporter);
-	source_look(look->source, later);
-	if (source_read(look->source, key, &text) == 0 && text.len)
+	if (source_read_at(look->source, later, key, &text) == 0 && text.len)
 		diagnosed = judge_diagnosis(buf_text(&text), words, sizeof(words));
-	source_look(look->source, false);
 	if (strcmp(state, "healthy") != 0)
 		level = CHECK_FAIL;
 	else if (counts[0]) /* before Linux 5.15 `ethtool --reset` counts as an error */
@@ -227,9 +223,7 @@ void nic_look_at_devlink(const struct nic_look *look, bool later)
 	size_t found = 0;
 	int rc;
 
-	source_look(look->source, later);
-	rc = source_read(look->source, "devlink/health", &text);
-	source_look(look->source, false);
+	rc = source_read_at(look->source, later, "devlink/health", &text);
 	if (rc < 0 && rc != -ENOENT) {
 		if (expected)
 			check_say_unread(look->subject, CHECK_NIC_DEVLINK,

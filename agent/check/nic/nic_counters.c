@@ -270,11 +270,8 @@ void nic_look_at_counters(const struct nic_look *look, bool later)
 		return;
 	(void)snprintf(key, sizeof(key), "ethtool/%s/stats", look->function->name);
 	rc = source_read(look->source, key, &before);
-	if (rc == 0 && later) {
-		source_look(look->source, true);
-		rc = source_read(look->source, key, &text);
-		source_look(look->source, false);
-	}
+	if (rc == 0 && later)
+		rc = source_read_at(look->source, true, key, &text);
 	if (rc < 0) {
 		if (!later)
 			check_say_unread(

@@ -215,7 +215,7 @@ int nic_read_tx_timeouts(
 	const struct nic_look *look, bool later, struct nic_tx_timeouts *ret)
 {
 	struct strlist queues CLEANUP(strlist_done) = STRLIST_INIT;
-	char key[500], name[64];
+	char key[500];
 
 	*ret = (struct nic_tx_timeouts){0};
 	TRY(source_list(look->source, nic_net_key(look, "queues", key), &queues));
@@ -224,9 +224,8 @@ int nic_read_tx_timeouts(
 
 		if (!str_has_prefix(queues.items[i], "tx-"))
 			continue;
-		(void)snprintf(
-			name, sizeof(name), "queues/%.40s/tx_timeout", queues.items[i]);
-		TRY(nic_net_number_at(look, later, name, &count));
+		TRY(nic_net_number_at(look, later,
+			PATH("queues/%.40s/tx_timeout", queues.items[i]), &count));
 		ret->queues++;
 		ret->hung += count > 0;
 		ret->total += count;

@@ -92,15 +92,10 @@ static void uncorrectable_under_load(const struct nic_look *look)
 
 static void root_port_under_load(const struct nic_look *look)
 {
-	char key[500];
-	int64_t fatal, nonfatal;
+	const char *port = look->function->port;
+	int64_t fatal = rise(look, PATH("%s/aer_rootport_total_err_fatal", port));
+	int64_t nonfatal = rise(look, PATH("%s/aer_rootport_total_err_nonfatal", port));
 
-	(void)snprintf(key, sizeof(key), "%s/aer_rootport_total_err_fatal",
-		look->function->port);
-	fatal = rise(look, key);
-	(void)snprintf(key, sizeof(key), "%s/aer_rootport_total_err_nonfatal",
-		look->function->port);
-	nonfatal = rise(look, key);
 	if (look->later_log &&
 		kmsg_blames_others(look->later_log, look->function->port_bdf,
 			look->function->bdf, fatal + nonfatal))

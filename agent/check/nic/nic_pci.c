@@ -145,12 +145,9 @@ int nic_read_aer(
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char key[500];
-	int rc;
 
-	source_look(look->source, later);
-	rc = source_read(look->source, nic_pci_key(look, name, key), &text);
-	source_look(look->source, false);
-	return rc < 0 ? rc : aer_parse(buf_text(&text), ret);
+	TRY(source_read_at(look->source, later, nic_pci_key(look, name, key), &text));
+	return aer_parse(buf_text(&text), ret);
 }
 
 /* False when the file could not be read, which is reported. */
@@ -258,10 +255,7 @@ static void look_at_interrupts(const struct nic_look *look)
 static int read_sensor(
 	const struct nic_look *look, const char *hwmon, const char *what, int64_t *ret)
 {
-	char name[80];
-
-	(void)snprintf(name, sizeof(name), "hwmon/%.30s/%s", hwmon, what);
-	return nic_pci_number(look, name, ret);
+	return nic_pci_number(look, PATH("hwmon/%.30s/%s", hwmon, what), ret);
 }
 
 static void look_at_temperature(const struct nic_look *look)

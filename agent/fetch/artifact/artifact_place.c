@@ -57,9 +57,7 @@ int artifact_place_open(struct env *env, const struct artifact *artifact, bool m
 
 bool artifact_place_has_leftover(const struct artifact_place *place)
 {
-	struct stat st;
-
-	return fs_stat(place->parent_fd, place->staging, false, &st) == 0;
+	return fs_has_entry(place->parent_fd, place->staging);
 }
 
 int artifact_place_clean(const struct artifact_place *place, struct err *err)
@@ -215,8 +213,7 @@ static int find_modules(const struct artifact_place *place, int fd, char *ret,
 static int exchange(const struct artifact_place *place, const char *source)
 {
 	const struct sys_ops *sys = place->env->sys;
-	struct stat st;
-	bool exists = fs_stat(place->parent_fd, place->name, false, &st) == 0;
+	bool exists = fs_has_entry(place->parent_fd, place->name);
 
 	if (sys->renameat2(place->parent_fd, source, place->parent_fd, place->name,
 		    exists ? RENAME_EXCHANGE : RENAME_NOREPLACE) < 0)

@@ -137,10 +137,8 @@ bool artifact_stamp_fits_tree(const struct artifact_stamp *stamp, int fd)
 
 bool artifact_stamp_all_there(const struct artifact_stamp *stamp, int fd)
 {
-	struct stat st;
-
 	for (size_t i = 0; i < stamp->count; i++)
-		if (fs_stat(fd, stamp->files[i].name, false, &st) < 0)
+		if (!fs_has_entry(fd, stamp->files[i].name))
 			return false;
 	return stamp->count > 0;
 }

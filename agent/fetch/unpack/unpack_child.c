@@ -357,7 +357,6 @@ static int unpack_one(struct reader *reader, struct archive_entry *archive_entry
 	};
 	mode_t mode = unpack_mode(entry.mode);
 	char path[UNPACK_PATH_MAX];
-	const char *name;
 
 	report->totals = reader->totals;
 	if (unpack_entry_check(&entry, limits, &reader->totals, NULL) < 0 ||
@@ -376,8 +375,7 @@ static int unpack_one(struct reader *reader, struct archive_entry *archive_entry
 			hard ? hard : archive_entry_symlink(archive_entry), hard);
 	if (!S_ISREG(entry.mode))
 		return leave_out(reader, path);
-	name = strrchr(path, '/');
-	if (str_has_prefix(name ? name + 1 : path, "._"))
+	if (str_has_prefix(str_base_name(path), "._"))
 		return 0; /* macOS's tar puts attributes of NAME into ._NAME */
 	return unpack_file(reader, path, mode);
 }

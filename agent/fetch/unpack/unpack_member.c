@@ -71,9 +71,8 @@ static int read_member(struct archive *tar, const char *archive,
 		return err_set(err, E_ARCHIVE, "read '%s' of '%s': %s", member->name,
 			archive, error_text(tar));
 	buf_done(&member->bytes);
-	member->bytes = bytes;
+	member->bytes = buf_move(&bytes);
 	member->found = true;
-	bytes = (struct buf)BUF_INIT;
 	return 0;
 }
 

@@ -11,8 +11,7 @@ const char *unpack_name_text(const char *name, char text[UNPACK_NAME_TEXT])
 {
 	(void)str_copy(text, UNPACK_NAME_TEXT, name ? name : "?"); /* may be cut */
 	str_make_printable(text);
-	for (char *quote = text; (quote = strchr(quote, '\'')); quote++)
-		*quote = '?';
+	str_replace_char(text, '\'', '?');
 	return text;
 }
 

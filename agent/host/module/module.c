@@ -279,8 +279,7 @@ static int try_module(const struct pass *pass, struct kmod_module *module)
 
 	if (strlist_has(&loader->tried, name))
 		return 0;
-	if (strlist_add(&loader->tried, name) < 0)
-		return -ENOMEM;
+	TRY(strlist_add(&loader->tried, name));
 	if (load_with_needs(pass, module, 0, &err) == 0) {
 		load_companions(loader, name);
 		return 0;
@@ -305,8 +304,7 @@ static int load_alias(const struct pass *pass, const char *modalias)
 		return strlist_has(&loader->held, modalias)
 			       ? 0
 			       : strlist_add(&loader->held, modalias);
-	if (strlist_add(&loader->seen, modalias) < 0)
-		return -ENOMEM;
+	TRY(strlist_add(&loader->seen, modalias));
 	/* No module, no index: nothing is asked for. */
 	if (kmod_module_new_from_lookup(loader->kmod, modalias, &found) < 0)
 		return 0;

@@ -45,7 +45,6 @@ int unpack_image(int fd, const char *name, size_t max, struct buf *ret, struct e
 	if (got < 0)
 		return err_set(err, E_ARCHIVE, "unpack '%s': %s", name,
 			archive_error_string(archive));
-	*ret = image;
-	image = (struct buf)BUF_INIT;
+	*ret = buf_move(&image);
 	return 0;
 }

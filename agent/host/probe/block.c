@@ -246,12 +246,11 @@ static int add_partition(
 	struct env *env, const char *folder, uint64_t number, struct fact_disk *disk)
 {
 	struct fact_partition part = {.number = (unsigned int)number};
-	const char *slash = strrchr(folder, '/');
 
 	if (!part.number)
 		return 0;
 	part.size_bytes = SYSFS_SECTOR * sysfs_number(env, "sys/block/%s/size", folder);
-	block_path(env, slash ? slash + 1 : folder, part.path, sizeof(part.path));
+	block_path(env, str_base_name(folder), part.path, sizeof(part.path));
 	block_find_holder(env, folder, &part);
 	return array_append(
 		&disk->partitions, &disk->partition_count, &part, sizeof(part));
@@ -468,8 +467,7 @@ static int probe_disk(struct env *env, const char *name, struct fact_disk *disk)
 	if (whole.type[0]) /* a path of a multipath map, which has the partitions */
 		return array_append(
 			&disk->partitions, &disk->partition_count, &whole, sizeof(whole));
-	if (find_partitions(env, name, disk) < 0)
-		return -ENOMEM;
+	TRY(find_partitions(env, name, disk));
 	int fd CLEANUP(fd_close) = fs_open(env->run_fd, disk->path, O_RDONLY);
 
 	if (fd < 0)

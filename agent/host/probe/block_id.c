@@ -226,9 +226,8 @@ static const char *find_kind(struct env *env, const char *name)
 		env->run_fd, PATH("sys/block/%s", name), target, sizeof(target)));
 	if (strstr(target, "/usb"))
 		return "usb";
-	for (size_t i = 0; i < ARRAY_LEN(remote); i++)
-		if (strstr(target, remote[i]))
-			return "san";
+	if (str_contains_any(target, remote, ARRAY_LEN(remote)))
+		return "san";
 	if (str_has_prefix(name, "nvme"))
 		return "nvme";
 	return sysfs_number(env, "sys/block/%s/queue/rotational", name) ? "hdd" : "ssd";

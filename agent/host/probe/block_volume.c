@@ -49,9 +49,7 @@ void block_path(struct env *env, const char *name, char *path, size_t size)
 	}
 	/* Names in sysfs have '!' where the device node's have '/' (cciss!c0d0). */
 	(void)snprintf(path, size, "/dev/%s", name);
-	for (char *p = path; *p; p++)
-		if (*p == '!')
-			*p = '/';
+	str_replace_char(path, '!', '/');
 }
 
 /* "vg-a/root" of "vg--a-root": a hyphen of a name is doubled. */

@@ -72,6 +72,9 @@ bool probe_is_own_kernel(const struct env *env) MUST_USE;
  * something, or the OS has never run and enables it by a preset; and it is not masked. */
 bool probe_unit_enabled(int target_fd, const char *unit) MUST_USE;
 
+/* True when the unit is a link to /dev/null in /etc/systemd/system of the target. */
+bool probe_unit_masked(int target_fd, const char *unit) MUST_USE;
+
 /* True when cloud-init of the target will write the network configuration, because it has
  * not run yet. */
 bool probe_cloud_init_waits(int target_fd) MUST_USE;

@@ -4,6 +4,7 @@
 #include <jansson.h>
 
 #include "base/fs.h"
+#include "formats/json.h"
 #include "host/probe/probe.h"
 
 #define DATA_PATH "run/cloud-init/instance-data.json"
@@ -11,9 +12,7 @@
 /* text is "" where the key is missing, null or too long. */
 static void copy_string(const json_t *v1, const char *key, char *text, size_t size)
 {
-	const char *value = json_string_value(json_object_get(v1, key));
-
-	if (!value || !str_copy(text, size, value))
+	if (!str_copy(text, size, json_text_at(v1, key)))
 		text[0] = '\0';
 	str_make_printable(text);
 }

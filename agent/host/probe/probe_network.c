@@ -11,14 +11,6 @@
 #include "host/probe/probe.h"
 #include "record/record.h"
 
-static bool any_exists(int fd, const char *const *paths)
-{
-	for (; *paths; paths++)
-		if (fs_exists(fd, *paths))
-			return true;
-	return false;
-}
-
 /* Calls take with each line of the files, until it returns true. */
 static bool any_line(int fd, const struct strlist *files,
 	bool (*take)(char *line, void *context), void *context)
@@ -63,7 +55,8 @@ static struct netplan read_netplan(int fd)
 	struct strlist files CLEANUP(strlist_done) = STRLIST_INIT;
 	struct netplan found = {.links = false};
 
-	if (!any_exists(fd, programs) || fs_list_layers(fd, folders, ".yaml", &files) < 0)
+	if (!fs_any_exists(fd, programs) ||
+		fs_list_layers(fd, folders, ".yaml", &files) < 0)
 		return found;
 	found.installed = true;
 	(void)any_line(fd, &files, take_netplan, &found);
@@ -259,7 +252,7 @@ static bool has_other_manager(int fd)
 
 static bool runs(int fd, const char *const *programs, const char *unit)
 {
-	return any_exists(fd, programs) && probe_unit_enabled(fd, unit);
+	return fs_any_exists(fd, programs) && probe_unit_enabled(fd, unit);
 }
 
 void probe_network_managers(const struct env *env, const struct facts *facts,
@@ -273,7 +266,7 @@ void probe_network_managers(const struct env *env, const struct facts *facts,
 	struct networkmanager found = {.env = env, .facts = facts};
 	bool networkmanager = runs(fd, programs[0], "NetworkManager.service");
 	bool networkd = runs(fd, programs[1], "systemd-networkd.service");
-	bool ifupdown = any_exists(fd, programs[2]);
+	bool ifupdown = fs_any_exists(fd, programs[2]);
 	bool files = networkd && has_networkd_files(fd), later;
 	size_t count = 0;
 

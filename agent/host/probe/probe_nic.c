@@ -46,13 +46,11 @@ static void last_pci_address(const char *path, char *bdf, size_t size)
 static void read_driver(const struct env *env, const char *device, struct fact_nic *nic)
 {
 	char target[512];
-	const char *slash;
 
 	if (fs_read_link(env->run_fd, PATH("%s/driver", device), target, sizeof(target)) <
 		0)
 		return;
-	slash = strrchr(target, '/');
-	(void)str_copy(nic->driver, sizeof(nic->driver), slash ? slash + 1 : target);
+	(void)str_copy(nic->driver, sizeof(nic->driver), str_base_name(target));
 }
 
 /* All ones: the function is off the bus (node.md#signals). A file that cannot be read at
@@ -95,7 +93,7 @@ static void read_pci(const struct env *env, struct fact_nic *nic)
 /* folder is the netdev's in sys/class/net. */
 static void read_netdev(const struct env *env, const char *folder, struct fact_nic *nic)
 {
-	char path[300], target[1024], text[32];
+	char target[1024], text[32];
 	uint64_t value;
 
 	/* A member of a bond has the bond's address, and its own there. */
@@ -111,8 +109,7 @@ static void read_netdev(const struct env *env, const char *folder, struct fact_n
 		str_to_u64(text, 10000000, &value))
 		nic->speed_mbps = (int)value;
 	nic->tx_timeouts = sum_tx_timeouts(env, nic->name);
-	(void)snprintf(path, sizeof(path), "%s/device", folder);
-	read_driver(env, path, nic);
+	read_driver(env, PATH("%s/device", folder), nic);
 	if (fs_read_link(env->run_fd, folder, target, sizeof(target)) == 0)
 		last_pci_address(target, nic->bdf, sizeof(nic->bdf));
 	if (nic->bdf[0])

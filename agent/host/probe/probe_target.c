@@ -93,14 +93,6 @@ static int probe_kernels(
 	return 0;
 }
 
-static bool any_exists(int fd, const char *const *paths)
-{
-	for (; *paths; paths++)
-		if (fs_exists(fd, *paths))
-			return true;
-	return false;
-}
-
 bool probe_is_own_kernel(const struct env *env)
 {
 	struct stat run, target;
@@ -120,9 +112,9 @@ static void probe_programs(int fd, struct fact_target *target)
 	static const char *const kubelet[] = {
 		"usr/bin/kubelet", "usr/local/bin/kubelet", "opt/bin/kubelet", NULL};
 
-	target->has_containerd = any_exists(fd, containerd);
-	target->has_docker = any_exists(fd, docker);
-	target->has_kubelet = any_exists(fd, kubelet);
+	target->has_containerd = fs_any_exists(fd, containerd);
+	target->has_docker = fs_any_exists(fd, docker);
+	target->has_kubelet = fs_any_exists(fd, kubelet);
 }
 
 /* Tests run as somebody else, whose their files are; the agent is root. */

@@ -8,11 +8,11 @@
 #include "base/fs.h"
 #include "host/probe/probe.h"
 
-static bool is_masked(int fd, const char *unit)
+bool probe_unit_masked(int target_fd, const char *unit)
 {
 	char target[256];
 
-	return fs_read_link(fd, PATH("etc/systemd/system/%s", unit), target,
+	return fs_read_link(target_fd, PATH("etc/systemd/system/%s", unit), target,
 		       sizeof(target)) == 0 &&
 	       strcmp(target, "/dev/null") == 0;
 }
@@ -20,7 +20,6 @@ static bool is_masked(int fd, const char *unit)
 static bool is_wanted(int fd, const char *folder, const char *unit)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
-	struct stat st;
 
 	if (fs_list(fd, folder, &names) < 0)
 		return false;
@@ -28,8 +27,7 @@ static bool is_wanted(int fd, const char *folder, const char *unit)
 		if (!str_has_suffix(names.items[i], ".wants") &&
 			!str_has_suffix(names.items[i], ".requires"))
 			continue;
-		if (fs_stat(fd, PATH("%s/%s/%s", folder, names.items[i], unit), false,
-			    &st) == 0)
+		if (fs_has_entry(fd, PATH("%s/%s/%s", folder, names.items[i], unit)))
 			return true;
 	}
 	return false;
@@ -80,7 +78,7 @@ static bool is_preset(int fd, const char *unit)
 
 bool probe_unit_enabled(int target_fd, const char *unit)
 {
-	return !is_masked(target_fd, unit) &&
+	return !probe_unit_masked(target_fd, unit) &&
 	       (is_wanted(target_fd, "etc/systemd/system", unit) ||
 		       is_wanted(target_fd, "usr/lib/systemd/system", unit) ||
 		       is_preset(target_fd, unit));
@@ -110,13 +108,12 @@ static bool configures_network(int fd)
 bool probe_cloud_init_waits(int target_fd)
 {
 	char id[64] = "";
-	struct stat st;
 
 	if (fs_read_line(target_fd, "etc/machine-id", id, sizeof(id)) == 0 && id[0] &&
 		strcmp(id, "uninitialized") != 0)
 		return false;
 	return fs_exists(target_fd, "usr/bin/cloud-init") &&
 	       !fs_exists(target_fd, "etc/cloud/cloud-init.disabled") &&
-	       fs_stat(target_fd, "var/lib/cloud/instance", false, &st) < 0 &&
+	       !fs_has_entry(target_fd, "var/lib/cloud/instance") &&
 	       configures_network(target_fd);
 }

@@ -9,7 +9,6 @@
  */
 #include "host/volume/btrfs.h"
 
-#include <endian.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "base/le.h"
 #include "model/storage.h"
 
 enum {
@@ -69,28 +69,21 @@ struct half {
 	unsigned char nodes[LEVELS][NODE_MAX], scratch[NODE_MAX];
 };
 
-static uint64_t get(const unsigned char *bytes, size_t size)
-{
-	uint64_t value = 0;
-
-	memcpy(&value, bytes, size);
-	return le64toh(value);
-}
-
 /* Where a device has an address, by the chunk of this key that has room bytes at most; 0: nowhere. */
 static uint64_t place_in(const unsigned char *key, const unsigned char *chunk,
 	size_t room, uint64_t address, const struct half *device)
 {
-	uint64_t offset = address - get(key + KEY_OFFSET, 8);
+	uint64_t offset = address - le_read(key + KEY_OFFSET, 8);
 
-	if (key[KEY_TYPE] != CHUNK_KEY || room < CHUNK_HEAD || offset >= get(chunk, 8) ||
-		get(chunk + CHUNK_TYPE, 8) & TYPE_STRIPED)
+	if (key[KEY_TYPE] != CHUNK_KEY || room < CHUNK_HEAD ||
+		offset >= le_read(chunk, 8) ||
+		le_read(chunk + CHUNK_TYPE, 8) & TYPE_STRIPED)
 		return 0;
 	for (size_t i = 0, at = CHUNK_HEAD;
-		i < get(chunk + CHUNK_STRIPES, 2) && at + STRIPE_SIZE <= room;
+		i < le_read(chunk + CHUNK_STRIPES, 2) && at + STRIPE_SIZE <= room;
 		i++, at += STRIPE_SIZE)
 		if (memcmp(chunk + at, device->super + SUPER_DEVICE, 8) == 0)
-			return get(chunk + at + 8, 8) + offset;
+			return le_read(chunk + at + 8, 8) + offset;
 	return 0;
 }
 
@@ -98,7 +91,7 @@ static uint64_t place_in(const unsigned char *key, const unsigned char *chunk,
 static uint64_t place_by_super(const struct half *half, uint64_t address)
 {
 	const unsigned char *all = half->super + SUPER_CHUNKS;
-	size_t size = get(half->super + SUPER_CHUNKS_SIZE, 4);
+	size_t size = le_read(half->super + SUPER_CHUNKS_SIZE, 4);
 	uint64_t place = 0;
 
 	for (size_t at = 0;
@@ -106,7 +99,8 @@ static uint64_t place_by_super(const struct half *half, uint64_t address)
 		const unsigned char *chunk = all + at + KEY_SIZE;
 
 		place = place_in(all + at, chunk, size - at - KEY_SIZE, address, half);
-		at += KEY_SIZE + CHUNK_HEAD + STRIPE_SIZE * get(chunk + CHUNK_STRIPES, 2);
+		at += KEY_SIZE + CHUNK_HEAD +
+		      STRIPE_SIZE * le_read(chunk + CHUNK_STRIPES, 2);
 	}
 	return place;
 }
@@ -117,9 +111,9 @@ static bool read_node(struct half *half, uint64_t place, uint64_t address,
 	return place && half->reads++ < READS_MAX &&
 	       pread(half->fd, ret, half->node_size, (off_t)place) ==
 		       (ssize_t)half->node_size &&
-	       get(ret + NODE_ADDRESS, 8) == address &&
-	       get(ret + NODE_GENERATION, 8) == generation &&
-	       NODE_HEAD + get(ret + NODE_COUNT, 4) *
+	       le_read(ret + NODE_ADDRESS, 8) == address &&
+	       le_read(ret + NODE_GENERATION, 8) == generation &&
+	       NODE_HEAD + le_read(ret + NODE_COUNT, 4) *
 				       (ret[NODE_LEVEL] ? POINTER_SIZE : ITEM_SIZE) <=
 		       half->node_size;
 }
@@ -127,28 +121,28 @@ static bool read_node(struct half *half, uint64_t place, uint64_t address,
 /* Where device has an address, as far as half knows; 0: nowhere. */
 static uint64_t find_place(struct half *half, uint64_t address, const struct half *device)
 {
-	uint64_t next = get(half->super + SUPER_CHUNK_ROOT, 8);
-	uint64_t generation = get(half->super + SUPER_CHUNK_GENERATION, 8);
+	uint64_t next = le_read(half->super + SUPER_CHUNK_ROOT, 8);
+	uint64_t generation = le_read(half->super + SUPER_CHUNK_GENERATION, 8);
 	unsigned char *node = half->scratch;
 
 	while (read_node(half, place_by_super(half, next), next, generation, node)) {
 		const unsigned char *key = node + NODE_HEAD, *found = key;
 		size_t data;
 
-		for (size_t i = 0; i < get(node + NODE_COUNT, 4); i++) {
+		for (size_t i = 0; i < le_read(node + NODE_COUNT, 4); i++) {
 			if (key[KEY_TYPE] == CHUNK_KEY &&
-				get(key + KEY_OFFSET, 8) <= address)
+				le_read(key + KEY_OFFSET, 8) <= address)
 				found = key;
 			key += node[NODE_LEVEL] ? POINTER_SIZE : ITEM_SIZE;
 		}
-		data = NODE_HEAD + get(found + KEY_SIZE, 4);
+		data = NODE_HEAD + le_read(found + KEY_SIZE, 4);
 		if (!node[NODE_LEVEL])
 			return data < half->node_size
 				       ? place_in(found, node + data,
 						 half->node_size - data, address, device)
 				       : 0;
-		next = get(found + KEY_SIZE, 8);
-		generation = get(found + KEY_SIZE + 8, 8);
+		next = le_read(found + KEY_SIZE, 8);
+		generation = le_read(found + KEY_SIZE + 8, 8);
 	}
 	return 0;
 }
@@ -169,12 +163,12 @@ static bool has_own(struct half *half, struct half *other, uint64_t address,
 		return half->reads < READS_MAX && other->reads < READS_MAX;
 	if (memcmp(node, other->scratch, SUM_SIZE) != 0)
 		return true;
-	for (size_t i = 0; node[NODE_LEVEL] && i < get(node + NODE_COUNT, 4); i++) {
+	for (size_t i = 0; node[NODE_LEVEL] && i < le_read(node + NODE_COUNT, 4); i++) {
 		const unsigned char *pointer =
 			node + NODE_HEAD + i * POINTER_SIZE + KEY_SIZE;
 
-		if (get(pointer + 8, 8) == generation &&
-			has_own(half, other, get(pointer, 8), generation, depth + 1))
+		if (le_read(pointer + 8, 8) == generation &&
+			has_own(half, other, le_read(pointer, 8), generation, depth + 1))
 			return true;
 	}
 	return false;
@@ -183,11 +177,12 @@ static bool has_own(struct half *half, struct half *other, uint64_t address,
 /* The log has what was synced since the last generation. */
 static bool has_own_state(struct half *half, struct half *other)
 {
-	uint64_t generation = get(half->super + SUPER_GENERATION, 8);
+	uint64_t generation = le_read(half->super + SUPER_GENERATION, 8);
 
-	return has_own(half, other, get(half->super + SUPER_ROOT, 8), generation, 0) ||
-	       has_own(half, other, get(half->super + SUPER_LOG_ROOT, 8), generation + 1,
-		       0);
+	return has_own(half, other, le_read(half->super + SUPER_ROOT, 8), generation,
+		       0) ||
+	       has_own(half, other, le_read(half->super + SUPER_LOG_ROOT, 8),
+		       generation + 1, 0);
 }
 
 static bool read_super(
@@ -207,10 +202,10 @@ static bool open_half(
 	ret->fd = fs_open(env->run_fd, part->path, O_RDONLY);
 	if (!read_super(env, part, ret->super))
 		return false;
-	ret->node_size = get(ret->super + SUPER_NODE_SIZE, 4);
+	ret->node_size = le_read(ret->super + SUPER_NODE_SIZE, 4);
 	return ret->node_size >= 4096 && ret->node_size <= NODE_MAX &&
 	       (part->devices == 2 ||
-		       get(ret->super + SUPER_INCOMPAT, 8) & INCOMPAT_RAID1C34);
+		       le_read(ret->super + SUPER_INCOMPAT, 8) & INCOMPAT_RAID1C34);
 }
 
 static void compare(
@@ -229,9 +224,11 @@ static void compare(
 		has_own_state(&halves[1], &halves[0]))
 		(void)snprintf(a->why, sizeof(a->why),
 			"%s (generation %llu) and %s (%llu)", a->path,
-			(unsigned long long)get(halves[0].super + SUPER_GENERATION, 8),
+			(unsigned long long)le_read(
+				halves[0].super + SUPER_GENERATION, 8),
 			b->path,
-			(unsigned long long)get(halves[1].super + SUPER_GENERATION, 8));
+			(unsigned long long)le_read(
+				halves[1].super + SUPER_GENERATION, 8));
 	fd_close(&halves[0].fd);
 	fd_close(&halves[1].fd);
 	free(halves);
@@ -246,12 +243,12 @@ static bool is_target(
 	const struct fact_partition *other = NULL;
 	unsigned char own[4096], theirs[4096];
 
-	if (!read_super(env, part, own) || get(own + SUPER_DEVICE, 8) != 0)
+	if (!read_super(env, part, own) || le_read(own + SUPER_DEVICE, 8) != 0)
 		return false;
 	for (unsigned int i = 0;
 		i < OTHERS_MAX && (other = storage_next_device(facts, part, other)); i++)
 		if (read_super(env, other, theirs) &&
-			get(theirs + SUPER_DEVICE, 8) != 0 &&
+			le_read(theirs + SUPER_DEVICE, 8) != 0 &&
 			memcmp(own + SUPER_GENERATION, theirs + SUPER_GENERATION,
 				SUPER_DEVICE - SUPER_GENERATION) == 0 &&
 			memcmp(own + SUPER_CHUNKS, theirs + SUPER_CHUNKS,

@@ -109,10 +109,7 @@ static bool is_there(struct env *env, const struct dm_device *device)
 /* Where udev runs it makes the same link. */
 static int link_device(struct env *env, const struct dm_ioctl *made, struct err *err)
 {
-	char path[DM_NAME_LEN + 16];
-
-	(void)snprintf(path, sizeof(path), "dev/mapper/%s", made->name);
-	return fs_replace_link(env->sys, env->run_fd, path,
+	return fs_replace_link(env->sys, env->run_fd, PATH("dev/mapper/%s", made->name),
 		PATH("../dm-%u", minor((dev_t)made->dev)), err);
 }
 

@@ -65,8 +65,7 @@ static void add_import(const struct env *env, const char *path, const char *impo
 			strlist_add(&found, own);
 		strlist_sort(&found);
 	}
-	for (size_t i = 0; i < found.count; i++)
-		strlist_add(ret, found.items[i]);
+	strlist_add_all(ret, &found);
 	ret->failed = ret->failed || found.failed;
 }
 

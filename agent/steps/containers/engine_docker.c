@@ -80,11 +80,8 @@ int engine_docker(struct step_context *context, const struct exec_flags *flags,
 	struct strlist changes CLEANUP(strlist_done) = STRLIST_INIT;
 	struct daemon_json_facts now;
 	struct daemon_json_wish wish = {.storage_driver = NULL};
-	int rc;
 
-	rc = env_read(context->env, config, &text, err);
-	if (rc < 0 && rc != -ENOENT)
-		return rc;
+	TRY(env_read_optional(context->env, config, &text, err));
 	if (daemon_json_read(&text, &now, err) < 0)
 		return err_wrap(err, "'%s'", config);
 	settle_data_root(flags, &now);

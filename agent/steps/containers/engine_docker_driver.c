@@ -35,12 +35,11 @@ static void list_used(const struct env *env, const char *data_root, struct strli
 
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++) {
 		struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
-		const char *slash = strchr(folders[i], '/');
 
 		if (fs_list(env->target_fd, PATH("%s/%s", data_root, folders[i]),
 			    &names) == 0 &&
 			names.count)
-			strlist_add(ret, slash ? slash + 1 : folders[i]);
+			strlist_add(ret, str_base_name(folders[i]));
 	}
 }
 

@@ -107,16 +107,13 @@ static int make_dirs(struct env *env, int fd, struct err *err)
 /* Also removes what a test that was killed has left, which may be mounted. */
 static int remove_dirs(struct env *env, int fd, struct err *err)
 {
-	char place[80];
-
-	(void)snprintf(place, sizeof(place), "/proc/self/fd/%d/" TRY_DIR "/merged", fd);
-	IGNORE_RESULT(env->sys->umount2(place, MNT_DETACH)); /* EINVAL: not mounted */
+	IGNORE_RESULT(env->sys->umount2(PATH("/proc/self/fd/%d/" TRY_DIR "/merged", fd),
+		MNT_DETACH)); /* EINVAL: not mounted */
 	return fs_remove_tree(env->sys, fd, TRY_DIR, err);
 }
 
 static int try_in(struct env *env, int fd, struct err *err)
 {
-	struct err minor = ERR_INIT;
 	int dir CLEANUP(fd_close) = -1;
 
 	TRY(remove_dirs(env, fd, err));
@@ -126,7 +123,7 @@ static int try_in(struct env *env, int fd, struct err *err)
 		return err_errno(err, -dir, "open '" TRY_DIR "'");
 	/* The kernel's own loader cannot run in the initramfs. Without the module the
 	 * mount fails. */
-	IGNORE_RESULT(module_load(env, "overlay", &minor));
+	IGNORE_RESULT(module_load(env, "overlay", NULL));
 	return mount_overlay(env, dir, err);
 }
 

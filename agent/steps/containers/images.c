@@ -74,13 +74,12 @@ static int list_images(struct listing *listing, int fd, const char *url, const c
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 	struct strlist members CLEANUP(strlist_done) = STRLIST_INIT;
-	const char *arch = ARCH_GO;
 
 	TRY(unpack_names(fd, url, &members, err));
 	TRY(image_archive_names(fd, url, &names, listing->warnings, err));
 	for (size_t i = 0; i < names.count; i++) {
 		const char *name = strchr(names.items[i], ' ');
-		const struct image_program image = {.image = name + 1, .goarch = arch};
+		const struct image_program image = {.image = name + 1, .goarch = ARCH_GO};
 		struct err why = ERR_INIT;
 		int rc = image_program_check(fd, url, &image, &members, &why);
 

@@ -84,9 +84,7 @@ int edits_add_changed(struct edits *edits, const struct env *env, const char *pa
 int edits_add_text(
 	struct edits *edits, const char *path, const char *text, const char *why)
 {
-	struct edit like = {.kind = EDIT_FILE, .len = strlen(text), .mode = 0644};
-
-	return edits_add(edits, &like, path, text, why);
+	return edits_add_file(edits, path, BUF_OF(text), 0644, why);
 }
 
 void edits_add_record(

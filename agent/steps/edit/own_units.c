@@ -24,7 +24,7 @@ void edits_add_unit(struct edits *edits, const char *name, const struct hole *ho
 
 static void add_removal(struct edits *edits, const struct env *env, const char *path)
 {
-	if (*path && fs_stat(env->target_fd, path, false, &(struct stat){0}) == 0)
+	if (*path && fs_has_entry(env->target_fd, path))
 		edits_add_absent(edits, path, "the role no longer asks for it");
 }
 

@@ -13,15 +13,15 @@
  * itself is a link there. */
 static bool leads_into_store(const struct env *env, const char *path)
 {
-	char real[4096], link[64], place[4096];
+	char real[4096], place[4096];
 	ssize_t len;
 
 	if (fs_follow_links(env->target_fd, path, real, sizeof(real)) < 0)
 		return false;
 	int fd CLEANUP(fd_close) = fs_open_nearest(env->target_fd, real);
 
-	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-	len = fd < 0 ? -1 : readlink(link, place, sizeof(place) - 1);
+	len = fd < 0 ? -1
+		     : readlink(PATH("/proc/self/fd/%d", fd), place, sizeof(place) - 1);
 	if (len < 0)
 		return false;
 	place[len] = '\0';
@@ -53,9 +53,8 @@ int edits_leave_store(const struct env *env, struct edits *edits)
 	struct edits out CLEANUP(edits_done) = EDITS_INIT;
 	struct buf paths CLEANUP(buf_done) = BUF_INIT;
 	size_t kept = 0;
-	struct stat st;
 
-	if (!edits->count || fs_stat(env->target_fd, "/etc/static", false, &st) < 0)
+	if (!edits->count || !fs_has_entry(env->target_fd, "/etc/static"))
 		return 0;
 	out.items = calloc(edits->count, sizeof(*out.items));
 	if (!out.items)

@@ -22,7 +22,6 @@
 /* The system that runs has read its configuration before; gone at the next boot. */
 #define LATER "run/promenade/network-later"
 
-static const struct fs_content empty = {"", 0, 0600};
 /* It goes with the others, and begins no trial: DHCP clients write it as well. */
 #define RESOLV_CONF "/etc/resolv.conf"
 static const char *const places[] = {RESOLV_CONF, "/etc/systemd/network", "/etc/netplan",
@@ -159,10 +158,8 @@ static int append(const struct env *env, const char *from, const char *more,
 	const char *to, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = env_read(env, from, &text, err);
 
-	if (rc < 0 && rc != -ENOENT)
-		return rc;
+	TRY(env_read_optional(env, from, &text, err));
 	buf_add_str(&text, more);
 	return env_write_record(env, to, &text, err);
 }
@@ -230,7 +227,7 @@ int trial_begin(struct env *env, const struct edits *edits, struct err *err)
 		TRY(keep_way_back(env, err));
 	}
 	if (!env->initramfs)
-		TRY(fs_replace(env->sys, env->run_fd, LATER, &empty, err));
+		TRY(env_write_run(env, LATER, BUF_OF(""), 0600, err));
 	if (goes_on && !edits->count)
 		return 0; /* it is a part of the change that has begun the trial */
 	return note_asked(env, edits, err);
@@ -241,15 +238,15 @@ static int add_made(const struct env *env, const char *from, bool of_network,
 	struct buf *ret, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = env_read(env, from, &text, err);
 
+	TRY(env_read_optional(env, from, &text, err));
 	for (char *rest = text.bytes, *line; rest && (line = strsep(&rest, "\n"));) {
 		const char *path = strchr(line, '/');
 
 		if (*line && (path && trial_concerns(path)) == of_network)
 			buf_printf(ret, "%s\n", line);
 	}
-	return rc == -ENOENT ? 0 : rc;
+	return 0;
 }
 
 /* Of the files that have come back the earlier record says what the agent had made, so that a

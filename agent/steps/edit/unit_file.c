@@ -246,13 +246,6 @@ int unit_expand_specifiers(
 	return 0;
 }
 
-static const char *last_component(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-
-	return slash ? slash + 1 : path;
-}
-
 /* A link at path that already names the file keeps its spelling: /lib or /usr/lib,
  * relative or absolute mean the same to systemd. */
 static void add_link(
@@ -261,7 +254,7 @@ static void add_link(
 	char target[4096];
 	int rc = fs_read_link(set->env->target_fd, path, target, sizeof(target));
 
-	if (rc == 0 && strcmp(last_component(target), last_component(file)) == 0)
+	if (rc == 0 && strcmp(str_base_name(target), str_base_name(file)) == 0)
 		file = target;
 	edits_add_link(set->edits, path, file, why);
 }

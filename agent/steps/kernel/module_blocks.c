@@ -14,14 +14,6 @@
 static const char *const dirs[] = {"/etc/modprobe.d", "/usr/local/lib/modprobe.d",
 	"/usr/lib/modprobe.d", "/lib/modprobe.d", NULL};
 
-/* "-" and "_" are one in names of modules (modprobe(8)). */
-static void use_underscores(char *name)
-{
-	for (; *name; name++)
-		if (*name == '-')
-			*name = '_';
-}
-
 /* True for a line that keeps the module from loading. An install command may also load it, with
  * something more. The line is changed. */
 static bool is_block(char *line, const char *module)
@@ -32,7 +24,8 @@ static bool is_block(char *line, const char *module)
 
 	if (!name)
 		return false;
-	use_underscores(name);
+	/* "-" and "_" are one in names of modules (modprobe(8)). */
+	str_replace_char(name, '-', '_');
 	/* kmod ignores an install line without a command; save may be NULL there. */
 	if (strcmp(word, "install") == 0)
 		return save && *save && fnmatch(name, module, 0) == 0 &&
@@ -48,12 +41,9 @@ static unsigned int find_line(const struct env *env, const char *path, const cha
 
 	if (env_read(env, path, &text, NULL) < 0)
 		return 0;
-	for (char *line = text.bytes, *next; line; line = next) {
-		next = strchr(line, '\n');
-		if (next)
-			*next++ = '\0';
+	for (char *rest = text.bytes; rest;) {
 		number++;
-		if (is_block(line, module))
+		if (is_block(strsep(&rest, "\n"), module))
 			return number;
 	}
 	return 0;
@@ -65,7 +55,7 @@ bool module_is_blocked(const struct env *env, const char *name, char *ret, size_
 	char module[64];
 
 	(void)str_copy(module, sizeof(module), name); /* the kernel has no longer names */
-	use_underscores(module);
+	str_replace_char(module, '-', '_');
 	IGNORE_RESULT(fs_list_layers(env->target_fd, dirs, ".conf", &files));
 	for (size_t i = 0; i < files.count; i++) {
 		unsigned int line = find_line(env, files.items[i], module);

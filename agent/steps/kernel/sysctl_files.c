@@ -141,12 +141,8 @@ static int add_text(struct settings *settings, const char *path, char *text)
 {
 	unsigned int number = 0;
 
-	for (char *end; text; text = end) {
-		end = strchr(text, '\n');
-		if (end)
-			*end++ = '\0';
-		TRY(add_line(settings, path, ++number, text));
-	}
+	while (text)
+		TRY(add_line(settings, path, ++number, strsep(&text, "\n")));
 	return 0;
 }
 
@@ -163,8 +159,7 @@ static int add_own(struct settings *settings, const struct strlist *lines)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	if (buf_add_list(&text, lines, "\n") < 0)
-		return -ENOMEM;
+	TRY(buf_add_list(&text, lines, "\n"));
 	return add_text(settings, SYSCTL_PATH, text.bytes);
 }
 

@@ -73,7 +73,7 @@ static void list_words(const char *text, struct strlist *ret)
 {
 	char line[1024], key[66], *save = NULL;
 
-	for (; *text; text += strcspn(text, "\n"), text += *text == '\n') {
+	for (; *text; text = str_next_line(text)) {
 		size_t len = strspn(text, " \t");
 
 		(void)snprintf(
@@ -177,10 +177,7 @@ static bool begins_block(const char *line)
 		"source", "no-", "rename", "template"};
 
 	line += strspn(line, " \t");
-	for (size_t i = 0; i < ARRAY_LEN(words); i++)
-		if (str_has_prefix(line, words[i]))
-			return true;
-	return false;
+	return str_has_any_prefix(line, words, ARRAY_LEN(words));
 }
 
 /* Adds a block of /etc/network/interfaces, unless it is about links that are taken out. */

@@ -36,17 +36,16 @@ static void take_address(const char *text, char address[64])
 static int read_flag(const struct env *env, const char *path, char address[64])
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = env_read(env, path, &text, NULL);
-	char *rest = rc == 0 ? text.bytes : NULL;
 
-	while (rest) {
+	TRY(env_read_optional(env, path, &text, NULL));
+	for (char *rest = text.bytes; rest;) {
 		const char *line = str_trim(strsep(&rest, "\n"));
 		const char *flag = *line == '#' ? NULL : strstr(line, FLAG);
 
 		if (flag && flag[strlen(FLAG)])
 			take_address(flag + strlen(FLAG) + 1, address);
 	}
-	return rc == -ENOENT ? 0 : rc;
+	return 0;
 }
 
 /* What kubelet's unit, its drop-ins and the files that they read name. The packages' files of

@@ -71,11 +71,9 @@ static int add_subvolume(struct env *env, struct buf *ret, struct err *err)
  * /dev/console. And how long a panic lasts: a machine that restarts finds its note (kexec_note.c). */
 static int add_own_words(const struct env *env, struct buf *ret, struct err *err)
 {
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	struct cmdline own CLEANUP(cmdline_done) = {.text = NULL};
 
-	TRY(fs_read(env->run_fd, "proc/cmdline", CMDLINE_BYTES_MAX, &text, err));
-	TRY(cmdline_parse(buf_text(&text), &own, err));
+	TRY(kexec_read_cmdline(env, &own, err));
 	/* What a hibernated OS knew of its disks is older than what was written now. */
 	buf_add_str(ret, " noresume");
 	for (size_t i = 0; i < own.count; i++)
@@ -152,6 +150,14 @@ const char *kexec_words(const struct role *role)
 	const char *words = role->os.cmdline;
 
 	return words && strcmp(words, "installed") != 0 ? words : NULL;
+}
+
+int kexec_read_cmdline(const struct env *env, struct cmdline *ret, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	TRY(fs_read(env->run_fd, "proc/cmdline", CMDLINE_BYTES_MAX, &text, err));
+	return cmdline_parse(buf_text(&text), ret, err);
 }
 
 /* Of facts->target.newest_kernel, where the boot loader's entry does not name them. */

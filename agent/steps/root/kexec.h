@@ -6,6 +6,7 @@
 #include "base/compiler.h"
 #include "base/err.h"
 #include "formats/boot_menu.h"
+#include "model/cmdline.h"
 #include "record/record.h"
 #include "steps/step.h"
 
@@ -42,6 +43,11 @@ bool kexec_is_noted(const struct step_context *context, const char *root) MUST_U
 
 /* The role's own words for a kernel; NULL where the boot loader's are asked for. */
 const char *kexec_words(const struct role *role) MUST_USE;
+
+/* Parses the running kernel's command line; caller cmdline_done()s. Errors: those of
+ * fs_read() and cmdline_parse(). */
+int kexec_read_cmdline(
+	const struct env *env, struct cmdline *ret, struct err *err) MUST_USE;
 
 /* The default entry of the target's boot loader, if it starts the OS on root (NULL: one that is on
  * no disk of facts). ret: its kernel and initrd, "" where only words are known; ret_words gets

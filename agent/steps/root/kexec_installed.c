@@ -77,8 +77,7 @@ static int read_image(int dirfd, const char *path, struct buf *ret)
 	if (kexec_find_section(fd, ".initrd", &part))
 		buf_printf(ret, "initrd %s\n", path);
 	read_section(fd, ".cmdline", text, sizeof(text));
-	for (char *end = text; (end = strchr(end, '\n'));)
-		*end = ' ';
+	str_replace_char(text, '\n', ' ');
 	return buf_printf(ret, "linux %s\noptions %s\n", path, text);
 }
 
@@ -112,8 +111,7 @@ static void read_entries(int fd, bool is_grub, struct strlist *ret)
 	}
 	boot_menu_sort(ret, !is_grub);
 	boot_menu_sort(&last, !is_grub);
-	for (size_t i = 0; i < last.count; i++)
-		strlist_add(ret, last.items[i]);
+	strlist_add_all(ret, &last);
 }
 
 /* Finds a file that an entry names from the top of the boot loader's own file system, or with the
@@ -129,8 +127,7 @@ static bool find_file(int fd, const char *name, char *ret, size_t size)
 		for (size_t i = 0; i < ARRAY_LEN(tops); i++) {
 			(void)snprintf(
 				ret, size, "%s/%s", tops[i], name + strspn(name, "/\\"));
-			for (char *mark = ret; (mark = strchr(mark, '\\'));)
-				*mark = '/';
+			str_replace_char(ret, '\\', '/');
 			if (fs_exists(fd, ret))
 				return true;
 		}

@@ -182,14 +182,6 @@ static void keep_disk_writes(const struct step_context *context)
 	}
 }
 
-static int read_cmdline(const struct env *env, struct cmdline *ret, struct err *err)
-{
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
-
-	TRY(fs_read(env->run_fd, "proc/cmdline", CMDLINE_BYTES_MAX, &text, err));
-	return cmdline_parse(buf_text(&text), ret, err);
-}
-
 /* Takes the links down, but for those that the OS goes on with. */
 static int leave_links(const struct step_context *context, struct err *err)
 {
@@ -199,7 +191,7 @@ static int leave_links(const struct step_context *context, struct err *err)
 	struct cmdline_network words;
 
 	if (context->pivot == ROLE_PIVOT_SWITCH_ROOT &&
-		read_cmdline(context->env, &cmdline, NULL) == 0 &&
+		kexec_read_cmdline(context->env, &cmdline, NULL) == 0 &&
 		cmdline_network_read(&cmdline, &words, &mistakes) == 0)
 		map_list_adopted(context, &words, &kept);
 	for (size_t i = 0; i < kept.count; i++)
@@ -273,7 +265,7 @@ static int write_cmdline(const struct step_context *context, struct err *err)
 	if (policy_load(context->env, &policy, &minor) < 0)
 		log_event(LOG_LEVEL_WARN, "pivot", "warn",
 			"%s; no os-cmdline of it counts", minor.text);
-	TRY(read_cmdline(env, &cmdline, err));
+	TRY(kexec_read_cmdline(env, &cmdline, err));
 	TRY(OOM_IF(cmdline_for_os(&cmdline, &policy.os_cmdline, &seen, &left_out) < 0 ||
 			   buf_printf(&seen, "%s%s\n", words ? " " : "",
 				   words ? words : "") < 0,

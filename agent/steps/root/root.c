@@ -44,13 +44,9 @@ static int unmount_root(struct env *env, struct err *err)
 
 static bool holds_os(const struct env *env, const char *subvolume)
 {
-	struct stat st;
-
 	/* Not followed: NixOS has an absolute link there. */
-	if (fs_stat(env->target_fd, PATH("%s/etc/os-release", subvolume), false, &st) ==
-		0)
-		return true;
-	return fs_exists(env->target_fd, PATH("%s/usr/lib/os-release", subvolume));
+	return fs_has_entry(env->target_fd, PATH("%s/etc/os-release", subvolume)) ||
+	       fs_exists(env->target_fd, PATH("%s/usr/lib/os-release", subvolume));
 }
 
 /* Finds the btrfs subvolume that holds the root; false when it is the default one. Installers

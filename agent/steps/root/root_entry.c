@@ -14,10 +14,7 @@ static const char *const local_types[] = {
 
 static bool is_local_type(const char *type)
 {
-	for (size_t i = 0; i < ARRAY_LEN(local_types); i++)
-		if (strcmp(local_types[i], type) == 0)
-			return true;
-	return false;
+	return str_equals_any(type, local_types, ARRAY_LEN(local_types));
 }
 
 bool root_is_device_spec(const char *spec)

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "base/le.h"
 #include "base/log.h"
 #include "base/proc.h"
 #include "host/borrow.h"
@@ -39,16 +40,6 @@
 #define E2FSCK_CORRECTED 1
 #define E2FSCK_UNCORRECTED 4
 
-static uint32_t le16(const unsigned char *p)
-{
-	return (uint32_t)p[0] | (uint32_t)p[1] << 8;
-}
-
-static uint32_t le32(const unsigned char *p)
-{
-	return le16(p) | le16(p + 2) << 16;
-}
-
 static bool is_ext(const struct fact_partition *partition)
 {
 	return strcmp(partition->type, "ext4") == 0 ||
@@ -60,17 +51,17 @@ bool root_needs_check(struct env *env, const struct fact_partition *partition)
 {
 	unsigned char super[1024];
 	int fd CLEANUP(fd_close) = -1;
-	uint32_t state;
+	uint64_t state;
 
 	if (!is_ext(partition))
 		return false;
 	fd = fs_open(env->run_fd, partition->path, O_RDONLY);
 	if (fd < 0 || pread(fd, super, sizeof(super), SUPER_OFFSET) != sizeof(super) ||
-		le16(super + 0x38) != SUPER_MAGIC)
+		le_read(super + 0x38, 2) != SUPER_MAGIC)
 		return false; /* the mount will say what is wrong */
-	state = le16(super + 0x3a);
+	state = le_read(super + 0x3a, 2);
 	return !(state & STATE_CLEAN) || (state & STATE_ERRORS) ||
-	       (le32(super + 0x60) & INCOMPAT_RECOVER);
+	       (le_read(super + 0x60, 4) & INCOMPAT_RECOVER);
 }
 
 int root_kit_copy(struct env *env, struct err *err)
@@ -120,9 +111,7 @@ static void tail_output(const struct buf *output, char *text, size_t size)
 	if (len > size - 1)
 		from += len - (size - 1);
 	(void)str_copy(text, size, from);
-	for (char *p = text; *p; p++)
-		if (*p == '\n')
-			*p = ' ';
+	str_replace_char(text, '\n', ' ');
 	str_make_printable(text);
 }
 

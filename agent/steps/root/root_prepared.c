@@ -71,14 +71,13 @@ static bool wants(void *context, const struct fact_disk *disk,
 static bool holds_os(int fd)
 {
 	static const char *const folders[] = {"dev", "proc", "sys", "run"};
-	struct stat st;
 
 	for (size_t i = 0; i < ARRAY_LEN(folders); i++)
 		if (!fs_exists(fd, folders[i]))
 			return false;
 	/* Not followed: /usr, where the link may lead, need not be mounted. */
 	return probe_is_by_root(fd, ".") && probe_is_by_root(fd, "etc") &&
-	       (fs_stat(fd, "etc/os-release", false, &st) == 0 ||
+	       (fs_has_entry(fd, "etc/os-release") ||
 		       fs_exists(fd, "usr/lib/os-release"));
 }
 
@@ -162,8 +161,7 @@ static int take_role(struct search *search, int fd, struct found *here, struct e
 		log_event(LOG_LEVEL_WARN, "root", "search", "'%s': %s, ignoring",
 			os->device, why.text);
 	proof_read(fd, &here->proof);
-	os->signature = here->proof.signature;
-	here->proof.signature = (struct buf)BUF_INIT; /* moved */
+	os->signature = buf_move(&here->proof.signature);
 	os->serial = probe_serial(fd);
 	here->weight = WEIGHT_ROLE;
 	TRY(judge_role(search, fd, here, err));
@@ -302,10 +300,8 @@ int root_find_prepared(struct env *env, const struct root_search *ask,
 	}
 	if (best)
 		best->os = (struct root_prepared){.found = false}; /* moved */
-	if (best && !env->multipath.len) {
-		env->multipath = best->multipath;
-		best->multipath = (struct buf)BUF_INIT;
-	}
+	if (best && !env->multipath.len)
+		env->multipath = buf_move(&best->multipath);
 	for (size_t i = 0; i < search.count; i++)
 		found_done(&search.items[i]);
 	free(search.items);

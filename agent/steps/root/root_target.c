@@ -68,10 +68,9 @@ static int name_arrays(const struct env *env, const char *conf, struct fstab *fs
 int root_read_fstab(const struct env *env, struct fstab *ret, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = env_read(env, "/etc/fstab", &text, err);
+	int rc;
 
-	if (rc < 0 && rc != -ENOENT)
-		return rc;
+	TRY(env_read_optional(env, "/etc/fstab", &text, err));
 	rc = fstab_parse(buf_text(&text), text.len, ret);
 	if (rc == 0)
 		rc = root_add_units(env, ret);

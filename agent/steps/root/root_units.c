@@ -10,13 +10,6 @@
 #include "steps/edit/unit_file.h"
 #include "steps/root/root_parts.h"
 
-static const char *last_component(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-
-	return slash ? slash + 1 : path;
-}
-
 /* A unit's name is its mount point: "var-lib-my\x2ddisk.mount" is /var/lib/my-disk
  * (systemd-escape(1)). */
 static void mount_point_of(const char *name, char *ret, size_t size)
@@ -81,7 +74,7 @@ static int list_started(const struct env *env, struct strlist *ret)
 			TRY(fs_glob(env->target_fd,
 				PATH("%s/*.%s/*mount", unit_dirs[d], kinds[k]), &links));
 	for (size_t i = 0; i < links.count; i++)
-		strlist_add(ret, last_component(links.items[i]));
+		strlist_add(ret, str_base_name(links.items[i]));
 	return ret->failed ? -ENOMEM : 0;
 }
 
@@ -103,11 +96,11 @@ static int merge_unit(const struct env *env, const char *path,
 	char file[UNIT_NAME_MAX + 1];
 	bool starts;
 
-	mount_point_of(last_component(path), file, sizeof(file));
+	mount_point_of(str_base_name(path), file, sizeof(file));
 	line = fstab_find(fstab, file);
 	if (line && !str_has_prefix(path, UNIT_DIR "/"))
 		return 0;
-	starts = is_started(started, last_component(path)) ||
+	starts = is_started(started, str_base_name(path)) ||
 		 (line && fstab_is_mounted_by_os(line));
 	fstab_remove(fstab, file);
 	if (unit_is_mask(env, path))
@@ -130,7 +123,7 @@ static int read_drop_ins(const struct env *env, struct fstab *fstab)
 
 		(void)str_copy(folder, sizeof(folder), paths.items[i]);
 		(void)fs_go_up(folder);
-		mount_point_of(last_component(folder), file, sizeof(file));
+		mount_point_of(str_base_name(folder), file, sizeof(file));
 		for (size_t e = 0; e < fstab->count; e++)
 			if (strcmp(fstab->items[e].file, file) == 0)
 				TRY(read_settings(env, paths.items[i], &fstab->items[e]));
@@ -170,18 +163,16 @@ static int read_services(const struct env *env, struct fstab *fstab)
 
 		if (env_read(env, paths.items[i], &reader.text, NULL) < 0)
 			continue;
-		while (unit_next_setting(&reader, "[Unit]"))
-			for (size_t k = 0; k < ARRAY_LEN(keys); k++) {
-				char *save = NULL;
+		while (unit_next_setting(&reader, "[Unit]")) {
+			char *save = NULL;
 
-				if (strcmp(reader.key, keys[k]) != 0)
-					continue;
-				for (char *word = strtok_r(reader.value, " \t", &save);
-					word; word = strtok_r(NULL, " \t", &save))
-					if (word[0] == '/' ||
-						str_has_suffix(word, ".mount"))
-						start_for(fstab, word);
-			}
+			if (!str_equals_any(reader.key, keys, ARRAY_LEN(keys)))
+				continue;
+			for (char *word = strtok_r(reader.value, " \t", &save); word;
+				word = strtok_r(NULL, " \t", &save))
+				if (word[0] == '/' || str_has_suffix(word, ".mount"))
+					start_for(fstab, word);
+		}
 	}
 	return 0;
 }

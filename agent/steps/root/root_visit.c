@@ -82,7 +82,6 @@ static int visit_partition(struct env *env, const struct root_visitor *visitor,
 		.flags = MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC,
 		.data = options};
 	struct err why = ERR_INIT;
-	char place[64];
 	int rc, fd;
 
 	root_mount_data(
@@ -97,9 +96,9 @@ static int visit_partition(struct env *env, const struct root_visitor *visitor,
 	fd_close(&fd);
 	/* By way of an O_PATH fd, as it was mounted: the run root need not be "/". */
 	fd = fs_open(env->run_fd, ROOT_SEARCH_DIR, O_PATH | O_DIRECTORY);
-	(void)snprintf(place, sizeof(place), "/proc/self/fd/%d", fd);
 	/* MNT_DETACH: the fd itself keeps the mount busy. */
-	if (fd >= 0 && env->sys->umount2(place, MNT_DETACH) < 0 && rc >= 0)
+	if (fd >= 0 && env->sys->umount2(PATH("/proc/self/fd/%d", fd), MNT_DETACH) < 0 &&
+		rc >= 0)
 		rc = err_errno(err, errno, "unmount '%s'", partition->path);
 	fd_close(&fd);
 	return rc;

@@ -12,9 +12,9 @@
 #include "record/record.h"
 #include "kube/assets/manifests.h"
 #include "kube/etcd/data_dir.h"
-#include "kube/assets/manifests.h"
 #include "steps/artifact_step.h"
 #include "steps/root/root.h"
+#include "units/units.h"
 
 #define RELABEL_FILE "run/systemd/relabel-extra.d/promenade.relabel"
 #define AUTORELABEL_FILE "/.autorelabel"
@@ -39,7 +39,6 @@ bool selinux_is_used(const struct env *env)
 /* 1 when path has no label, 0 when it has one or can have none, or -errno. */
 static int is_unlabelled(const struct env *env, const char *path)
 {
-	char proc[64];
 	int fd CLEANUP(fd_close) = fs_open(env->target_fd, path, O_PATH | O_NOFOLLOW);
 
 	if (fd == -ENOENT || fd == -ENOTDIR)
@@ -47,8 +46,8 @@ static int is_unlabelled(const struct env *env, const char *path)
 	if (fd < 0)
 		return fd;
 	/* fgetxattr(2) refuses O_PATH; this name leads to the file or link itself. */
-	(void)snprintf(proc, sizeof(proc), "/proc/self/fd/%d", fd);
-	if (getxattr(proc, "security.selinux", NULL, 0) >= 0 || errno == ENOTSUP)
+	if (getxattr(PATH("/proc/self/fd/%d", fd), "security.selinux", NULL, 0) >= 0 ||
+		errno == ENOTSUP)
 		return 0;
 	return errno == ENODATA ? 1 : -errno;
 }
@@ -96,7 +95,6 @@ int selinux_leave(
 	const struct env *env, const struct strlist *paths, bool run, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct fs_content content = {"", 0, 0644};
 
 	if (!paths->count)
 		return 0;
@@ -108,15 +106,12 @@ int selinux_leave(
 			"': at its next start the OS labels all its files, and reboots once");
 		/* Before it could say that it is up. */
 		IGNORE_RESULT(env_remove(env, RECORD_KEXEC, NULL));
-		return fs_replace(
-			env->sys, env->target_fd, AUTORELABEL_FILE, &content, err);
+		return env_write(env, AUTORELABEL_FILE, BUF_OF(""), 0644, err);
 	}
 	for (size_t i = 0; i < paths->count; i++)
 		buf_printf(&text, "%s\n", paths->items[i]);
 	TRY(OOM_IF(text.failed, err));
-	content.bytes = text.bytes;
-	content.len = text.len;
-	return fs_replace(env->sys, env->run_fd, RELABEL_FILE, &content, err);
+	return env_write_run(env, RELABEL_FILE, &text, 0644, err);
 }
 
 /* Folders that steps write to. A machine that enters its OS as it is may have files there of

@@ -84,10 +84,9 @@ static void look_in_file(
 
 	IGNORE_RESULT(fs_read(env->target_fd, path, SCRIPT_MAX, &text, NULL));
 	(void)str_copy(at.path, sizeof(at.path), path);
-	for (char *line = text.bytes, *next; line && !ret->line; line = next) {
-		next = strchr(line, '\n');
-		if (next)
-			*next++ = '\0';
+	for (char *rest = text.bytes; rest && !ret->line;) {
+		const char *line = strsep(&rest, "\n");
+
 		at.line++;
 		if (line[strspn(line, " \t")] != '#')
 			look_in_line(env, &at, line, follows, ret);

@@ -63,10 +63,8 @@ int swap_edit_fstab(
 	struct buf before CLEANUP(buf_done) = BUF_INIT,
 			  after CLEANUP(buf_done) = BUF_INIT;
 	struct strlist changes CLEANUP(strlist_done) = STRLIST_INIT;
-	int rc = env_read(env, FSTAB, &before, err);
 
-	if (rc < 0 && rc != -ENOENT)
-		return rc;
+	TRY(env_read_optional(env, FSTAB, &before, err));
 	TRY(OOM_IF(
 		fstab_disable_swap(buf_text(&before), before.len, &after, &changes) < 0 ||
 			suppress_gpt(facts, &after, &changes) < 0,

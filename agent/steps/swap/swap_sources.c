@@ -144,10 +144,9 @@ static void edit_switches(const struct env *env, struct edits *edits)
 		struct buf before CLEANUP(buf_done) = BUF_INIT,
 				  after CLEANUP(buf_done) = BUF_INIT;
 		struct strlist changes CLEANUP(strlist_done) = STRLIST_INIT;
-		int rc = env_read(env, switches[i].path, &before, NULL);
+		int rc = env_read_optional(env, switches[i].path, &before, NULL);
 
-		if (!fs_exists(env->target_fd, switches[i].user) ||
-			(rc < 0 && rc != -ENOENT))
+		if (!fs_exists(env->target_fd, switches[i].user) || rc < 0)
 			continue;
 		set_value(buf_text(&before), switches[i].key, switches[i].value,
 			switches[i].by_default, &after);
