@@ -13,14 +13,13 @@
 
 #include "base/fs.h"
 #include "host/systemd.h"
-#include "record/record.h"
 #include "steps/containers/engine_parts.h"
 #include "steps/ops.h"
 #include "steps/time.h"
 #include "units/units.h"
 
 /* Beside the role's units and those of units/table.c. */
-#define OWN_SERVICES 6
+#define OWN_SERVICES 4
 
 /* A unit and the file that it reads when it starts. */
 struct service {
@@ -66,22 +65,18 @@ static int add_engine(struct services *services, struct env *env, enum role_engi
 		sizeof(services->engine_config), err);
 }
 
-/* Without credentials there is nothing for it to run. */
-static bool has_kubelet(const struct env *env)
+static void add_own(
+	struct services *services, const struct step_context *context, bool early)
 {
-	return fs_exists(env->target_fd, "/etc/kubernetes/kubelet.conf") ||
-	       fs_exists(env->target_fd, "/etc/kubernetes/bootstrap-kubelet.conf");
-}
-
-/* A record of an upgrade that this run does not continue is left to the next boot. */
-static bool is_started(const struct step_context *context, const struct unit *unit)
-{
-	if (unit->start == UNIT_START_NEVER)
-		return false;
-	if (unit->step == STEP_KIND_VERSION)
-		return context->plan->next.upgrades;
-	return unit->record ? fs_exists(context->env->target_fd, unit->record)
-			    : unit->is_wanted(context->role);
+	for (const struct unit *unit = unit_table; unit->name; unit++) {
+		if (unit->start == UNIT_START_NEVER ||
+			(unit->start == UNIT_START_EARLY) != early ||
+			(unit->is_wanted && !unit->is_wanted(context->role)) ||
+			(unit->has_work && !unit->has_work(context->env, context->plan)))
+			continue;
+		(unit->start == UNIT_START_KEEP_RUNNING ? add_running : add_service)(
+			services, unit->name, unit->config);
+	}
 }
 
 /* In the order in which they depend on each other. ret: caller services_done()s. */
@@ -102,8 +97,7 @@ static int list_services(
 	add_service(ret, "systemd-sysctl.service", "/etc/sysctl.d/90-promenade.conf");
 	ret->items[0].at_once = ret->items[1].at_once = true;
 	TRY(add_engine(ret, context->env, node->engine, err));
-	if (context->role->cluster.archive_count)
-		add_service(ret, "promenade-images.service", RECORD_IMAGES "/list");
+	add_own(ret, context, true);
 	for (size_t i = 0; i < node->unit_count; i++)
 		if (node->units[i].enable && !node->units[i].mask)
 			add_service(ret, node->units[i].name, NULL);
@@ -112,12 +106,7 @@ static int list_services(
 		add_service(ret, unit, ret->time_config);
 		ret->items[ret->count - 1].starts_alone = true;
 	}
-	for (const struct unit *own = unit_table; own->name; own++)
-		if (is_started(context, own))
-			(own->start == UNIT_START_ONCE ? add_service : add_running)(
-				ret, own->name, own->config);
-	if (has_kubelet(env))
-		add_running(ret, "kubelet.service", "/var/lib/kubelet/config.yaml");
+	add_own(ret, context, false);
 	return 0;
 }
 

@@ -23,11 +23,33 @@ static bool has_long_leases(const struct role *role)
 	return role_runs_control_plane(role) && role->cluster.leases.duration > 60;
 }
 
+static bool has_archives(const struct role *role)
+{
+	return role->cluster.archive_count;
+}
+
+static bool is_on_trial(const struct env *env UNUSED, const struct plan *plan)
+{
+	return plan->next.upgrades;
+}
+
+static bool has_learner(const struct env *env, const struct plan *plan UNUSED)
+{
+	return fs_exists(env->target_fd, RECORD_PROMOTE);
+}
+
+static bool has_credentials(const struct env *env, const struct plan *plan UNUSED)
+{
+	return fs_exists(env->target_fd, "/etc/kubernetes/kubelet.conf") ||
+	       fs_exists(env->target_fd, "/etc/kubernetes/bootstrap-kubelet.conf");
+}
+
 const struct unit unit_table[] = {
 	/* Installed by unit_install() when their record is written. */
-	{SETTLE_UNIT, STEP_KIND_VERSION, .wanted_by = BOOT, .start = UNIT_START_ONCE},
+	{SETTLE_UNIT, STEP_KIND_VERSION, .wanted_by = BOOT, .start = UNIT_START_ONCE,
+		.has_work = is_on_trial},
 	{PROMOTE_UNIT, STEP_KIND_CLUSTER, .wanted_by = BOOT, .start = UNIT_START_ONCE,
-		.record = RECORD_PROMOTE},
+		.has_work = has_learner},
 	{MOVE_UNIT, STEP_KIND_CLUSTER, .wanted_by = BOOT},
 
 	/* The role alone decides about these. */
@@ -71,9 +93,11 @@ const struct unit unit_table[] = {
 	{"ifupdown-mapping.sh", STEP_KIND_NETWORK, .why = "leads the link to that stanza",
 		.path = "/etc/network/promenade-mapping"},
 
-	/* Enabled like the role's own units, and started after the container engine. */
-	{"promenade-images.service", .step = STEP_KIND_IMAGES},
-	{"kubelet.service", .step = STEP_KIND_KUBELET},
+	/* Written and enabled like the role's own units, because the OS may have them too. */
+	{"promenade-images.service", STEP_KIND_IMAGES, has_archives,
+		.start = UNIT_START_EARLY, .config = RECORD_IMAGES "/list"},
+	{"kubelet.service", STEP_KIND_KUBELET, .start = UNIT_START_KEEP_RUNNING,
+		.has_work = has_credentials, .config = "/var/lib/kubelet/config.yaml"},
 
 	/* Their step computes the destination or a part of the text. */
 	{"kubelet-conditions.conf", .step = STEP_KIND_KUBELET},

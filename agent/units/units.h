@@ -18,18 +18,24 @@
 #define VIRTUAL_ADDRESS_CONFIG "/etc/keepalived/promenade.conf"
 
 /* What step services does on a running system, where no boot starts the unit. */
-enum unit_start { UNIT_START_NEVER, UNIT_START_ONCE, UNIT_START_KEEP_RUNNING };
+enum unit_start {
+	UNIT_START_NEVER,
+	UNIT_START_EARLY, /* once, before the role's own units */
+	UNIT_START_ONCE,
+	UNIT_START_KEEP_RUNNING
+};
 
 struct unit {
 	const char *name;
 	enum step_kind step; /* that writes it */
-	/* If NULL, the step decides and names the unit itself. */
+	/* For edits_add_units(), which the steps agent, timer and address call. If NULL, the step names the unit itself. */
 	bool (*is_wanted)(const struct role *role);
 	const char *why;       /* shown by `promenade plan` */
 	const char *path;      /* NULL: its name in UNIT_DIR */
 	const char *wanted_by; /* the target for which it is enabled, or NULL */
 	enum unit_start start;
-	const char *record; /* it is started only while this exists; or NULL */
+	/* A further condition for the start, or NULL. */
+	bool (*has_work)(const struct env *env, const struct plan *plan);
 	const char *config; /* it is restarted when this changes; or NULL */
 };
 

@@ -4,6 +4,7 @@
 #include "record/record.h"
 #include "steps/root/kexec.h"
 #include "unit/root_world.h"
+#include "units/units.h"
 
 #define RELEASE "6.1.0"
 
@@ -214,8 +215,7 @@ static void test_did_not_come_up(void **state)
 	struct err err = ERR_INIT;
 
 	open_root(w);
-	put(w, "etc/systemd/system/promenade-network.service",
-		"ExecStartPre=-" KEXEC_NOTE_UP "\n");
+	put(w, "etc/systemd/system/promenade-network.service", unit_text(TRIAL_UNIT));
 	close_volume(w);
 	put_kernel(w, "boot/vmlinuz-" RELEASE, "boot/initrd.img-" RELEASE);
 	assert_int_equal(find(w, &found, &err), 0);

@@ -21,19 +21,10 @@
 #include "steps/edit/original.h"
 #include "steps/network/network_map.h"
 
-/* What each engine means for kubelet. */
-struct engine {
-	const char *socket;
-	const char *order; /* lines of [Unit] */
-};
-
-static const struct engine engines[] = {
-	[ROLE_ENGINE_NONE] = {NULL, ""},
-	[ROLE_ENGINE_CONTAINERD] = {"unix:///run/containerd/containerd.sock",
-		"Wants=containerd.service\nAfter=containerd.service\n"},
+static const char *const sockets[] = {
+	[ROLE_ENGINE_CONTAINERD] = "unix:///run/containerd/containerd.sock",
 	/* dockershim left kubelet in 1.24; cri-dockerd has been the way since. */
-	[ROLE_ENGINE_DOCKER] = {"unix:///run/cri-dockerd.sock",
-		"Wants=cri-docker.socket\nAfter=docker.service cri-docker.socket\n"},
+	[ROLE_ENGINE_DOCKER] = "unix:///run/cri-dockerd.sock",
 };
 
 static bool links_to_resolved(const struct env *env)
@@ -49,8 +40,7 @@ struct kubelet_config_local kubelet_local(const struct step_context *context)
 {
 	const struct role_node *node = &context->role->node;
 
-	return (struct kubelet_config_local){
-		.runtime_endpoint = engines[node->engine].socket,
+	return (struct kubelet_config_local){.runtime_endpoint = sockets[node->engine],
 		.cgroupfs = !node->systemd_cgroup,
 		.systemd_resolved = probe_unit_enabled(
 			context->env->target_fd, "systemd-resolved.service"),
@@ -149,11 +139,6 @@ static int add_extra_args(
 	return 0;
 }
 
-const char *kubelet_engine_order(enum role_engine engine)
-{
-	return engines[engine].order;
-}
-
 /* Sorted, as kubeadm writes them. The node name is given, so that neither a DHCP server
  * nor the OS can make the node's certificate wrong. */
 static int collect_flags(
@@ -161,7 +146,7 @@ static int collect_flags(
 {
 	const struct role_node *node = &context->role->node;
 	const struct role_kubelet *kubelet = &node->kubelet;
-	const char *socket = engines[node->engine].socket;
+	const char *socket = sockets[node->engine];
 	struct buf labels CLEANUP(buf_done) = BUF_INIT,
 			  taints CLEANUP(buf_done) = BUF_INIT;
 	struct strlist all_taints CLEANUP(strlist_done) = STRLIST_INIT;

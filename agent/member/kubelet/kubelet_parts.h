@@ -12,9 +12,6 @@
 
 #define KUBELET_PATH_MAX 256
 
-/* Lines of [Unit] that start kubelet after the engine. Static storage. */
-const char *kubelet_engine_order(enum role_engine engine) MUST_USE;
-
 /* Adds kubelet's unit and its drop-ins, and warnings about them. What the installed OS has of
  * them stays in force with all that it sets; only what kubelet lacks there is added. ret_config: the path that kubelet
  * reads its configuration from. Reads the target. Errors: errno of reading, -ENOMEM. */

@@ -212,13 +212,16 @@ static void add_conditions(
 	struct step_context *context, struct edits *edits, const struct found *found)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	const enum role_engine engine = context->role->node.engine;
 	const char *own = has_own_kubeconfig(context->role, found)
 				  ? value_of(found, "--kubeconfig")
 				  : NULL;
 
-	holes_expand(
-		unit_text("kubelet-conditions.conf"), HOLES({"kubeconfig", own}), &text);
-	buf_add_str(&text, kubelet_engine_order(context->role->node.engine));
+	holes_expand(unit_text("kubelet-conditions.conf"),
+		HOLES({"kubeconfig", own},
+			{"containerd", engine == ROLE_ENGINE_CONTAINERD ? "" : NULL},
+			{"docker", engine == ROLE_ENGINE_DOCKER ? "" : NULL}),
+		&text);
 	edits_add_file(edits, OWN_DROPIN, &text, 0644,
 		"started once there are credentials, after the engine");
 }
