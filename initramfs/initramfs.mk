@@ -22,7 +22,7 @@ INITRAMFS_WORDS = --set $(SET) $(if $(ADD),--add '$(ADD)') --kernel $(INITRAMFS_
 	$(addprefix --firmware ,$(FIRMWARE_DIR)) \
 	$(if $(INITRAMFS_DEBIAN),--firmware $(BUILD)/kernel/lib/firmware) \
 	--file agent=$(AGENT) --file initrd-release=initramfs/initrd-release \
-	--file busybox=$(BUILD)/kernel/busybox $(if $(POLICY),--policy $(POLICY) --judge $(BUILD)/init)
+	--file busybox=$(BUILD)/kernel/busybox $(if $(POLICY),--policy $(POLICY) --judge $(AGENT))
 
 # Debian's kernel and firmware, a link into the cache.
 $(BUILD)/kernel: always
@@ -38,7 +38,7 @@ $(BUILD)/vmlinuz: always $(INITRAMFS_DEBIAN)
 
 # The builder is always asked; it compresses again only when an entry has changed.
 initramfs: agent $(BUILD)/initramfs.cpio.zst ## build the netboot image, build/initramfs.cpio.zst and build/vmlinuz: POLICY=dir
-$(BUILD)/initramfs.cpio.zst: always $(AGENT) $(if $(POLICY),$(BUILD)/init) $(BUILD)/vmlinuz
+$(BUILD)/initramfs.cpio.zst: always $(AGENT) $(BUILD)/vmlinuz
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --out $@
 initramfs-report: $(AGENT) $(INITRAMFS_DEBIAN) ## list what the netboot image holds, with sizes
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --report

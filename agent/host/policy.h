@@ -46,7 +46,8 @@ int policy_load(struct env *env, struct policy *ret, struct err *err) MUST_USE;
 /* The checks of a policy before it goes into an image. */
 struct policy_review {
 	int64_t now;
-	struct err expired; /* set if a CA has expired */
+	struct err
+		minor; /* an expired CA, or an ignored file such as an editor's backup */
 };
 
 /* Reads the directory that is open as fd; messages name paths beneath it. With review, which may be NULL, it also

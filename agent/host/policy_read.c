@@ -146,7 +146,7 @@ static int take_ca(struct reader *reader, struct buf *text, struct err *err)
 	TRY(certificate_latest_start(
 		&(struct certificate_text){pem, text->len, path}, &start, &end, err));
 	if (end < reader->review->now)
-		(void)err_set(&reader->review->expired, E_TRUST,
+		(void)err_set(&reader->review->minor, E_TRUST,
 			"'%s': a certificate has expired", path);
 	return 0;
 }
@@ -243,6 +243,23 @@ static int take_file(
 	return kind->take(reader, &text, err);
 }
 
+/* Any other name may be that of a CA or a setting which the operator believes to be in effect. */
+static int report_unknown(
+	struct policy_review *review, const char *path, const char *name, struct err *err)
+{
+	static const char *const harmless[] = {
+		".*", "*~", "#*#", "*.bak", "*.old", "*.orig", "README*"};
+	bool is_harmless = false;
+
+	for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
+		is_harmless |= fnmatch(harmless[i], name, 0) == 0;
+	(void)err_set(is_harmless ? &review->minor : err, E_FORMAT,
+		"'%s' would be ignored, because the agent reads only " KNOWN_FILES
+		": rename it, or move it elsewhere",
+		path);
+	return is_harmless ? 0 : -E_FORMAT;
+}
+
 /* prefix is "" or ends with a slash. */
 static int read_directory(struct reader *reader, const char *prefix, struct err *err)
 {
@@ -255,21 +272,19 @@ static int read_directory(struct reader *reader, const char *prefix, struct err 
 		const struct kind *kind = NULL;
 		char path[320];
 
-		if (*names.items[i] == '.')
+		if (*names.items[i] == '.' && !str_has_suffix(names.items[i], ".pem"))
 			continue;
 		(void)snprintf(path, sizeof(path), "%s%s", prefix, names.items[i]);
 		for (size_t k = 0; k < ARRAY_LEN(kinds); k++)
-			if (fnmatch(kinds[k].pattern, path, FNM_PATHNAME) == 0)
+			if (fnmatch(kinds[k].pattern, path, FNM_PATHNAME | FNM_PERIOD) ==
+				0)
 				kind = &kinds[k];
 		if (kind)
 			TRY(take_file(reader, kind, path, err));
 		else if (strcmp(path, "ca") == 0 || strcmp(path, "keys") == 0)
 			TRY(read_directory(reader, *path == 'c' ? "ca/" : "keys/", err));
 		else if (reader->review)
-			return err_set(err, E_FORMAT,
-				"'%s' would be ignored, because the agent reads only " KNOWN_FILES
-				": rename it, or move it elsewhere",
-				path);
+			TRY(report_unknown(reader->review, path, names.items[i], err));
 	}
 	return 0;
 }

@@ -56,6 +56,9 @@ def case_all_refuse_the_same():
         with added(name, content):
             for said in verdicts(1):
                 has(said, f"policy '{POLICY}': .*{name}", reason)
+    for name in ("policy.conf~", "README.md", "ca/._corp.pem"):
+        with added(name, "unsigned-http yes\n"):
+            has(promenade("serve", "--write", DOCUMENT), f"warning: .*'{name}' would be ignored")
     (POLICY / "policy.conf").symlink_to("missing")
     for said in verdicts(1):
         has(said, "policy.conf")

@@ -12,6 +12,7 @@
 #include "arch.h"
 #include "base/fs.h"
 #include "formats/boot_menu.h"
+#include "role/role_value.h"
 #include "site/rack/rack.h"
 #include "site/render/render.h"
 #include "site/serve/site_parts.h"

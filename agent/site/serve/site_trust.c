@@ -152,10 +152,10 @@ static int pack_policy(const struct site *site, struct buf *ret, struct err *err
 	if (policy_read(fd, &review, &policy, err) < 0 ||
 		check_policy(site, &policy, err) < 0)
 		return err_wrap(err, "policy '%s/policy'", site->folder);
-	/* The passing of time must not stop a running site. */
-	if (review.expired.code)
+	/* An editor's backup or the passing of time must not stop a running site. */
+	if (review.minor.code)
 		screen_say_once(site->screen, "warning: policy '%s/policy': %s",
-			site->folder, review.expired.text);
+			site->folder, review.minor.text);
 	TRY(OOM_IF(buf_printf(&policy.conf, "\nrole-server %s\n", site->host) < 0, err));
 	buf_add(ret, "\0\0\0", -ret->len % 4);
 	cpio_add(ret, POLICY_DIR "/ca", S_IFDIR | 0755, "", 0);
