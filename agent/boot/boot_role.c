@@ -146,8 +146,8 @@ int boot_check_fresh(
 static int check_role(struct boot_machine *machine, const struct role *role,
 	bool is_signed, struct err *err)
 {
-	/* The last serial is on a disk, which is mounted only for an acceptable role. */
-	TRY(role_accept(role, is_signed, &machine->facts, (int64_t)time(NULL), 0, err));
+	/* Freshness comes second: it needs the disk that the role names, and even an expired role identifies that disk. */
+	TRY(role_accept(role, is_signed, &machine->facts, 0, 0, err));
 	return boot_check_fresh(machine, role, err);
 }
 

@@ -80,7 +80,8 @@ static int settle(
 			record->to.kubernetes, record->reason);
 		service_tell_fallback(service, err->text);
 	}
-	if (next.action == NEXT_END_LOCK)
+	TRY(turn_read(env, &survey.records.lock, err));
+	if (survey_decide(env, &survey, role).action == NEXT_END_LOCK)
 		TRY(update_settle(service, &survey, err));
 	if (record->state == UPGRADE_NONE && role->cluster.role != ROLE_NODE_WORKER &&
 		settle_find_rest(env, record, err) < 0)

@@ -46,6 +46,10 @@ static int get_facts(struct node *node, const struct options *options, struct er
 	if (options->facts) {
 		TRY(command_read_path(options->facts, SOURCE_BYTES_MAX, &text, err));
 		TRY(command_parse_facts(&text, &node->facts, NULL, err));
+		if (node->facts.member.is_unknown)
+			(void)fputs(
+				"promenade: warning: these facts were captured without root, or from the disk of a newer release, so the plan cannot show an upgrade\n",
+				stderr);
 		return version_foresee(
 			&node->facts, &node->role, &node->role_text, &node->choice, err);
 	}

@@ -44,6 +44,7 @@ static int open_service(
 	TRY(env_set_target(&node->env, options->root, err));
 	TRY(record_check_format(node->env.target_fd, RECORD_FORMAT, err));
 	TRY(read_role(node, options, err));
+	/* These commands have no use for the role as it was served, and keep only the effective one. */
 	TRY(settings_keep(&node->env, &node->role, err));
 	TRY(probe_machine(&node->env, &node->facts, err));
 	TRY(report_new(&node->env, &service->report, err));

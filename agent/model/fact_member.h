@@ -10,6 +10,7 @@ struct fact_member {
 	bool control_plane;
 	bool has_kubeconfig; /* kubelet has one, even if the agent has not joined it */
 	bool is_leaving;     /* it has begun to delete its cluster's files */
+	bool is_parked;      /* etcd's static pod, while its member rejoins */
 	char kubernetes[16]; /* the installed version; "" if unknown */
 	char etcd[256];      /* the image of its static pod */
 	/* Of the role from which the installed version came. All are empty without such a role. */
@@ -20,7 +21,9 @@ struct fact_member {
 	struct strlist artifacts; /* "SHA256 PATH" */
 	/* In a capture only. */
 	char upgrade[1600]; /* the text of the record */
+	char recovered[16]; /* likewise */
 	bool has_copy;
+	bool is_unknown; /* the stored state could not be read */
 };
 
 #endif

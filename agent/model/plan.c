@@ -356,7 +356,9 @@ static void add_os_steps(const struct facts *facts, const struct role *role,
 		add_step(plan, STEP_KIND_VERSION, "the version that the machine has: %s",
 			plan->next.why.text);
 	else if (plan->next.goes_back)
-		add_step(plan, STEP_KIND_VERSION, "the version that the machine has");
+		add_step(plan, STEP_KIND_VERSION,
+			"the version that the machine has: rollback to %s",
+			plan->next.version);
 	if (end == PLAN_END_PIVOT && wants_modules(facts, role))
 		add_step(plan, STEP_KIND_MODULES, "modules of %s from %.100s",
 			facts->kernel, role->os.modules.url);

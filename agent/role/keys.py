@@ -634,8 +634,8 @@ SERVE = [
         `os.install.image` of each machine that names neither that nor `os.root` alone. Default: such a machine has
         its OS on a file system with the label `root`."""),
     Key("serve.sources", map_with(), None, "Where programs are fetched. Each file has its digest beside it, as *NAME*`.sha256`."),
-    Key("serve.sources.kubernetes", URL_HTTPS.default("https://dl.k8s.io/release"), "kubernetes_url", """
-        Has `v`*VERSION*`/bin/linux/amd64/kubelet`."""),
+    Key("serve.sources.kubernetes", URL_HTTPS.default("https://dl.k8s.io/release"), "kubernetes_url", f"""
+        Has `v`*VERSION*`/bin/linux/{ARCH.go}/kubelet`."""),
     Key("serve.sources.cni", URL_HTTPS.default(
         f"https://github.com/containernetworking/plugins/releases/download/v1.8.0/cni-plugins-linux-{ARCH.go}-v1.8.0.tgz"),
         "cni_url", "The archive of the CNI plugins."),

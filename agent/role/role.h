@@ -58,8 +58,8 @@ struct role_mistakes {
 int role_parse(const char *bytes, size_t len, struct role *ret,
 	struct role_mistakes *mistakes, struct err *err) MUST_USE;
 
-/* As role_parse(), but skips unknown keys, which may be those of a newer release. The result is for inspection only and
- * must never be applied. unknown starts zeroed, or is NULL. */
+/* As role_parse(), but skips unknown keys, which may be those of a newer release. Do not apply the result without a
+ * warning about those keys. unknown starts zeroed, or is NULL. */
 int role_parse_known(const struct buf *text, struct role *ret,
 	struct role_unknown *unknown, struct err *err) MUST_USE;
 

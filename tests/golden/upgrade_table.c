@@ -99,7 +99,7 @@ static void print_row(size_t moment, size_t state, size_t lock, const char *situ
 		shown(states[state]), shown(locks[lock]), situation, actions[next.action],
 		shown(states[next.state]), shown(locks[next.lock]),
 		next.action == NEXT_KEEP || next.action == NEXT_STAY ? next.version : "",
-		next.action == NEXT_END_LOCK && next.lock == TURN_KEPT ? next.lock_role
+		next.action == NEXT_END_LOCK && next.lock != TURN_NONE ? next.lock_role
 								       : "",
 		next.upgrades ? " upgrades" : "", next.goes_back ? " goes-back" : "",
 		next.leaves ? " leaves" : "", next.detaches ? " detaches" : "",

@@ -39,11 +39,6 @@ struct expander {
 
 static int expand(struct expander *expander, const json_t *value, json_t **ret);
 
-static int no_memory(struct expander *expander)
-{
-	return ERR_OOM(expander->err);
-}
-
 /* Appends what *text, which begins with "${", stands for, and moves *text behind it. */
 static int fill_hole(struct expander *expander, const char **text, struct buf *ret)
 {
@@ -75,7 +70,7 @@ static int expand_text(struct expander *expander, const char *text, json_t **ret
 			TRY(fill_hole(expander, &text, &filled));
 	}
 	*ret = filled.failed ? NULL : json_string(buf_text(&filled));
-	return *ret ? 0 : no_memory(expander);
+	return *ret ? 0 : ERR_OOM(expander->err);
 }
 
 /* Sets *ret to false unless the params have all features that names has ($if), or none of
@@ -118,7 +113,7 @@ static int expand_json(struct expander *expander, const json_t *value, json_t **
 	text = json_dumps(made, JSON_INDENT(2));
 	*ret = text ? json_string(text) : NULL;
 	free(text);
-	return *ret ? 0 : no_memory(expander);
+	return *ret ? 0 : ERR_OOM(expander->err);
 }
 
 static int expand_members(struct expander *expander, const json_t *object, json_t **ret)
@@ -134,11 +129,11 @@ static int expand_members(struct expander *expander, const json_t *object, json_
 		if (strcmp(key, "$if") == 0 || strcmp(key, "$unless") == 0)
 			continue;
 		TRY(expand(expander, member, &filled));
-		if (filled && json_object_set_new(made, key, filled) < 0)
-			return no_memory(expander);
+		TRY(OOM_IF(filled && json_object_set_new(made, key, filled) < 0,
+			expander->err));
 	}
 	*ret = json_incref(made);
-	return *ret ? 0 : no_memory(expander);
+	return *ret ? 0 : ERR_OOM(expander->err);
 }
 
 static int expand_object(struct expander *expander, const json_t *object, json_t **ret)
@@ -166,11 +161,11 @@ static int expand_array(struct expander *expander, const json_t *array, json_t *
 		json_t *filled = NULL;
 
 		TRY(expand(expander, json_array_get(array, i), &filled));
-		if (filled && json_array_append_new(made, filled) < 0)
-			return no_memory(expander);
+		TRY(OOM_IF(filled && json_array_append_new(made, filled) < 0,
+			expander->err));
 	}
 	*ret = json_incref(made);
-	return *ret ? 0 : no_memory(expander);
+	return *ret ? 0 : ERR_OOM(expander->err);
 }
 
 /* *ret stays NULL when a condition leaves value out. The depth is that of the file. */
@@ -183,7 +178,7 @@ static int expand(struct expander *expander, const json_t *value, json_t **ret)
 	if (json_is_string(value))
 		return expand_text(expander, json_string_value(value), ret);
 	*ret = json_copy((json_t *)value);
-	return *ret ? 0 : no_memory(expander);
+	return *ret ? 0 : ERR_OOM(expander->err);
 }
 
 int blueprint_expand(enum blueprint blueprint, const struct cluster_params *params,

@@ -15,20 +15,13 @@
  * it (cmd/kubeadm/app/componentconfigs/checksums.go). */
 #define HASH_ANNOTATION "kubeadm.kubernetes.io/component-config.hash"
 
-static int no_memory(struct err *err)
-{
-	return ERR_OOM(err);
-}
-
 static int add_blueprint(json_t *objects, enum blueprint blueprint,
 	const struct cluster_params *params, struct err *err)
 {
 	json_t *documents CLEANUP(json_done) = NULL;
 
 	TRY(blueprint_expand(blueprint, params, &documents, err));
-	if (json_array_extend(objects, documents) < 0)
-		return no_memory(err);
-	return 0;
+	return OOM_IF(json_array_extend(objects, documents) < 0, err);
 }
 
 static json_t *config_map(const char *space, const char *name)
@@ -42,11 +35,10 @@ static int put_yaml(json_t *map, const char *key, const json_t *value, struct er
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	if (yaml_write(value, &text) < 0 ||
-		json_object_set_new(json_object_get(map, "data"), key,
-			json_string(buf_text(&text))) < 0)
-		return no_memory(err);
-	return 0;
+	return OOM_IF(yaml_write(value, &text) < 0 ||
+			      json_object_set_new(json_object_get(map, "data"), key,
+				      json_string(buf_text(&text))) < 0,
+		err);
 }
 
 /* The hash is SHA-256 of all values of data, in the order of their keys. */
@@ -66,18 +58,16 @@ static int put_hash(json_t *map, struct err *err)
 	strlist_sort(&keys);
 	for (size_t i = 0; i < keys.count; i++)
 		buf_add_str(&all, json_text_at(data, keys.items[i]));
-	if (keys.failed || all.failed)
-		return no_memory(err);
+	TRY(OOM_IF(keys.failed || all.failed, err));
 	TRY(verify_sha256_of(buf_text(&all), all.len, digest + 7, err));
-	if (json_object_set_new(json_object_get(map, "metadata"), "annotations",
-		    json_pack("{s:s}", HASH_ANNOTATION, digest)) < 0)
-		return no_memory(err);
-	return 0;
+	return OOM_IF(json_object_set_new(json_object_get(map, "metadata"), "annotations",
+			      json_pack("{s:s}", HASH_ANNOTATION, digest)) < 0,
+		err);
 }
 
 static int add_object(json_t *objects, json_t *object, struct err *err)
 {
-	return json_array_append(objects, object) < 0 ? no_memory(err) : 0;
+	return OOM_IF(json_array_append(objects, object) < 0, err);
 }
 
 static int add_kubeadm_config(
@@ -138,10 +128,10 @@ static int add_cluster_info(json_t *objects, const struct cluster_params *params
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	(void)snprintf(server, sizeof(server), "https://%s", params->endpoint);
-	if (kubeconfig_write_cluster_info(&cluster, &text) < 0 ||
-		json_object_set_new(json_object_get(map, "data"), "kubeconfig",
-			json_string(buf_text(&text))) < 0)
-		return no_memory(err);
+	TRY(OOM_IF(kubeconfig_write_cluster_info(&cluster, &text) < 0 ||
+			   json_object_set_new(json_object_get(map, "data"), "kubeconfig",
+				   json_string(buf_text(&text))) < 0,
+		err));
 	return add_object(objects, map, err);
 }
 

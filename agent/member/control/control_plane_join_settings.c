@@ -41,11 +41,6 @@ static void survey_done(struct survey *survey)
 	json_done(&survey->config);
 }
 
-static int out_of_memory(struct err *err)
-{
-	return ERR_OOM(err);
-}
-
 /* After a recovery the objects are as old as the snapshot. A machine that has its own static pods
  * therefore follows only the control planes that run. */
 static bool is_anew(const struct survey *survey)
@@ -60,7 +55,7 @@ static int keep_answer(void *context, const void *bytes, size_t len, struct err 
 	if (answer->len + len > ANSWER_MAX)
 		return err_set(
 			err, E_TOO_BIG, "the answer is larger than %u bytes", ANSWER_MAX);
-	return buf_add(answer, bytes, len) < 0 ? out_of_memory(err) : 0;
+	return OOM_IF(buf_add(answer, bytes, len) < 0, err);
 }
 
 int cp_join_ask(const struct cp_join *join, const char *server, const char *path,
@@ -112,10 +107,9 @@ static int add_slice(void *context, const json_t *slice, struct err *err)
 		add_server(survey, address ? address : "");
 	}
 	values = json_pack("[s]", survey->port);
-	if (settings_add_flag(&survey->of[COMPONENT_API_SERVER], "secure-port", values,
-		    &source) < 0)
-		return out_of_memory(err);
-	return 0;
+	return OOM_IF(settings_add_flag(&survey->of[COMPONENT_API_SERVER], "secure-port",
+			      values, &source) < 0,
+		err);
 }
 
 static int find_servers(struct survey *survey, struct err *err)
@@ -148,10 +142,9 @@ static int ask_flagz(struct survey *survey, const char *server, struct err *err)
 		return 1;
 	(void)snprintf(name, sizeof(name), "the API server at %s", server);
 	survey->has_api_flags = true;
-	if (settings_add_flagz(&survey->of[COMPONENT_API_SERVER],
-		    json_object_get(flagz, "flags"), &source) < 0)
-		return out_of_memory(err);
-	return 0;
+	return OOM_IF(settings_add_flagz(&survey->of[COMPONENT_API_SERVER],
+			      json_object_get(flagz, "flags"), &source) < 0,
+		err);
 }
 
 /* Servers that do not answer are dropped from the list. If none is left, as just after their
@@ -177,8 +170,7 @@ static int ask_servers(struct survey *survey, struct err *err)
 				"cannot compare settings with one API server: %s",
 				err->text);
 	}
-	if (answered.failed || join->servers.failed)
-		return out_of_memory(err);
+	TRY(OOM_IF(answered.failed || join->servers.failed, err));
 	if (!answered.count)
 		return err_wrap(err, "ask the API servers for their settings");
 	strlist_done(&join->servers);
@@ -218,9 +210,8 @@ static int add_pod(void *context, const json_t *pod, struct err *err)
 			"%s has sidecar containers, which are not adopted: add them to this machine's static pod",
 			name);
 	survey->has_api_flags |= survey->component == COMPONENT_API_SERVER;
-	return settings_add_pod(&survey->of[survey->component], pod, &source) < 0
-		       ? out_of_memory(err)
-		       : 0;
+	return OOM_IF(
+		settings_add_pod(&survey->of[survey->component], pod, &source) < 0, err);
 }
 
 static int add_pods(struct survey *survey, const char *label, enum settings_rank rank,
@@ -247,9 +238,9 @@ static int collect(struct survey *survey, struct err *err)
 		return rc;
 	for (enum component i = COMPONENT_API_SERVER; i < COMPONENT_COUNT; i++) {
 		TRY(settings_init(&survey->of[i], &survey->join->node.params, i, err));
-		if (settings_add_kubeadm(&survey->of[i],
-			    json_object_get(survey->config, sections[i])) < 0)
-			return out_of_memory(err);
+		TRY(OOM_IF(settings_add_kubeadm(&survey->of[i],
+				   json_object_get(survey->config, sections[i])) < 0,
+			err));
 	}
 	TRY(find_servers(survey, err));
 	TRY(ask_servers(survey, err));
@@ -257,8 +248,7 @@ static int collect(struct survey *survey, struct err *err)
 		survey->component = i;
 		TRY(add_pods(survey, "component", SETTINGS_STATIC_POD, err));
 		TRY(add_pods(survey, "k8s-app", SETTINGS_HOSTED_POD, err));
-		if (settings_drop_stale(&survey->of[i]) < 0)
-			return out_of_memory(err);
+		TRY(OOM_IF(settings_drop_stale(&survey->of[i]) < 0, err));
 	}
 	if (!survey->has_api_flags)
 		log_event(LOG_LEVEL_WARN, "cluster", "warn",
@@ -409,8 +399,7 @@ static int plan_etcd(struct survey *survey, struct strlist *notes, struct err *e
 		json_object_get(json_object_get(survey->config, "etcd"), "local");
 
 	TRY(settings_init(settings, &survey->join->node.params, COMPONENT_ETCD, err));
-	if (settings_add_kubeadm(settings, local) < 0)
-		return out_of_memory(err);
+	TRY(OOM_IF(settings_add_kubeadm(settings, local) < 0, err));
 	survey->component = COMPONENT_ETCD;
 	TRY(add_pods(survey, "component", SETTINGS_STATIC_POD, err));
 	return member_pod_plan(&survey->join->etcd_pod, survey->join->node.config->env,

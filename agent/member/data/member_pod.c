@@ -25,11 +25,6 @@ static const char *const shared_flags[] = {"auto-compaction-mode",
 	"heartbeat-interval", "max-request-bytes", "max-txn-ops", "quota-backend-bytes",
 	"snapshot-count", "tls-max-version", "tls-min-version"};
 
-static int out_of_memory(struct err *err)
-{
-	return ERR_OOM(err);
-}
-
 static bool is_mounted(const struct env *env, const char *path)
 {
 	int fd CLEANUP(fd_close) = fs_open(env->target_fd, path, O_PATH);
@@ -70,8 +65,7 @@ static int plan_data_dir(struct member_pod *plan, const struct env *env,
 	if (!*data_dir || etcd_pod_read(env, &previous, &(struct err)ERR_INIT) != 1 ||
 		fs_exists(env->target_fd, own.member))
 		return 0;
-	if (!pod || etcd_pod_set_data(pod, data_dir) < 0)
-		return out_of_memory(err);
+	TRY(OOM_IF(!pod || etcd_pod_set_data(pod, data_dir) < 0, err));
 	wanted = etcd_paths_of_pod(pod);
 	why = wanted.unknown ? "it is not a plain path" : why_unfit(env, wanted.data);
 	if (why)
@@ -103,8 +97,8 @@ int member_pod_plan(struct member_pod *plan, const struct env *env,
 
 		if (!value)
 			continue;
-		if (json_object_set_new(plan->flags, name, json_string(value)) < 0)
-			return out_of_memory(err);
+		TRY(OOM_IF(json_object_set_new(plan->flags, name, json_string(value)) < 0,
+			err));
 		buf_printf(&list, " --%s", name);
 	}
 	TRY(plan_data_dir(plan, env, settings, data_dir, err));
@@ -113,7 +107,7 @@ int member_pod_plan(struct member_pod *plan, const struct env *env,
 	if (list.len)
 		strlist_printf(
 			notes, "etcd adopts the cluster's settings:%s", list.bytes);
-	return list.failed ? out_of_memory(err) : 0;
+	return OOM_IF(list.failed, err);
 }
 
 /* Only a pod can name a data directory, and no pod may exist before the member does. The join
@@ -138,12 +132,12 @@ int member_pod_make(const struct member_pod *plan, const struct env *env,
 	const char *name;
 
 	TRY(manifest_make(params, COMPONENT_ETCD, pod, err));
-	if (etcd_pod_set_data(*pod, *plan->data ? plan->data : own.data) < 0)
-		return out_of_memory(err);
+	TRY(OOM_IF(
+		etcd_pod_set_data(*pod, *plan->data ? plan->data : own.data) < 0, err));
 	json_object_foreach(plan->flags, name, value)
 	{
-		if (host_path_set_flag(*pod, name, json_string_value(value)) < 0)
-			return out_of_memory(err);
+		TRY(OOM_IF(host_path_set_flag(*pod, name, json_string_value(value)) < 0,
+			err));
 	}
 	return *plan->data ? copy_marker(env, plan->data, err) : 0;
 }

@@ -257,6 +257,8 @@ static enum turn_state judge_lock(const struct input *in, struct upgrade_next *n
 	if (lock->state != TURN_REBOOTS || last->state == UPGRADE_PROVEN ||
 		(has_new_role && !in->facts->leave_is_due && !wants_other_version(in)))
 		return TURN_NONE;
+	if (has_new_role)
+		(void)str_copy(next->lock_role, sizeof(next->lock_role), accepted);
 	(void)err_set(&next->why, E_VERIFY, MISSED);
 	return TURN_MISSED;
 }

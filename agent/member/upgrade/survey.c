@@ -2,9 +2,11 @@
 #include "member/upgrade/survey.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/log.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
 #include "member/control/join_record.h"
@@ -19,13 +21,17 @@
 #define API_SERVER_IMAGE "/kube-apiserver:v"
 #define COPY(array, text) (void)str_copy(array, sizeof(array), (text) ? (text) : "")
 
-void version_read_earlier(const struct env *env, struct role *ret)
+bool version_read_earlier(const struct env *env, struct role *ret)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct role_unknown unknown = {.keys = ""};
+	int rc = record_read(env->target_fd, RECORD_ROLE_OF_VERSION, &text, NULL);
 
-	if (record_read(env->target_fd, RECORD_ROLE_OF_VERSION, &text, NULL) == 0 ||
-		record_read(env->target_fd, RECORD_ROLE, &text, NULL) == 0)
-		IGNORE_RESULT(role_parse_known(&text, ret, NULL, NULL));
+	if (rc < 0)
+		rc = record_read(env->target_fd, RECORD_ROLE, &text, NULL);
+	if (rc < 0)
+		return rc == -ENOENT;
+	return role_parse_known(&text, ret, &unknown, NULL) == 0 && !*unknown.keys;
 }
 
 /* False if the machine is not a member. */
@@ -47,7 +53,8 @@ static bool find_member(struct env *env, const struct role *role, struct fact_me
 	ret->control_plane = text.len || join_record_exists(env);
 	/* A worker that its role now makes a control plane joins with the role's version. */
 	if (!ret->control_plane)
-		return role->cluster.role == ROLE_NODE_WORKER &&
+		return role->cluster.action != ROLE_CLUSTER_NONE &&
+		       role->cluster.role == ROLE_NODE_WORKER &&
 		       cluster_worker_version(env, role, ret->kubernetes, size);
 	if (image && sscanf(image, API_SERVER_IMAGE "1.%3u.%5u", &minor, &patch) == 2)
 		(void)snprintf(ret->kubernetes, size, "1.%u.%u", minor, patch);
@@ -65,8 +72,8 @@ static int describe_member(struct env *env, const struct role *role,
 	const struct strlist *pins = &earlier->cluster.ca_cert_hashes;
 
 	ret->is_leaving = leave_has_begun(env);
-	if (role->cluster.action == ROLE_CLUSTER_NONE)
-		return 0;
+	ret->is_parked = aside_is_parked(env);
+	ret->has_kubeconfig = fs_exists(env->target_fd, JOIN_KUBELET_CONF);
 	COPY(ret->role_name, earlier->name);
 	COPY(ret->role_version, earlier->cluster.version);
 	COPY(ret->role_pin, pins->count ? pins->items[0] : NULL);
@@ -74,7 +81,6 @@ static int describe_member(struct env *env, const struct role *role,
 	for (size_t i = 0; i < earlier->artifact_count; i++)
 		strlist_printf(&ret->artifacts, "%s %s",
 			earlier->artifacts[i].source.sha256, earlier->artifacts[i].path);
-	ret->has_kubeconfig = fs_exists(env->target_fd, JOIN_KUBELET_CONF);
 	ret->joined = find_member(env, role, ret);
 	return OOM_IF(ret->artifacts.failed, err);
 }
@@ -88,18 +94,19 @@ int survey_read(struct env *env, const struct role *role, const struct buf *text
 
 	TRY(record_check_format(env->target_fd, RECORD_FORMAT, err));
 	TRY(upgrade_read(env, &survey->records.upgrade, err));
-	/* A boot does not depend on the lock, and `plan` may lack the permission to read it. */
-	if (turn_read(env, &survey->records.lock, err) < 0 &&
-		(!is_boot || err->code == -E_NEWER))
+	/* An unreadable lock must not prevent a boot or a rollback. Whoever acts on the lock reads it again. */
+	if (turn_read(env, &survey->records.lock, err) == -E_NEWER)
 		return err->code;
 	survey->records.has_copy = fs_exists(env->target_fd, UPGRADE_FILES);
-	version_read_earlier(env, &survey->earlier);
+	if (!version_read_earlier(env, &survey->earlier) && is_boot)
+		log_event(LOG_LEVEL_WARN, "version", "warn",
+			"the last good role is damaged or from a newer release; only the keys that this agent can read count for the installed version");
 	TRY(describe_member(env, role, &survey->earlier, &facts->member, err));
 	(void)env_boot_id(env, facts->boot);
 	facts->leave_is_due = leave_is_due(env, role);
 	facts->has_left = leave_has_left(env, role);
 	facts->is_running = is_boot && facts->member.joined && local_etcd_may_run(env);
-	facts->renews_etcd = aside_is_parked(env) ||
+	facts->renews_etcd = facts->member.is_parked ||
 			     (facts->member.control_plane && recover_is_due(env, role));
 	return upgrade_digest(buf_text(text), text->len, facts->role, err);
 }
@@ -109,7 +116,13 @@ int survey_capture(struct env *env, struct fact_member *ret, struct err *err)
 	struct role earlier CLEANUP(role_done) = {.name = NULL};
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	version_read_earlier(env, &earlier);
+	if (record_check_format(env->target_fd, RECORD_FORMAT, NULL) < 0 ||
+		!version_read_earlier(env, &earlier)) {
+		ret->is_unknown = true;
+		return 0;
+	}
+	IGNORE_RESULT(fs_read_line(env->target_fd, RECORD_RECOVERED, ret->recovered,
+		sizeof(ret->recovered)));
 	if (record_read(env->target_fd, RECORD_UPGRADE, &text, NULL) == 0)
 		COPY(ret->upgrade, text.bytes);
 	ret->has_copy = fs_exists(env->target_fd, UPGRADE_FILES);
@@ -139,6 +152,10 @@ int survey_replay(const struct fact_member *member, const struct role *role,
 	facts->leave_is_due =
 		member->is_leaving ||
 		(leaves && !stays && strcasecmp(leaves, member->role_pin) == 0);
+	facts->renews_etcd =
+		member->is_parked ||
+		(member->control_plane &&
+			cluster->recover.id > strtoul(member->recovered, NULL, 10));
 	survey->records.has_copy = member->has_copy;
 	TRY(upgrade_parse(BUF_OF(member->upgrade), &survey->records.upgrade, err));
 	return upgrade_digest(buf_text(text), text->len, facts->role, err);

@@ -15,9 +15,9 @@ struct survey {
 	struct role earlier; /* see version_read_earlier() */
 };
 
-/* Reads the role that the machine has its version from; without one ret stays as it is. Caller
- * role_done()s. */
-void version_read_earlier(const struct env *env, struct role *ret);
+/* Reads the role from which the installed version came; without one, ret stays as it is. The caller frees it. False if
+ * the role exists and could not be read completely. */
+bool version_read_earlier(const struct env *env, struct role *ret);
 
 /* Reads the target. text is the role's. Errors: E_NEWER, errno. */
 int survey_read(struct env *env, const struct role *role, const struct buf *text,

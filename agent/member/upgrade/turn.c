@@ -51,9 +51,10 @@ int turn_read(const struct env *env, struct turn_note *ret, struct err *err)
 	if (rc < 0)
 		return rc == -ENOENT ? 0 : rc;
 	note = json_loads(buf_text(&text), 0, NULL);
-	rc = note ? record_state(
-			    RECORD_TURN, json_text_at(note, "state"), state_names, err)
-		  : TURN_BEGUN;
+	rc = *json_text_at(note, "state")
+		     ? record_state(
+			       RECORD_TURN, json_text_at(note, "state"), state_names, err)
+		     : TURN_BEGUN;
 	if (rc < 0)
 		return rc;
 	ret->state = (enum turn_state)rc;

@@ -146,7 +146,9 @@ static int read_source(struct source *source, struct err *err)
 		else if (strcmp(word, "noproxy") == 0)
 			source->env.no_proxy = line;
 	}
-	strlist_printf(&source->headers, "X-Promenade-Schema: %u", role_schema);
+	/* A cloud VM boots with this same agent, so it asks for the complete role, as its boot will. */
+	strlist_printf(&source->headers, "X-Promenade-Schema: %u",
+		fs_exists(root, RECORD_INSTANCE) ? 0 : role_schema);
 	TRY(OOM_IF(
 		strlist_add(&source->headers, RUNNING_HEADER) < 0 || source->urls.failed,
 		err));

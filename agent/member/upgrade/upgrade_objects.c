@@ -11,11 +11,6 @@
 #include "member/upgrade/upgrade.h"
 #include "role/yaml.h"
 
-static int no_memory(struct err *err)
-{
-	return ERR_OOM(err);
-}
-
 static const char *name_of(const json_t *object)
 {
 	return json_text_at(json_object_get(object, "metadata"), "name");
@@ -129,8 +124,7 @@ static int merge_texts(const struct sides *maps, json_t *merged, struct strlist 
 			rc = strlist_printf(ret_kept,
 				"'%s' of ConfigMap kube-system/%s was edited and stays as it is; compare it with that of a new cluster",
 				key, name_of(merged));
-		if (rc < 0)
-			return no_memory(err);
+		TRY(OOM_IF(rc < 0, err));
 	}
 	return 0;
 }
@@ -211,11 +205,9 @@ static int upgrade_object(struct api *api, const struct cluster_params *params,
 		return 0;
 	}
 	merged = merge_upgrade(sides.of[BEFORE], object, sides.of[FOUND]);
-	if (!merged)
-		return no_memory(err);
+	TRY(OOM_IF(!merged, err));
 	TRY(merge_texts(&sides, merged, ret_kept, err));
-	if (follow_tags(json_object_get(merged, "data"), params) < 0)
-		return no_memory(err);
+	TRY(OOM_IF(follow_tags(json_object_get(merged, "data"), params) < 0, err));
 	return json_equal(merged, sides.of[FOUND])
 		       ? 0
 		       : api_put(api, buf_text(&path), merged, err);

@@ -157,7 +157,7 @@ static void judge(const struct rack_machine *machine, const struct rack_scene *s
 			"If that lasts, read 'journalctl -u kubelet' on the machine.",
 			"Its OS runs, and waits for kubelet",
 			.since = machine->kubelet_since};
-		SET_LINE(ret, "%s", machine->text);
+		SET_LINE(ret, "%s", *machine->node ? machine->node : machine->text);
 		return;
 	}
 	if (goes_by_cluster(machine, scene->now)) {

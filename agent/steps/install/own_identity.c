@@ -248,7 +248,9 @@ static int identity_apply(
 		TRY(env_remove(env, paths.items[i], err));
 	if (!uses_kept_role)
 		TRY(record_forget(env->sys, env->target_fd,
-			record_scopes_of_clone(env->target_fd), err));
+			record_scopes_of_clone(env->target_fd) |
+				(context->plan->next.leaves ? RECORD_SCOPE_ROLE : 0),
+			err));
 	for (size_t i = 0;
 		i < ARRAY_LEN(seed_blockers) && context->role->os.install.user_data; i++)
 		TRY(env_remove(env, seed_blockers[i], err));
