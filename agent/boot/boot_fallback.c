@@ -130,10 +130,11 @@ void boot_end_attempt(struct boot_attempts *attempts, const struct boot_role *as
 static const struct fact_partition *find_partition(
 	const struct facts *facts, const char *path)
 {
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++)
-			if (strcmp(facts->disks[d].partitions[p].path, path) == 0)
-				return &facts->disks[d].partitions[p];
+	const struct fact_partition *part;
+
+	FOR_EACH_PARTITION (part, facts)
+		if (strcmp(part->path, path) == 0)
+			return part;
 	return NULL;
 }
 

@@ -57,24 +57,20 @@ static void describe_root(const struct role_root *root, char *text, size_t size)
 static void describe_volumes(const struct facts *facts, char *text, size_t size)
 {
 	size_t len = 0;
+	const struct fact_partition *part;
 
 	text[0] = '\0';
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *part =
-				&facts->disks[d].partitions[p];
+	FOR_EACH_PARTITION (part, facts) {
+		if (len >= size - 1)
+			return;
+		bool by_uuid = !part->label[0] && part->uuid[0] &&
+			       !storage_member_name(part->type);
 
-			if (len >= size - 1)
-				return;
-			bool by_uuid = !part->label[0] && part->uuid[0] &&
-				       !storage_member_name(part->type);
-
-			len += (size_t)snprintf(text + len, size - len,
-				by_uuid ? "%s%s %s UUID %s" : "%s%s %s '%s'",
-				len ? ", " : "", part->path,
-				part->type[0] ? part->type : "?",
-				by_uuid ? part->uuid : part->label);
-		}
+		len += (size_t)snprintf(text + len, size - len,
+			by_uuid ? "%s%s %s UUID %s" : "%s%s %s '%s'", len ? ", " : "",
+			part->path, part->type[0] ? part->type : "?",
+			by_uuid ? part->uuid : part->label);
+	}
 	if (!text[0])
 		(void)snprintf(
 			text, size, "no partition on %zu disks", facts->disk_count);
@@ -222,10 +218,11 @@ static int refuse_several_roots(const struct facts *facts, const struct matches 
 /* Whoever is told to install an OS may do so over the one that is there. */
 static bool may_hold_os(const struct facts *facts)
 {
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++)
-			if (storage_is_root_type(facts->disks[d].partitions[p].type))
-				return true;
+	const struct fact_partition *part;
+
+	FOR_EACH_PARTITION (part, facts)
+		if (storage_is_root_type(part->type))
+			return true;
 	return facts->unclaimed_count > 0;
 }
 

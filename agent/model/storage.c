@@ -172,6 +172,19 @@ bool storage_is_lv(const struct fact_disk *disk)
 	return str_has_prefix(disk->id, "dm-uuid-LVM-");
 }
 
+struct fact_partition *storage_next_partition(
+	const struct facts *facts, struct storage_cursor *cursor)
+{
+	for (; cursor->disk < facts->disk_count; cursor->disk++) {
+		const struct fact_disk *disk = &facts->disks[cursor->disk];
+
+		if (cursor->partition < disk->partition_count)
+			return &disk->partitions[cursor->partition++];
+		cursor->partition = 0;
+	}
+	return NULL;
+}
+
 size_t storage_count_disks(const struct facts *facts)
 {
 	size_t count = 0;
@@ -183,10 +196,11 @@ size_t storage_count_disks(const struct facts *facts)
 
 bool storage_has_refused(const struct facts *facts)
 {
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++)
-			if (facts->disks[d].partitions[p].refused)
-				return true;
+	const struct fact_partition *part;
+
+	FOR_EACH_PARTITION (part, facts)
+		if (part->refused)
+			return true;
 	return false;
 }
 
@@ -342,16 +356,14 @@ const struct fact_partition *storage_find_twin(
 bool storage_is_repeated(
 	const struct facts *facts, const struct fact_partition *partition)
 {
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *earlier =
-				&facts->disks[d].partitions[p];
+	const struct fact_partition *earlier;
 
-			if (earlier == partition)
-				return false;
-			if (storage_is_same(facts, earlier, partition))
-				return true;
-		}
+	FOR_EACH_PARTITION (earlier, facts) {
+		if (earlier == partition)
+			return false;
+		if (storage_is_same(facts, earlier, partition))
+			return true;
+	}
 	return false;
 }
 
@@ -359,20 +371,17 @@ const struct fact_partition *storage_next_device(const struct facts *facts,
 	const struct fact_partition *partition, const struct fact_partition *after)
 {
 	bool found = !after;
+	const struct fact_partition *part;
 
 	if (strcmp(partition->type, "btrfs") != 0 || !partition->uuid[0])
 		return NULL;
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *part =
-				&facts->disks[d].partitions[p];
-
-			if (found && strcmp(part->type, "btrfs") == 0 &&
-				strcmp(part->uuid, partition->uuid) == 0 &&
-				!is_second_path(facts, part))
-				return part;
-			found = found || part == after;
-		}
+	FOR_EACH_PARTITION (part, facts) {
+		if (found && strcmp(part->type, "btrfs") == 0 &&
+			strcmp(part->uuid, partition->uuid) == 0 &&
+			!is_second_path(facts, part))
+			return part;
+		found = found || part == after;
+	}
 	return NULL;
 }
 
@@ -408,29 +417,26 @@ bool storage_list_members(const struct facts *facts, char *text, size_t size)
 {
 	static const char more[] = ", ...";
 	size_t len = 0;
+	const struct fact_partition *part;
 
 	text[0] = '\0';
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *part =
-				&facts->disks[d].partitions[p];
-			const char *name = storage_member_name(part->type);
-			char item[480];
+	FOR_EACH_PARTITION (part, facts) {
+		const char *name = storage_member_name(part->type);
+		char item[480];
 
-			/* What a volume has is on that volume, and one reason does for all of its
-			 * members. */
-			if (!name || (part->holder[0] && !part->why[0]) ||
-				(part->why[0] && strstr(text, part->why)))
-				continue;
-			(void)snprintf(item, sizeof(item), "%s%s (%s%s%s)",
-				len ? ", " : "", name, part->path,
-				part->why[0] ? ": " : "", part->why);
-			if (len + strlen(item) + sizeof(more) > size) {
-				(void)snprintf(text + len, size - len, "%s", more);
-				return true;
-			}
-			len += (size_t)snprintf(text + len, size - len, "%s", item);
+		/* What a volume has is on that volume, and one reason does for all of its
+		 * members. */
+		if (!name || (part->holder[0] && !part->why[0]) ||
+			(part->why[0] && strstr(text, part->why)))
+			continue;
+		(void)snprintf(item, sizeof(item), "%s%s (%s%s%s)", len ? ", " : "", name,
+			part->path, part->why[0] ? ": " : "", part->why);
+		if (len + strlen(item) + sizeof(more) > size) {
+			(void)snprintf(text + len, size - len, "%s", more);
+			return true;
 		}
+		len += (size_t)snprintf(text + len, size - len, "%s", item);
+	}
 	return len > 0;
 }
 

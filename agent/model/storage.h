@@ -11,6 +11,19 @@
 #include "base/err.h"
 #include "model/facts.h"
 
+struct storage_cursor {
+	size_t disk, partition;
+};
+
+/* Returns the partition at the cursor, and advances the cursor. NULL after the last one. */
+struct fact_partition *storage_next_partition(
+	const struct facts *facts, struct storage_cursor *cursor) MUST_USE;
+
+/* Points part at each partition of each disk, in order. It is one loop: `break` ends all of it. */
+#define FOR_EACH_PARTITION(part, facts)                                                  \
+	for (struct storage_cursor part##_cursor = {0, 0};                               \
+		((part) = storage_next_partition(facts, &part##_cursor));)
+
 /* "an LVM physical volume" for a libblkid TYPE that needs a driver or a key before it
  * shows file systems; NULL for any other. Static storage. */
 const char *storage_member_name(const char *type) MUST_USE;

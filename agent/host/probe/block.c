@@ -20,6 +20,7 @@
 #include "host/sysfs.h"
 #include "host/volume/md.h"
 #include "host/volume/volume.h"
+#include "model/storage.h"
 
 /* sysfs counts in units of 512 bytes whatever the device's sector is (block/genhd.c). */
 #define SYSFS_SECTOR 512U
@@ -538,15 +539,14 @@ static bool is_log_of(const struct fact_partition *log, const struct fact_partit
 
 void block_find_logs(struct facts *facts, const struct fact_partition *log)
 {
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			struct fact_partition *part = &facts->disks[d].partitions[p];
+	struct fact_partition *part;
 
-			if (!log)
-				block_find_logs(facts, part);
-			else if (is_log_of(log, part))
-				(void)str_copy(part->log, sizeof(part->log), log->path);
-		}
+	FOR_EACH_PARTITION (part, facts) {
+		if (!log)
+			block_find_logs(facts, part);
+		else if (is_log_of(log, part))
+			(void)str_copy(part->log, sizeof(part->log), log->path);
+	}
 }
 
 static void forget_disks(struct facts *facts)

@@ -259,34 +259,26 @@ static bool is_target(
 
 static void count_target(struct facts *facts, const char *uuid)
 {
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			struct fact_partition *part = &facts->disks[d].partitions[p];
+	struct fact_partition *part;
 
-			part->devices += part->devices && strcmp(part->uuid, uuid) == 0;
-		}
+	FOR_EACH_PARTITION (part, facts)
+		part->devices += part->devices && strcmp(part->uuid, uuid) == 0;
 }
 
 bool btrfs_judge(struct env *env, struct facts *facts)
 {
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			struct fact_partition *part = &facts->disks[d].partitions[p];
-			const struct fact_partition *other = part;
-			unsigned int count = 0;
+	struct fact_partition *part;
 
-			while (part->devices > 1 && !part->why[0] &&
-				count++ < OTHERS_MAX &&
-				(other = storage_next_device(facts, part, other)))
-				compare(env, part, other);
-		}
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *part =
-				&facts->disks[d].partitions[p];
+	FOR_EACH_PARTITION (part, facts) {
+		const struct fact_partition *other = part;
+		unsigned int count = 0;
 
-			if (part->devices && is_target(env, facts, part))
-				count_target(facts, part->uuid);
-		}
+		while (part->devices > 1 && !part->why[0] && count++ < OTHERS_MAX &&
+			(other = storage_next_device(facts, part, other)))
+			compare(env, part, other);
+	}
+	FOR_EACH_PARTITION (part, facts)
+		if (part->devices && is_target(env, facts, part))
+			count_target(facts, part->uuid);
 	return false;
 }

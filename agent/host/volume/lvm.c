@@ -250,15 +250,12 @@ bool lvm_assemble(struct env *env, struct facts *facts)
 	struct copies copies CLEANUP(copies_done) = {.count = 0};
 	struct strlist good CLEANUP(strlist_done) = STRLIST_INIT;
 	size_t count = 0;
+	struct fact_partition *part;
 
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			struct fact_partition *part = &facts->disks[d].partitions[p];
-
-			if (storage_may_assemble(facts, part, "LVM2_member") &&
-				add_member(env, facts, part, &copies) < 0)
-				return false;
-		}
+	FOR_EACH_PARTITION (part, facts)
+		if (storage_may_assemble(facts, part, "LVM2_member") &&
+			add_member(env, facts, part, &copies) < 0)
+			return false;
 	for (size_t i = 0; i < copies.count; i++) {
 		copies.items[i].all = copies.items;
 		copies.items[i].all_count = copies.count;

@@ -165,20 +165,18 @@ static size_t find_members(struct env *env, struct facts *facts, const char *uui
 	struct raid_member members[RAID_MEMBERS_MAX])
 {
 	size_t count = 0;
+	struct fact_partition *part;
 
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			struct fact_partition *part = &facts->disks[d].partitions[p];
-
-			if (strcmp(part->uuid, uuid) != 0 ||
-				!storage_may_assemble(facts, part, "linux_raid_member") ||
-				storage_is_repeated(facts, part))
-				continue;
-			if (count == RAID_MEMBERS_MAX)
-				return 0;
-			members[count].part = part;
-			count += read_member(env, &members[count]);
-		}
+	FOR_EACH_PARTITION (part, facts) {
+		if (strcmp(part->uuid, uuid) != 0 ||
+			!storage_may_assemble(facts, part, "linux_raid_member") ||
+			storage_is_repeated(facts, part))
+			continue;
+		if (count == RAID_MEMBERS_MAX)
+			return 0;
+		members[count].part = part;
+		count += read_member(env, &members[count]);
+	}
 	return count;
 }
 
@@ -220,46 +218,44 @@ bool md_assemble(struct env *env, struct facts *facts)
 {
 	struct raid_member *members = calloc(RAID_MEMBERS_MAX, sizeof(*members));
 	bool changed = false;
+	const struct fact_partition *part;
 
-	for (size_t d = 0; members && d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *part =
-				&facts->disks[d].partitions[p];
-			uint64_t running = 0;
-			size_t count = 0;
+	if (!members)
+		return false;
+	FOR_EACH_PARTITION (part, facts) {
+		uint64_t running = 0;
+		size_t count = 0;
 
-			if (strcmp(part->type, "linux_raid_member") == 0 && !part->why[0])
-				count = find_members(env, facts, part->uuid, members);
-			for (size_t i = 0; i < count; i++)
-				running |= (uint64_t) !!members[i].part->holder[0] << i;
-			changed |= running ? take_back(env, members, count, running)
-					   : count && try_array(env, members, count);
-		}
+		if (strcmp(part->type, "linux_raid_member") == 0 && !part->why[0])
+			count = find_members(env, facts, part->uuid, members);
+		for (size_t i = 0; i < count; i++)
+			running |= (uint64_t) !!members[i].part->holder[0] << i;
+		changed |= running ? take_back(env, members, count, running)
+				   : count && try_array(env, members, count);
+	}
 	free(members);
 	return changed;
 }
 
 void md_name_arrays(struct facts *facts)
 {
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *part =
-				&facts->disks[d].partitions[p];
-			const char *uuid = part->uuid, *name = strchr(part->label, ':');
-			struct fact_disk *array = facts->disks;
+	const struct fact_partition *part;
 
-			while (array < facts->disks + facts->disk_count &&
-				strcmp(array->path, part->holder) != 0)
-				array++;
-			if (strcmp(part->type, "linux_raid_member") != 0 ||
-				array == facts->disks + facts->disk_count ||
-				strlen(uuid) != 36)
-				continue;
-			/* mdadm spells it with colons, libblkid with hyphens. */
-			(void)snprintf(array->id, sizeof(array->id),
-				"md-uuid-%.8s:%.4s%.4s:%.4s%.4s:%s", uuid, uuid + 9,
-				uuid + 14, uuid + 19, uuid + 24, uuid + 28);
-			(void)snprintf(array->name, sizeof(array->name), "md/%s",
-				name ? name + 1 : part->label);
-		}
+	FOR_EACH_PARTITION (part, facts) {
+		const char *uuid = part->uuid, *name = strchr(part->label, ':');
+		struct fact_disk *array = facts->disks;
+
+		while (array < facts->disks + facts->disk_count &&
+			strcmp(array->path, part->holder) != 0)
+			array++;
+		if (strcmp(part->type, "linux_raid_member") != 0 ||
+			array == facts->disks + facts->disk_count || strlen(uuid) != 36)
+			continue;
+		/* mdadm spells it with colons, libblkid with hyphens. */
+		(void)snprintf(array->id, sizeof(array->id),
+			"md-uuid-%.8s:%.4s%.4s:%.4s%.4s:%s", uuid, uuid + 9, uuid + 14,
+			uuid + 19, uuid + 24, uuid + 28);
+		(void)snprintf(array->name, sizeof(array->name), "md/%s",
+			name ? name + 1 : part->label);
+	}
 }

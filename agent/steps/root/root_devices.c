@@ -49,17 +49,15 @@ static int join_from(struct env *env, const struct facts *facts,
 
 void root_join_devices(struct env *env, const struct facts *facts)
 {
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *part =
-				&facts->disks[d].partitions[p];
-			struct err why = ERR_INIT;
+	const struct fact_partition *part;
 
-			if (join_from(env, facts, part, &why) < 0)
-				log_event(LOG_LEVEL_WARN, "root", "warn",
-					"btrfs on %s: %s, ignoring", part->path,
-					why.text);
-		}
+	FOR_EACH_PARTITION (part, facts) {
+		struct err why = ERR_INIT;
+
+		if (join_from(env, facts, part, &why) < 0)
+			log_event(LOG_LEVEL_WARN, "root", "warn",
+				"btrfs on %s: %s, ignoring", part->path, why.text);
+	}
 }
 
 void root_mount_data(

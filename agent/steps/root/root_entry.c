@@ -44,20 +44,20 @@ static int refuse_no_disk(const struct facts *facts, struct err *err)
 static int check_other_paths(const struct env *env, const struct facts *facts,
 	const struct fact_partition *partition, struct err *err)
 {
-	for (size_t d = 0; d < facts->disk_count && !partition->devices; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *other =
-				&facts->disks[d].partitions[p];
-			int fd CLEANUP(fd_close) = -1;
+	const struct fact_partition *other;
 
-			if (other != partition &&
-				storage_is_same(facts, other, partition))
-				fd = fs_open(env->run_fd, other->path, O_RDONLY | O_EXCL);
-			if (fd == -EBUSY)
-				return err_set(err, E_ROOT,
-					"%s is a second path to %s, which is mounted; two mounts would destroy the file system: name it by one path in os.root and fstab, or bind it",
-					partition->path, other->path);
-		}
+	if (partition->devices)
+		return 0;
+	FOR_EACH_PARTITION (other, facts) {
+		int fd CLEANUP(fd_close) = -1;
+
+		if (other != partition && storage_is_same(facts, other, partition))
+			fd = fs_open(env->run_fd, other->path, O_RDONLY | O_EXCL);
+		if (fd == -EBUSY)
+			return err_set(err, E_ROOT,
+				"%s is a second path to %s, which is mounted; two mounts would destroy the file system: name it by one path in os.root and fstab, or bind it",
+				partition->path, other->path);
+	}
 	return 0;
 }
 

@@ -154,19 +154,17 @@ static bool look_inside(
 static bool is_copy(const struct facts *facts, const struct fact_partition *inside,
 	const struct fact_partition *root)
 {
-	for (size_t d = 0; d < facts->disk_count && inside->uuid[0]; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *part =
-				&facts->disks[d].partitions[p];
+	const struct fact_partition *part;
 
-			if (strcmp(part->uuid, inside->uuid) == 0 &&
-				(part == root ||
-					(part->group[0] &&
-						install_is_made_of(
-							storage_disk_of(facts, root),
-							part))))
-				return true;
-		}
+	if (!inside->uuid[0])
+		return false;
+	FOR_EACH_PARTITION (part, facts)
+		if (strcmp(part->uuid, inside->uuid) == 0 &&
+			(part == root ||
+				(part->group[0] &&
+					install_is_made_of(
+						storage_disk_of(facts, root), part))))
+			return true;
 	return false;
 }
 
@@ -193,20 +191,18 @@ static int check_arrays(struct env *env, const struct facts *facts,
 	const struct role_root *named, const char *device, struct err *err)
 {
 	const struct fact_partition *root = NULL;
+	const struct fact_partition *part;
 
 	IGNORE_RESULT(plan_find_root(facts, named, &root, NULL));
-	for (size_t d = 0; root && d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *part =
-				&facts->disks[d].partitions[p];
-
-			if (part->uuid[0] && part->why[0] &&
-				strcmp(part->type, "linux_raid_member") == 0 &&
-				is_held_by(env, facts, part, named->label, root))
-				return err_set(err, E_ROOT,
-					"%s may only look like the root: an array that was not started has its name, too; take out the one that is not this machine's (%s: %s)",
-					device, part->path, part->why);
-		}
+	if (!root)
+		return 0;
+	FOR_EACH_PARTITION (part, facts)
+		if (part->uuid[0] && part->why[0] &&
+			strcmp(part->type, "linux_raid_member") == 0 &&
+			is_held_by(env, facts, part, named->label, root))
+			return err_set(err, E_ROOT,
+				"%s may only look like the root: an array that was not started has its name, too; take out the one that is not this machine's (%s: %s)",
+				device, part->path, part->why);
 	return 0;
 }
 

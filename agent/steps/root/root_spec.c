@@ -94,27 +94,23 @@ static bool has_array_link(
 {
 	const struct fact_disk *array;
 	char link[200];
+	const struct fact_partition *member;
 
 	if (!strchr(spec, ':') || !str_has_prefix(part->path, "/dev/md"))
 		return false;
 	array = storage_disk_of(facts, part);
-	for (size_t d = 0; d < facts->disk_count; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *member =
-				&facts->disks[d].partitions[p];
-
-			if (strcmp(member->holder, array->path) != 0)
-				continue;
-			(void)snprintf(link, sizeof(link), "/dev/md/%s%s", member->label,
-				part->path + strlen(array->path));
-			if (strcmp(link, spec) == 0)
-				return true;
-			/* A precision of 0 prints nothing for the number 0. */
-			(void)snprintf(link, sizeof(link),
-				"/dev/disk/by-id/md-name-%s%s%.0u", member->label,
-				part->number ? "-part" : "", part->number);
-			return strcmp(link, spec) == 0;
-		}
+	FOR_EACH_PARTITION (member, facts) {
+		if (strcmp(member->holder, array->path) != 0)
+			continue;
+		(void)snprintf(link, sizeof(link), "/dev/md/%s%s", member->label,
+			part->path + strlen(array->path));
+		if (strcmp(link, spec) == 0)
+			return true;
+		/* A precision of 0 prints nothing for the number 0. */
+		(void)snprintf(link, sizeof(link), "/dev/disk/by-id/md-name-%s%s%.0u",
+			member->label, part->number ? "-part" : "", part->number);
+		return strcmp(link, spec) == 0;
+	}
 	return false;
 }
 

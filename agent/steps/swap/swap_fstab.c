@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "formats/fstab.h"
+#include "model/storage.h"
 #include "steps/swap/swap_parts.h"
 
 #define FSTAB "/etc/fstab"
@@ -33,27 +34,24 @@ static int suppress_gpt(
 	const char *intro = comment;
 	const size_t own = text->len;
 	bool found;
+	const struct fact_partition *part;
 
 	TRY(has_swap_line(text, &found));
-	for (size_t d = 0; d < facts->disk_count && !found; d++)
-		for (size_t p = 0; p < facts->disks[d].partition_count; p++) {
-			const struct fact_partition *part =
-				&facts->disks[d].partitions[p];
-
-			/* Halves of a mirror and two paths show one partition twice. */
-			if (strcmp(part->part_type, GPT_SWAP) != 0 ||
-				!part->partuuid[0] ||
-				strstr(buf_text(text) + own, part->partuuid))
-				continue;
-			if (text->len && text->bytes[text->len - 1] != '\n')
-				buf_add_str(text, "\n");
-			buf_printf(text, "%sPARTUUID=%s none swap noauto,nofail 0 0\n",
-				intro, part->partuuid);
-			intro = "";
-			strlist_printf(changes,
-				"noauto line added for GPT swap partition '%s'",
-				part->path);
-		}
+	if (found)
+		return 0;
+	FOR_EACH_PARTITION (part, facts) {
+		/* Halves of a mirror and two paths show one partition twice. */
+		if (strcmp(part->part_type, GPT_SWAP) != 0 || !part->partuuid[0] ||
+			strstr(buf_text(text) + own, part->partuuid))
+			continue;
+		if (text->len && text->bytes[text->len - 1] != '\n')
+			buf_add_str(text, "\n");
+		buf_printf(text, "%sPARTUUID=%s none swap noauto,nofail 0 0\n", intro,
+			part->partuuid);
+		intro = "";
+		strlist_printf(changes, "noauto line added for GPT swap partition '%s'",
+			part->path);
+	}
 	return 0;
 }
 
