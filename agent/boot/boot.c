@@ -153,11 +153,10 @@ static int run_stage(struct boot *boot, struct run *run, size_t *from, struct er
 {
 	struct plan plan;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int rc = plan_make(&boot->machine.facts, run->context->role, &boot->choice.next,
-		PLAN_END_PIVOT, &plan, err);
+	int rc;
 
-	if (rc < 0)
-		return rc;
+	TRY(plan_make(&boot->machine.facts, run->context->role, &boot->choice.next,
+		PLAN_END_PIVOT, &plan, err));
 	/* Disks come and go, and one is written only as boot_choose_disk() has allowed it. */
 	if (strcmp(plan.install.hash, boot->allowed) != 0)
 		return err_set(err, E_NOT_YET,

@@ -70,15 +70,13 @@ void boot_begin_attempt(struct boot_attempts *attempts, const struct boot_role *
 {
 	const struct env *env = asked->network->machine->env;
 	char line[16];
-	struct fs_content content = {line, 0, 0600};
 
 	attempts->gate_refused = false;
 	attempts->failures_next = skip_useless(asked, attempts->failures + 1);
-	content.len =
-		(size_t)snprintf(line, sizeof(line), "%u\n", attempts->failures_next);
+	(void)snprintf(line, sizeof(line), "%u\n", attempts->failures_next);
 	/* Without it a crash is not counted, which holds the machine as long as it
 	 * crashes. */
-	IGNORE_RESULT(fs_replace(env->sys, env->run_fd, FAILURES_FILE, &content, NULL));
+	IGNORE_RESULT(env_write_run(env, FAILURES_FILE, BUF_OF(line), 0600, NULL));
 }
 
 /* When a prepared machine enters its OS anyway; text has room for the words. */

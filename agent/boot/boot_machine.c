@@ -24,8 +24,7 @@ static void say_modules(const struct strlist *loaded, const struct strlist *fail
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	for (size_t i = 0; i < loaded->count; i++)
-		buf_printf(&text, "%s%s", i ? " " : "", loaded->items[i]);
+	buf_add_list(&text, loaded, " ");
 	if (text.len)
 		log_event(LOG_LEVEL_INFO, "modules", "loaded", "%s", text.bytes);
 	for (size_t i = 0; i < failed->count; i++)

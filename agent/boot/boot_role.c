@@ -37,8 +37,7 @@ bool boot_sync_by_all(struct boot_role *asked)
 	struct strlist servers CLEANUP(strlist_done) = STRLIST_INIT;
 
 	for (size_t l = 0; l < ARRAY_LEN(lists); l++)
-		for (size_t i = 0; i < lists[l]->count; i++)
-			strlist_add(&servers, lists[l]->items[i]);
+		strlist_add_all(&servers, lists[l]);
 	return boot_has_network(asked->network) && !servers.failed &&
 	       boot_sync_clock(asked->clock, &servers);
 }

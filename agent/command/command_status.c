@@ -43,8 +43,7 @@ static bool take(const char *line, const char *key, char *ret, size_t size)
 	len = strcspn(at, " ");
 	if (len >= size)
 		return false;
-	memcpy(ret, at, len);
-	ret[len] = '\0';
+	str_copy_bytes(ret, size, at, len);
 	return true;
 }
 

@@ -175,9 +175,7 @@ static int parse_options(
 
 static bool is_init(const char *argv0)
 {
-	const char *slash = strrchr(argv0, '/');
-
-	return strcmp(slash ? slash + 1 : argv0, "init") == 0;
+	return strcmp(str_base_name(argv0), "init") == 0;
 }
 
 /* Makes the pointers read-only that were relocated when the program started (RELRO). musl

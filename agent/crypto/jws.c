@@ -30,10 +30,9 @@ int jws_token_parse(const char *text, size_t len, struct jws_token *ret, struct 
 	if (!good)
 		return err_set(err, E_FORMAT,
 			"read the bootstrap token: it has not the form of six characters, a dot and sixteen ([a-z0-9]); make one with 'kubeadm token create'");
-	memcpy(token.id, text, JWS_TOKEN_ID_LEN);
-	token.id[JWS_TOKEN_ID_LEN] = '\0';
-	memcpy(token.secret, text + JWS_TOKEN_ID_LEN + 1, JWS_TOKEN_SECRET_LEN);
-	token.secret[JWS_TOKEN_SECRET_LEN] = '\0';
+	str_copy_bytes(token.id, sizeof(token.id), text, JWS_TOKEN_ID_LEN);
+	str_copy_bytes(token.secret, sizeof(token.secret), text + JWS_TOKEN_ID_LEN + 1,
+		JWS_TOKEN_SECRET_LEN);
 	*ret = token;
 	jws_token_done(&token);
 	return 0;

@@ -39,8 +39,7 @@ static const char *read_label(const char *at, const char *end, char *label, size
 	if ((size_t)(end - at) < len + strlen(DASHES) ||
 		memcmp(at + len, DASHES, strlen(DASHES)) != 0)
 		return NULL;
-	memcpy(label, at, len);
-	label[len] = '\0';
+	str_copy_bytes(label, size, at, len);
 	return at + len + strlen(DASHES);
 }
 

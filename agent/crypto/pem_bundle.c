@@ -60,14 +60,12 @@ int pem_split(const void *pem, size_t len, const char *name, struct pem_bundle *
 	struct err *err)
 {
 	struct pem_bundle bundle CLEANUP(pem_bundle_done) = PEM_BUNDLE_INIT;
-	int rc;
 
 	if (len > PEM_BYTES_MAX)
 		return err_set(err, E_TOO_BIG, "read '%s': %zu bytes; at most %u", name,
 			len, PEM_BYTES_MAX);
-	rc = len ? sort_blocks(pem, len, name, &bundle, err) : 0;
-	if (rc < 0)
-		return rc;
+	if (len)
+		TRY(sort_blocks(pem, len, name, &bundle, err));
 	*ret = bundle;
 	bundle = (struct pem_bundle)PEM_BUNDLE_INIT;
 	return 0;

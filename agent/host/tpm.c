@@ -17,6 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/be.h"
 #include "base/fs.h"
 #include "base/proc.h"
 
@@ -60,12 +61,6 @@ struct answer {
 	size_t at; /* what is read up to here */
 };
 
-static uint32_t get32(const uint8_t *at)
-{
-	return (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 |
-	       at[3];
-}
-
 /* One command of less than 256 bytes and its answer. False: outcome says why. */
 static bool run(
 	int fd, uint8_t *command, size_t len, struct answer *ret, struct outcome *outcome)
@@ -82,7 +77,7 @@ static bool run(
 	}
 	ret->len = (size_t)got;
 	ret->at = HEADER_LEN;
-	outcome->response = get32(ret->bytes + 6);
+	outcome->response = be_read32(ret->bytes + 6);
 	return outcome->response == 0;
 }
 
@@ -90,7 +85,7 @@ static bool run(
 static bool take_coordinate(struct answer *answer, uint8_t ret[COORDINATE_LEN])
 {
 	const uint8_t *size = answer->bytes + answer->at;
-	size_t len = answer->at + 2 <= answer->len ? (size_t)size[0] << 8 | size[1] : 0;
+	size_t len = answer->at + 2 <= answer->len ? be_read16(size) : 0;
 
 	answer->at += 2;
 	if (!len || len > COORDINATE_LEN || answer->at + len > answer->len)

@@ -275,8 +275,6 @@ bool fact_nic_is_broadcom(const struct fact_nic *nic)
 		"tg3", "bnx2", "bnx2x", "bnxt_en", "bnge", "bng_en", "b44"};
 
 	/* A card newer than the table is known by the driver that took it. */
-	for (size_t i = 0; i < ARRAY_LEN(drivers); i++)
-		if (strcmp(nic->driver, drivers[i]) == 0)
-			return true;
-	return nic_ids_driver(nic->vendor, nic->device) != NULL;
+	return str_equals_any(nic->driver, drivers, ARRAY_LEN(drivers)) ||
+	       nic_ids_driver(nic->vendor, nic->device) != NULL;
 }

@@ -359,7 +359,6 @@ static int store(struct line *line, const char *key, const struct fact_field *fi
 		size_t len = strlen(field->key);
 		const char *rest;
 		char *item = NULL;
-		int rc;
 
 		if (strncmp(key, field->key, len) != 0)
 			continue;
@@ -373,8 +372,8 @@ static int store(struct line *line, const char *key, const struct fact_field *fi
 				(struct strlist *)(void *)(base + field->offset), err);
 		if (field->type != FACT_ITEMS || *rest != '.')
 			continue;
-		rc = find_item(line, field, base, &item, err);
-		return rc < 0 ? rc : store(line, rest + 1, field->items, item, err);
+		TRY(find_item(line, field, base, &item, err));
+		return store(line, rest + 1, field->items, item, err);
 	}
 	return skip_line(
 		line, "unknown fact: it is mistyped, or from a newer release", err);
@@ -405,13 +404,8 @@ static int take_lines(
 	int rc = 0;
 
 	while (text && rc == 0) {
-		char *end = strchr(text, '\n');
-
 		line.number++;
-		if (end)
-			*end++ = '\0';
-		rc = take_line(&line, text, facts, err);
-		text = end;
+		rc = take_line(&line, strsep(&text, "\n"), facts, err);
 	}
 	tdestroy(line.seen, keep_key);
 	return rc;

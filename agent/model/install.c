@@ -143,10 +143,7 @@ static void add_line(struct buf *line, struct contents *ret)
 
 static bool has_shared(const char *types)
 {
-	for (size_t i = 0; i < ARRAY_LEN(shared_types); i++)
-		if (strstr(types, shared_types[i]))
-			return true;
-	return false;
+	return str_contains_any(types, shared_types, ARRAY_LEN(shared_types));
 }
 
 static void add_partition(const struct fact_disk *disk, const struct fact_partition *part,
@@ -522,10 +519,8 @@ static int check_guess(const struct facts *facts, const struct role_install *ins
 
 static bool has_own_uuid(const struct facts *facts)
 {
-	for (size_t i = 0; i < ARRAY_LEN(common_uuids); i++)
-		if (str_has_prefix(facts->uuid, common_uuids[i]))
-			return false;
-	return facts->uuid[0];
+	return facts->uuid[0] &&
+	       !str_has_any_prefix(facts->uuid, common_uuids, ARRAY_LEN(common_uuids));
 }
 
 /* Why a disk that is not blank needs its hash; NULL when the raised generation is enough. One number

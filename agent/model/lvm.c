@@ -2,30 +2,18 @@
 #include "model/lvm.h"
 
 #include <ctype.h>
-#include <endian.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "base/le.h"
 
 #define DEPTH_MAX 8U
 
 /* What searching one text may cost, several times what a thousand volumes need. A hostile one could
  * hold the boot for minutes; beyond this nothing is found in it. */
 #define STEPS_MAX 10000000U
-
-static uint64_t get64(const unsigned char *bytes)
-{
-	uint64_t value;
-
-	memcpy(&value, bytes, sizeof(value));
-	return le64toh(value);
-}
-
-static uint32_t get32(const unsigned char *bytes)
-{
-	return (uint32_t)get64(bytes); /* none is at the end */
-}
 
 uint32_t lvm_checksum(const void *bytes, size_t len)
 {
@@ -51,12 +39,12 @@ void lvm_find_areas(const unsigned char front[LVM_LABEL_BYTES], uint64_t ret[2])
 	while (memcmp(label, "LABELONE", 8) != 0)
 		if ((label += LVM_SECTOR) == front + LVM_LABEL_BYTES)
 			return;
-	at = (uint64_t)get32(label + 20) + 40;
-	while (at + 16 <= LVM_SECTOR && get64(label + at))
+	at = le_read(label + 20, 4) + 40;
+	while (at + 16 <= LVM_SECTOR && le_read(label + at, 8))
 		at += 16;
-	for (size_t i = 0; i < 2 && (at += 16) + 16 <= LVM_SECTOR && get64(label + at);
-		i++)
-		ret[i] = get64(label + at);
+	for (size_t i = 0;
+		i < 2 && (at += 16) + 16 <= LVM_SECTOR && le_read(label + at, 8); i++)
+		ret[i] = le_read(label + at, 8);
 }
 
 /* RAW_LOCN_IGNORED of lvm2: this copy is old on purpose (`vgchange --vgmetadatacopies`). */
@@ -65,11 +53,11 @@ void lvm_find_areas(const unsigned char front[LVM_LABEL_BYTES], uint64_t ret[2])
 /* struct mda_header: checksum, magic, version, where the area is, then where the text is. */
 bool lvm_find_text(const unsigned char header[LVM_SECTOR], struct lvm_place *ret)
 {
-	*ret = (struct lvm_place){get64(header + 40), get64(header + 48),
-		get64(header + 32), get32(header + 56)};
+	*ret = (struct lvm_place){le_read(header + 40, 8), le_read(header + 48, 8),
+		le_read(header + 32, 8), (uint32_t)le_read(header + 56, 4)};
 	return memcmp(header + 4, " LVM2 x[5A%r0N*>", 16) == 0 &&
-	       get32(header) == lvm_checksum(header + 4, LVM_SECTOR - 4) &&
-	       !(get32(header + 60) & AREA_IGNORED) && ret->area_size > LVM_SECTOR &&
+	       le_read(header, 4) == lvm_checksum(header + 4, LVM_SECTOR - 4) &&
+	       !(le_read(header + 60, 4) & AREA_IGNORED) && ret->area_size > LVM_SECTOR &&
 	       ret->area_size < INT64_MAX / 2 && ret->offset >= LVM_SECTOR &&
 	       ret->offset < ret->area_size && ret->size &&
 	       ret->size <= ret->area_size - LVM_SECTOR;

@@ -41,10 +41,7 @@ static const char *const root_types[] = {"ext4", "ext3", "xfs", "btrfs"};
 
 bool storage_is_root_type(const char *type)
 {
-	for (size_t i = 0; i < ARRAY_LEN(root_types); i++)
-		if (strcmp(root_types[i], type) == 0)
-			return true;
-	return false;
+	return str_equals_any(type, root_types, ARRAY_LEN(root_types));
 }
 
 /* Copies a name as udev spells it: white space is one '_' (udev-builtin, replace_whitespace),
@@ -159,7 +156,7 @@ bool storage_has_link(const struct fact_disk *disk,
 		return false;
 	if (partition->number)
 		(void)snprintf(suffix, sizeof(suffix), "-part%u", partition->number);
-	if (!str_copy(name, sizeof(name), strrchr(path, '/') + 1) ||
+	if (!str_copy(name, sizeof(name), str_base_name(path)) ||
 		!str_has_suffix(name, suffix))
 		return false;
 	name[strlen(name) - strlen(suffix)] = '\0';

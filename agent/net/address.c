@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/be.h"
 #include "base/str.h"
 
 struct address address_from_ipv4(const uint8_t bytes[4], unsigned int prefix_len)
@@ -51,8 +52,7 @@ void address_format(const struct address *address, char text[ADDRESS_TEXT_MAX])
 
 bool address_mask_prefix(const uint8_t mask[4], unsigned int *ret)
 {
-	uint32_t bits = (uint32_t)mask[0] << 24 | (uint32_t)mask[1] << 16 |
-			(uint32_t)mask[2] << 8 | mask[3];
+	uint32_t bits = be_read32(mask);
 	unsigned int ones = 0;
 
 	while (bits & 0x80000000U) {

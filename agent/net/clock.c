@@ -78,16 +78,14 @@ int clock_apply_floor(const struct env *env, int64_t floor_s,
 	const struct clock_window window = {floor_s, floor_s + CLOCK_CREDIBLE_S};
 	int64_t now_ms = realtime_ms();
 	enum clock_floor_change change = CLOCK_FLOOR_KEPT;
-	int code = 0;
 
 	if (!is_credible(now_ms, &window)) {
 		change = now_ms < floor_s * 1000 ? CLOCK_FLOOR_RAISED
 						 : CLOCK_FLOOR_LOWERED;
-		code = set_realtime(env, floor_s * 1000, err);
+		TRY(set_realtime(env, floor_s * 1000, err));
 	}
-	if (code == 0)
-		*ret_change = change;
-	return code;
+	*ret_change = change;
+	return 0;
 }
 
 /* Only who sees the question knows it. Where the kernel has no entropy yet it comes from

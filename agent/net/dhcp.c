@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/be.h"
 #include "base/str.h"
 
 #define BOOTP_REQUEST 1
@@ -185,7 +186,7 @@ static void parse_mtu(const uint8_t *bytes, size_t len, struct net_config *confi
 
 	if (!dhcp_option_find(bytes, len, DHCP_OPTION_MTU, &mtu) || mtu.len != 2)
 		return;
-	number = (unsigned int)mtu.bytes[0] << 8 | mtu.bytes[1];
+	number = be_read16(mtu.bytes);
 	config->mtu = number >= MTU_MIN ? number : 0;
 }
 
@@ -219,10 +220,8 @@ static void parse_message(const uint8_t *bytes, size_t len, struct dhcp_reply *r
 
 	if (!dhcp_option_find(bytes, len, DHCP_OPTION_MESSAGE, &value))
 		return;
-	if (value.len >= sizeof(reply->message))
-		value.len = sizeof(reply->message) - 1;
-	memcpy(reply->message, value.bytes, value.len);
-	reply->message[value.len] = '\0';
+	str_copy_bytes(reply->message, sizeof(reply->message), (const char *)value.bytes,
+		value.len);
 	str_make_printable(reply->message);
 }
 
@@ -230,7 +229,6 @@ int dhcp_parse_head(
 	const uint8_t *bytes, size_t len, struct dhcp_reply *reply, struct err *err)
 {
 	struct dhcp_value value;
-	uint32_t xid;
 
 	if (len < DHCP_OPTIONS_AT || len > DHCP_MESSAGE_MAX)
 		return err_set(
@@ -241,8 +239,7 @@ int dhcp_parse_head(
 			err, E_FORMAT, "DHCP reply: not a reply to an Ethernet host");
 	if (!dhcp_options_sound(bytes, len))
 		return err_set(err, E_FORMAT, "DHCP reply: an option runs past the end");
-	memcpy(&xid, bytes + 4, sizeof(xid));
-	reply->xid = ntohl(xid);
+	reply->xid = be_read32(bytes + 4);
 	memcpy(reply->mac, bytes + 28, sizeof(reply->mac));
 	if (!dhcp_option_find(bytes, len, DHCP_OPTION_TYPE, &value) || value.len != 1)
 		return err_set(err, E_FORMAT, "DHCP reply: no message type, so BOOTP");

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/be.h"
 #include "role/role_value.h"
 
 /* A part of the message that holds options. */
@@ -115,12 +116,10 @@ bool dhcp_option_u32(
 	const uint8_t *message, size_t len, enum dhcp_option code, uint32_t *ret)
 {
 	struct dhcp_value value;
-	uint32_t number;
 
-	if (!dhcp_option_find(message, len, code, &value) || value.len != sizeof(number))
+	if (!dhcp_option_find(message, len, code, &value) || value.len != sizeof(*ret))
 		return false;
-	memcpy(&number, value.bytes, sizeof(number));
-	*ret = ntohl(number);
+	*ret = be_read32(value.bytes);
 	return true;
 }
 

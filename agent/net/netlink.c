@@ -29,14 +29,12 @@ static int open_socket(int protocol, uint32_t groups, int flags)
 {
 	struct sockaddr_nl self = {.nl_family = AF_NETLINK, .nl_groups = groups};
 	int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | flags, protocol);
-	int code;
 
 	if (fd < 0)
 		return -errno;
 	if (bind(fd, (const struct sockaddr *)&self, sizeof(self)) < 0) {
-		code = -errno;
 		fd_close(&fd);
-		return code;
+		return -errno;
 	}
 	return fd;
 }

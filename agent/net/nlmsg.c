@@ -172,8 +172,7 @@ static bool find_text(struct nlmsg_bytes list, uint16_t type, char *text, size_t
 	len = strnlen((const char *)found.at, found.len);
 	if (len >= size)
 		return false;
-	memcpy(text, found.at, len);
-	text[len] = '\0';
+	str_copy_bytes(text, size, (const char *)found.at, len);
 	return true;
 }
 

@@ -11,6 +11,7 @@
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 
+#include "base/be.h"
 #include "base/fs.h"
 
 #define IP_HEADER_LEN 20U
@@ -28,18 +29,13 @@ static void put16(uint8_t *at, size_t number)
 	at[1] = (uint8_t)number;
 }
 
-static uint16_t get16(const uint8_t *at)
-{
-	return (uint16_t)(at[0] << 8 | at[1]);
-}
-
 /* One's complement sum of RFC 1071, not folded. */
 static uint32_t sum_bytes(const uint8_t *bytes, size_t len, uint32_t sum)
 {
 	size_t i;
 
 	for (i = 0; i + 1 < len; i += 2)
-		sum += get16(bytes + i);
+		sum += be_read16(bytes + i);
 	return i < len ? sum + ((uint32_t)bytes[i] << 8) : sum;
 }
 
@@ -99,13 +95,13 @@ static size_t check_ip(const uint8_t *ip, size_t len)
 	if (len < IP_HEADER_LEN || ip[0] >> 4 != 4)
 		return 0;
 	header_len = (size_t)(ip[0] & 0xf) * 4;
-	total = get16(ip + 2);
+	total = be_read16(ip + 2);
 	if (header_len < IP_HEADER_LEN || header_len + UDP_HEADER_LEN > total ||
 		total > len)
 		return 0;
 	if (fold(sum_bytes(ip, header_len, 0)) != 0xffffU)
 		return 0;
-	if (ip[9] != IP_PROTOCOL_UDP || (get16(ip + 6) & ~IP_DONT_FRAGMENT) != 0)
+	if (ip[9] != IP_PROTOCOL_UDP || (be_read16(ip + 6) & ~IP_DONT_FRAGMENT) != 0)
 		return 0;
 	return total;
 }
@@ -117,25 +113,25 @@ bool packet_parse(const struct packet_frame *frame, struct packet_udp *ret,
 	const uint8_t *udp;
 	size_t total, udp_len, header_len;
 
-	if (frame->len < ETH_HLEN || get16(frame->bytes + 12) != ETH_P_IP)
+	if (frame->len < ETH_HLEN || be_read16(frame->bytes + 12) != ETH_P_IP)
 		return false;
 	total = check_ip(ip, frame->len - ETH_HLEN);
 	if (total == 0)
 		return false;
 	header_len = (size_t)(ip[0] & 0xf) * 4;
 	udp = ip + header_len;
-	udp_len = get16(udp + 4);
+	udp_len = be_read16(udp + 4);
 	if (udp_len < UDP_HEADER_LEN || udp_len > total - header_len)
 		return false;
-	if (frame->checksum_ready && get16(udp + 6) != 0 &&
+	if (frame->checksum_ready && be_read16(udp + 6) != 0 &&
 		fold(sum_udp(ip, udp, udp_len)) != 0xffffU)
 		return false;
 	memcpy(ret->dest_mac, frame->bytes, ETH_ALEN);
 	memcpy(ret->source_mac, frame->bytes + ETH_ALEN, ETH_ALEN);
 	memcpy(ret->source_ip, ip + 12, 4);
 	memcpy(ret->dest_ip, ip + 16, 4);
-	ret->source_port = get16(udp);
-	ret->dest_port = get16(udp + 2);
+	ret->source_port = be_read16(udp);
+	ret->dest_port = be_read16(udp + 2);
 	*ret_payload = udp + UDP_HEADER_LEN;
 	*ret_len = udp_len - UDP_HEADER_LEN;
 	return true;
@@ -153,17 +149,15 @@ static int open_filtered(int link_index, uint16_t protocol,
 	int one = 1;
 	/* Protocol 0 receives nothing until bind(), when the filter is there already. */
 	int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	int code;
 
 	if (fd < 0)
 		return err_errno(err, errno, "open a packet socket");
 	if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, program, sizeof(*program)) < 0 ||
 		setsockopt(fd, SOL_PACKET, PACKET_AUXDATA, &one, sizeof(one)) < 0 ||
 		bind(fd, (const struct sockaddr *)&self, sizeof(self)) < 0) {
-		code = errno;
 		fd_close(&fd);
 		return err_errno(
-			err, code, "bind a packet socket to link %d", link_index);
+			err, errno, "bind a packet socket to link %d", link_index);
 	}
 	return fd;
 }

@@ -25,6 +25,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/be.h"
 #include "base/compiler.h"
 #include "base/fs.h"
 #include "base/str.h"
@@ -133,9 +134,9 @@ static int ask_one(const char *server, const char *host, const char *service,
 
 		if (name < 0 || at + name + NS_RRFIXEDSZ > len)
 			break;
-		size = record[8] << 8 | record[9];
+		size = be_read16(record + 8);
 		at += name + NS_RRFIXEDSZ + size;
-		if (at <= len && (record[0] << 8 | record[1]) == type &&
+		if (at <= len && be_read16(record) == type &&
 			size == (type == ns_t_a ? NS_INADDRSZ : NS_IN6ADDRSZ) &&
 			inet_ntop(hints->ai_family, record + NS_RRFIXEDSZ, text,
 				sizeof(text)))

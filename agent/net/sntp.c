@@ -4,6 +4,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/be.h"
 #include "base/str.h"
 
 #define MODE_CLIENT 3U
@@ -21,15 +22,9 @@
  * systemd-timesyncd's RootDistanceMaxSec has the same 5 s. */
 #define ROOT_DISTANCE_MAX (5U << 16)
 
-static uint32_t get32(const uint8_t *at)
-{
-	return (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 |
-	       at[3];
-}
-
 static uint64_t get64(const uint8_t *at)
 {
-	return (uint64_t)get32(at) << 32 | get32(at + 4);
+	return (uint64_t)be_read32(at) << 32 | be_read32(at + 4);
 }
 
 void sntp_build(uint64_t nonce, uint8_t packet[SNTP_PACKET_LEN])
@@ -43,8 +38,8 @@ void sntp_build(uint64_t nonce, uint8_t packet[SNTP_PACKET_LEN])
 /* Half the round trip to the reference clock and its dispersion (RFC 5905 A.5.5.2). */
 static bool distance_is_sane(const uint8_t *bytes)
 {
-	uint64_t delay = get32(bytes + 4);
-	uint64_t dispersion = get32(bytes + 8);
+	uint64_t delay = be_read32(bytes + 4);
+	uint64_t dispersion = be_read32(bytes + 8);
 
 	return delay / 2 + dispersion <= ROOT_DISTANCE_MAX;
 }

@@ -16,7 +16,6 @@
 #include "base/compiler.h"
 #include "base/err.h"
 
-#define SNTP_PORT 123
 #define SNTP_PACKET_LEN 48U
 
 enum sntp_verdict {

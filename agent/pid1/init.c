@@ -376,11 +376,10 @@ static int pivot(struct init *init, struct err *err)
 {
 	bool has_left;
 	struct buf request CLEANUP(buf_done) = BUF_INIT;
-	int rc = fs_read(init->root_fd, INIT_PIVOT_FILE, 1024, &request, err);
 	char *newline;
+	int rc;
 
-	if (rc < 0)
-		return rc;
+	TRY(fs_read(init->root_fd, INIT_PIVOT_FILE, 1024, &request, err));
 	newline = request.len ? strchr(request.bytes, '\n') : NULL;
 	if (!newline)
 		return err_set(err, E_BUG, "'%s' has no second line", INIT_PIVOT_FILE);

@@ -96,8 +96,7 @@ const char *value_cidr(const char *text)
 		return "one subnet (dual stack is not supported)";
 	if (!slash || (size_t)(slash - text) >= sizeof(address))
 		return wanted;
-	memcpy(address, text, (size_t)(slash - text));
-	address[slash - text] = '\0';
+	str_copy_bytes(address, sizeof(address), text, (size_t)(slash - text));
 	if (!str_to_u64(slash + 1, is_ipv4(address) ? 32 : 128, &bits) ||
 		(slash[1] == '0' && slash[2]) || strlen(slash) > 4)
 		return wanted;
@@ -106,7 +105,7 @@ const char *value_cidr(const char *text)
 
 const char *value_ipv4(const char *text)
 {
-	return value_address(text) || strchr(text, ':') ? "an IPv4 address" : NULL;
+	return is_ipv4(text) ? NULL : "an IPv4 address";
 }
 
 const char *value_ipv4_range(const char *text)
@@ -193,8 +192,7 @@ static const char *skip_authority(const char *text, bool *ret_port)
 	}
 	if (len >= sizeof(copy))
 		return NULL;
-	memcpy(copy, host, len);
-	copy[len] = '\0';
+	str_copy_bytes(copy, sizeof(copy), host, len);
 	if (host != text ? !is_ipv6(copy) : !is_host(copy))
 		return NULL;
 	text = host + len + (host != text);
@@ -205,8 +203,7 @@ static const char *skip_authority(const char *text, bool *ret_port)
 	len = strspn(text, DIGITS);
 	if (!len || len >= sizeof(port) || *text == '0')
 		return NULL;
-	memcpy(port, text, len);
-	port[len] = '\0';
+	str_copy_bytes(port, sizeof(port), text, len);
 	return str_to_u64(port, 65535, &number) ? text + len : NULL;
 }
 

@@ -26,8 +26,7 @@ static const struct tree_node *find(const struct checker *checker, const char *p
 
 		if (len >= sizeof(key))
 			return NULL;
-		memcpy(key, path, len);
-		key[len] = '\0';
+		str_copy_bytes(key, sizeof(key), path, len);
 		node = tree_child(node, key);
 		path += len + (path[len] == '.');
 	}

@@ -113,7 +113,6 @@ static void check_kind(
 		"balance-slb"};
 	const struct tree_node *match = tree_child(link, "match");
 	const char *mode = text_of(tree_child(tree_child(link, "parameters"), "mode"));
-	size_t known = 0;
 
 	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
 		const struct tree_node *node = tree_child(link, keys[i].key);
@@ -130,9 +129,7 @@ static void check_kind(
 	if (match && match->kind == TREE_MAP && !match->count)
 		role_mistake_add(checker->mistakes, match->key_place,
 			"'match': must have one of: macaddress, name, driver");
-	while (known < ARRAY_LEN(modes) && strcmp(mode, modes[known]) != 0)
-		known++;
-	if (kind == BOND && known == ARRAY_LEN(modes))
+	if (kind == BOND && !str_equals_any(mode, modes, ARRAY_LEN(modes)))
 		role_mistake_add(checker->mistakes, link->key_place,
 			"'%s': bonds have no mode '%s'; LACP is 802.3ad, for switches without it there is active-backup",
 			link->key, role_show(mode).text);
@@ -326,10 +323,7 @@ static void check_link(
 
 static bool is_known_kind(const char *key)
 {
-	for (unsigned int kind = 0; kind < KIND_COUNT; kind++)
-		if (strcmp(key, kinds[kind]) == 0)
-			return true;
-	return strcmp(key, "openvswitch") == 0;
+	return str_equals_any(key, kinds, KIND_COUNT) || strcmp(key, "openvswitch") == 0;
 }
 
 int role_check_network(const struct tree_node *network, struct role_mistakes *mistakes)

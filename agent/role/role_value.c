@@ -20,14 +20,6 @@ static bool is_made_of(const char *text, const char *bytes, size_t min, size_t m
 	return len >= min && len <= max && strspn(text, bytes) == len;
 }
 
-static bool is_one_of(const char *text, const char *const *words)
-{
-	for (; *words; words++)
-		if (strcmp(text, *words) == 0)
-			return true;
-	return false;
-}
-
 /* Each character of text is that of form, where h is any hex digit and d any digit. */
 static bool has_form(const char *text, const char *form)
 {
@@ -70,12 +62,12 @@ static bool is_float(const char *text)
 
 static bool is_special_float(const char *text)
 {
-	static const char *const nan[] = {".nan", ".NaN", ".NAN", NULL};
-	static const char *const inf[] = {".inf", ".Inf", ".INF", NULL};
+	static const char *const nan[] = {".nan", ".NaN", ".NAN"};
+	static const char *const inf[] = {".inf", ".Inf", ".INF"};
 
-	if (is_one_of(text, nan))
+	if (str_equals_any(text, nan, ARRAY_LEN(nan)))
 		return true;
-	return is_one_of(text + (*text == '-' || *text == '+'), inf);
+	return str_equals_any(text + (*text == '-' || *text == '+'), inf, ARRAY_LEN(inf));
 }
 
 static bool is_int(const char *text)
@@ -89,13 +81,13 @@ static bool is_int(const char *text)
 
 enum value_kind value_kind_of(const char *text)
 {
-	static const char *const nulls[] = {"", "~", "null", "Null", "NULL", NULL};
+	static const char *const nulls[] = {"", "~", "null", "Null", "NULL"};
 	static const char *const bools[] = {
-		"true", "True", "TRUE", "false", "False", "FALSE", NULL};
+		"true", "True", "TRUE", "false", "False", "FALSE"};
 
-	if (is_one_of(text, nulls))
+	if (str_equals_any(text, nulls, ARRAY_LEN(nulls)))
 		return VALUE_NULL;
-	if (is_one_of(text, bools))
+	if (str_equals_any(text, bools, ARRAY_LEN(bools)))
 		return VALUE_BOOL;
 	if (is_int(text))
 		return VALUE_INT;
@@ -386,12 +378,9 @@ const char *value_module(const char *text)
 
 const char *value_boot_words(const char *text)
 {
-	size_t len = strspn(text,
-		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 _-.,:=/@%+[]");
-
-	return !len || len > 1023 || text[len]
-		       ? "1 to 1023 letters, digits, blanks and _-.,:=/@%+[]"
-		       : NULL;
+	return is_made_of(text, ALNUM " _-.,:=/@%+[]", 1, 1023)
+		       ? NULL
+		       : "1 to 1023 letters, digits, blanks and _-.,:=/@%+[]";
 }
 
 const char *value_cmdline(const char *text)

@@ -34,8 +34,7 @@ static bool is_key(const char *text, size_t len, size_t *ret_prefix_len)
 		return is_qualified_part(text, len);
 	if (prefix_len >= sizeof(prefix))
 		return false;
-	memcpy(prefix, text, prefix_len);
-	prefix[prefix_len] = '\0';
+	str_copy_bytes(prefix, sizeof(prefix), text, prefix_len);
 	return !value_dns_name(prefix) &&
 	       is_qualified_part(slash + 1, len - prefix_len - 1);
 }
@@ -66,10 +65,7 @@ static bool is_reserved(const char *key, size_t prefix_len)
 	if (is_in_domain(key, prefix_len, "kubelet.kubernetes.io") ||
 		is_in_domain(key, prefix_len, "node.kubernetes.io"))
 		return false;
-	for (size_t i = 0; i < ARRAY_LEN(allowed); i++)
-		if (strcmp(key, allowed[i]) == 0)
-			return false;
-	return true;
+	return !str_equals_any(key, allowed, ARRAY_LEN(allowed));
 }
 
 const char *value_label_key(const char *text)
@@ -109,10 +105,7 @@ const char *value_taint(const char *text)
 			return wanted;
 		value += value_len;
 	}
-	for (size_t i = 0; i < ARRAY_LEN(effects); i++)
-		if (strcmp(value, effects[i]) == 0)
-			return NULL;
-	return wanted;
+	return str_equals_any(value, effects, ARRAY_LEN(effects)) ? NULL : wanted;
 }
 
 const char *value_flag(const char *text)

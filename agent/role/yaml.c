@@ -64,7 +64,7 @@ int yaml_read_as(const struct tree_format *format, const char *bytes, size_t len
 			mistakes.items[0].column, mistakes.items[0].text);
 	}
 	*ret = rc < 0 ? NULL : yaml_of_node(tree.root);
-	return *ret ? 0 : ERR_OOM(err);
+	return OOM_IF(!*ret, err);
 }
 
 int yaml_read(
@@ -128,5 +128,5 @@ int yaml_read_all(
 		len -= size;
 	}
 	*ret = json_incref(all);
-	return *ret ? 0 : ERR_OOM(err);
+	return OOM_IF(!*ret, err);
 }

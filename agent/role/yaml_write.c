@@ -19,10 +19,7 @@ static bool is_word_of_1_1(const char *text)
 	static const char *const words[] = {"y", "Y", "yes", "Yes", "YES", "n", "N", "no",
 		"No", "NO", "on", "On", "ON", "off", "Off", "OFF", "<<", "="};
 
-	for (size_t i = 0; i < ARRAY_LEN(words); i++)
-		if (strcmp(words[i], text) == 0)
-			return true;
-	return false;
+	return str_equals_any(text, words, ARRAY_LEN(words));
 }
 
 /* Numbers, dates and sexagesimals of YAML 1.1 have these characters only; so have IPv4
@@ -88,7 +85,7 @@ static void write_block(const char *text, unsigned int depth, struct buf *ret)
 			indent(depth, ret);
 		buf_add(ret, text, line);
 		buf_add_str(ret, "\n");
-		text += line + (text[line] == '\n');
+		text = str_next_line(text);
 	}
 }
 

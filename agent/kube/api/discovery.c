@@ -89,8 +89,7 @@ int discovery_ca(struct env *env, const struct call_config *config,
 		return err_set(err, E_TRUST,
 			INFO_NAME
 			" has another kubeconfig when a server of its own CA is asked: somebody may be intercepting connections to the API server, or it has just been changed; boot again, and look at it if this is said again");
-	*ret = ca;
-	ca = (struct buf)BUF_INIT;
+	*ret = buf_move(&ca);
 	return 0;
 }
 

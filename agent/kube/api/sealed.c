@@ -48,7 +48,6 @@ int sealed_open(const struct delivery *delivery, const struct machine_key *key,
 	if (rc < 0)
 		return err_wrap(err, "open the %s from %s", delivery->what, from);
 	secret_done(bytes);
-	*bytes = content;
-	content = (struct buf)BUF_INIT;
+	*bytes = buf_move(&content);
 	return 0;
 }

@@ -70,7 +70,7 @@ static int expand_text(struct expander *expander, const char *text, json_t **ret
 			TRY(fill_hole(expander, &text, &filled));
 	}
 	*ret = filled.failed ? NULL : json_string(buf_text(&filled));
-	return *ret ? 0 : ERR_OOM(expander->err);
+	return OOM_IF(!*ret, expander->err);
 }
 
 /* Sets *ret to false unless the params have all features that names has ($if), or none of
@@ -113,7 +113,7 @@ static int expand_json(struct expander *expander, const json_t *value, json_t **
 	text = json_dumps(made, JSON_INDENT(2));
 	*ret = text ? json_string(text) : NULL;
 	free(text);
-	return *ret ? 0 : ERR_OOM(expander->err);
+	return OOM_IF(!*ret, expander->err);
 }
 
 static int expand_members(struct expander *expander, const json_t *object, json_t **ret)
@@ -133,7 +133,7 @@ static int expand_members(struct expander *expander, const json_t *object, json_
 			expander->err));
 	}
 	*ret = json_incref(made);
-	return *ret ? 0 : ERR_OOM(expander->err);
+	return OOM_IF(!*ret, expander->err);
 }
 
 static int expand_object(struct expander *expander, const json_t *object, json_t **ret)
@@ -165,7 +165,7 @@ static int expand_array(struct expander *expander, const json_t *array, json_t *
 			expander->err));
 	}
 	*ret = json_incref(made);
-	return *ret ? 0 : ERR_OOM(expander->err);
+	return OOM_IF(!*ret, expander->err);
 }
 
 /* *ret stays NULL when a condition leaves value out. The depth is that of the file. */
@@ -178,7 +178,7 @@ static int expand(struct expander *expander, const json_t *value, json_t **ret)
 	if (json_is_string(value))
 		return expand_text(expander, json_string_value(value), ret);
 	*ret = json_copy((json_t *)value);
-	return *ret ? 0 : ERR_OOM(expander->err);
+	return OOM_IF(!*ret, expander->err);
 }
 
 int blueprint_expand(enum blueprint blueprint, const struct cluster_params *params,

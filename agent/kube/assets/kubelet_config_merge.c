@@ -19,10 +19,7 @@ static bool is_of_role(const char *key)
 	static const char *const keys[] = {"apiVersion", "kind", "cgroupDriver",
 		"clusterDNS", "clusterDomain", "containerRuntimeEndpoint", "failSwapOn"};
 
-	for (size_t i = 0; i < ARRAY_LEN(keys); i++)
-		if (strcmp(key, keys[i]) == 0)
-			return true;
-	return false;
+	return str_equals_any(key, keys, ARRAY_LEN(keys));
 }
 
 /* Sets in config what ours has. Depth is bounded by the reader (ROLE_DEPTH_MAX). */
@@ -136,8 +133,7 @@ static int write_checked(
 		TRY(yaml_write(merged, &out));
 	}
 	buf_done(ret);
-	*ret = out;
-	out = (struct buf)BUF_INIT;
+	*ret = buf_move(&out);
 	return 0;
 }
 

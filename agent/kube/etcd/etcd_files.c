@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/le.h"
 #include "formats/json.h"
 
 /* bbolt, internal/common: page.go, meta.go, bucket.go */
@@ -47,11 +48,8 @@ static struct span rest(struct span all, uint64_t from)
 static uint64_t number(struct span all, uint64_t from, size_t size)
 {
 	struct span bytes = part(all, from, size);
-	uint64_t value = 0;
 
-	for (size_t i = bytes.len; i-- > 0;)
-		value = value << 8 | bytes.at[i];
-	return value;
+	return le_read(bytes.at, bytes.len);
 }
 
 static bool is(struct span text, const char *word)
@@ -371,7 +369,7 @@ int etcd_log_add_commit(const struct etcd_log_end *end, struct buf *ret)
 
 unsigned int etcd_version_of(const char *text)
 {
-	const char *name = strrchr(text, '/'), *tag = strchr(name ? name : text, ':');
+	const char *tag = strchr(str_base_name(text), ':');
 	unsigned int minor, patch;
 
 	text = tag ? tag + 1 + (tag[1] == 'v') : text;

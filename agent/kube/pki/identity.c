@@ -15,12 +15,6 @@
  * before kubelet is up. */
 #define LEFT_MIN_S 600
 
-static void move_buf(struct buf *ret, struct buf *from)
-{
-	*ret = *from;
-	*from = (struct buf)BUF_INIT;
-}
-
 int identity_parse(
 	const struct buf *pem, const char *name, struct identity *ret, struct err *err)
 {
@@ -38,9 +32,9 @@ int identity_parse(
 		return err_set(err, E_FORMAT,
 			"%s: %s is missing; a worker's credential is the PEM file that 'promenade render' writes",
 			name, missing);
-	move_buf(&ret->ca, &bundle.authorities);
-	move_buf(&ret->certificates, &bundle.certificates);
-	move_buf(&ret->key, &bundle.key);
+	ret->ca = buf_move(&bundle.authorities);
+	ret->certificates = buf_move(&bundle.certificates);
+	ret->key = buf_move(&bundle.key);
 	return 0;
 }
 
@@ -56,9 +50,9 @@ int identity_read(const struct env *env, struct identity *ret, struct err *err)
 	if (rc < 0)
 		return rc == -ENOENT || rc == -ENOTDIR ? 1 : rc;
 	TRY(pem_split(pem.bytes, pem.len, KUBECONFIG_KUBELET_PEM, &bundle, err));
-	move_buf(&ret->ca, &ca);
-	move_buf(&ret->certificates, &bundle.certificates);
-	move_buf(&ret->key, &bundle.key);
+	ret->ca = buf_move(&ca);
+	ret->certificates = buf_move(&bundle.certificates);
+	ret->key = buf_move(&bundle.key);
 	return 0;
 }
 

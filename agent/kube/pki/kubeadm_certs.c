@@ -81,8 +81,7 @@ int kubeadm_certs_open(const struct kubeadm_certs_key *key, const struct buf *bl
 	if (status != PSA_SUCCESS)
 		return err_set(err, E_BUG, "open '%s': the crypto library refuses", name);
 	text.bytes[text.len] = '\0';
-	*ret = text;
-	text = (struct buf)BUF_INIT;
+	*ret = buf_move(&text);
 	return 0;
 }
 

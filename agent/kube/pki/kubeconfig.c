@@ -86,8 +86,7 @@ bool kubeconfig_replace(struct buf *text, const char *from, const char *to)
 	if (secret_add_str(&changed, rest) < 0)
 		return false;
 	secret_done(text);
-	*text = changed;
-	changed = (struct buf)BUF_INIT;
+	*text = buf_move(&changed);
 	return true;
 }
 

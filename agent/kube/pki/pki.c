@@ -24,8 +24,7 @@ static struct pki_file *add_file(struct pki_files *files, const char *name,
 {
 	struct pki_file *file = &files->items[files->count++];
 
-	*file = (struct pki_file){.mode = mode, .bytes = *bytes};
-	*bytes = (struct buf)BUF_INIT;
+	*file = (struct pki_file){.mode = mode, .bytes = buf_move(bytes)};
 	(void)snprintf(file->path, sizeof(file->path), "%s%s%s",
 		name[0] == '/' ? "" : PKI_FOLDER, name, suffix);
 	return file;

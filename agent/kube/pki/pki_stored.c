@@ -20,12 +20,10 @@ bool pki_stored_read(int dir_fd, const char *path, struct pki_stored *ret)
 		if (!config.ca_pem.len && *config.ca_path == '/')
 			IGNORE_RESULT(fs_read(dir_fd, config.ca_path, FS_TEXT_MAX,
 				&config.ca_pem, NULL)); /* then it trusts none */
-		ret->trusted = config.ca_pem;
-		config.ca_pem = (struct buf)BUF_INIT;
+		ret->trusted = buf_move(&config.ca_pem);
 		pem = &config.certificate_pem;
 	}
-	ret->certificate = *pem;
-	*pem = (struct buf)BUF_INIT;
+	ret->certificate = buf_move(pem);
 	return certificate_read(buf_text(&ret->certificate), ret->certificate.len, path,
 		       &ret->info, NULL) == 0;
 }

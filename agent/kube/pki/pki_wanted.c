@@ -276,8 +276,7 @@ static void keep_current(
 		(void)str_copy(wanted->common_name, sizeof(wanted->common_name),
 			info->common_name);
 		strlist_done(&wanted->organizations);
-		for (size_t i = 0; i < info->organizations.count; i++)
-			strlist_add(&wanted->organizations, info->organizations.items[i]);
+		strlist_add_all(&wanted->organizations, &info->organizations);
 	}
 	wanted->as_client |= info->client;
 	wanted->as_server |= info->server;

@@ -39,8 +39,7 @@ int control_plane_adopt(const struct control_plane_config *config, struct err *e
 		TRY(env_read(config->env, API_CERTIFICATE, &pem, err));
 		TRY(certificate_read(pem.bytes, pem.len, API_CERTIFICATE, &info, err));
 	}
-	for (size_t i = 0; i < info.addresses.count; i++)
-		strlist_add(&info.dns, info.addresses.items[i]);
+	strlist_add_all(&info.dns, &info.addresses);
 	TRY(OOM_IF(info.dns.failed || control_plane_keys_found(&node, claim.pins) != 0,
 		err));
 	TRY(control_plane_clients(&node, err));

@@ -330,8 +330,7 @@ static int note_members(
 
 		if (member->learner || member->id == join->record.member)
 			continue;
-		for (size_t k = 0; k < member->client_urls.count; k++)
-			strlist_add(&join->voters, member->client_urls.items[k]);
+		strlist_add_all(&join->voters, &member->client_urls);
 	}
 	return OOM_IF(join->voters.failed, err);
 }

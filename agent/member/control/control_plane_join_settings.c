@@ -155,8 +155,7 @@ static int ask_servers(struct survey *survey, struct err *err)
 	struct strlist answered CLEANUP(strlist_done) = STRLIST_INIT;
 	const size_t listed = join->servers.count;
 
-	for (size_t i = 0; i < join->endpoints.count; i++)
-		strlist_add(&join->servers, join->endpoints.items[i]);
+	strlist_add_all(&join->servers, &join->endpoints);
 	for (size_t i = 0; i < join->servers.count && (i < listed || !answered.count);
 		i++) {
 		const int rc = ask_flagz(survey, join->servers.items[i], err);

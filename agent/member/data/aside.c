@@ -68,7 +68,7 @@ static int move_aside(
 	const struct etcd_paths paths = etcd_paths(env);
 	char path[ASIDE_PATH_SIZE];
 	const unsigned long last =
-		aside_newest(env, path) ? strtoul(strrchr(path, '/') + 1, NULL, 10) : 0;
+		aside_newest(env, path) ? strtoul(str_base_name(path), NULL, 10) : 0;
 
 	(void)snprintf(path, sizeof(path), ASIDE_DIR "/%06lu", paths.data, last + 1);
 	TRY(aside_rename(env, from, path, 0, err));

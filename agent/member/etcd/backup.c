@@ -288,7 +288,7 @@ static bool has_leader(struct env *env)
 int backup_upload(struct env *env, struct fetch *fetch, const struct role *role,
 	const struct backup *backup, struct err *err)
 {
-	const char *name = strrchr(backup->path, '/') + 1;
+	const char *name = str_base_name(backup->path);
 	const struct strlist *pins = &role->cluster.ca_cert_hashes;
 	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
 	const struct encryption encryption = encryption_look(env, role, backup->path);

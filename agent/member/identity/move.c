@@ -97,8 +97,7 @@ static int replace_all(struct buf *text, const struct strlist *addresses,
 		how.from = how.with_port && strchr(address, ':') ? bracketed : address;
 		TRY(OOM_IF(host_replace(buf_text(text), &how, &changed) < 0, err));
 		secret_done(text);
-		*text = changed;
-		changed = (struct buf)BUF_INIT;
+		*text = buf_move(&changed);
 	}
 	return 0;
 }

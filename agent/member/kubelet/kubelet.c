@@ -158,8 +158,7 @@ static int collect_flags(
 		return err_errno(err, -rc, "find the node's address");
 	TRY(member_address_for_kubelet(context, node_ip, err));
 	join_labels(&kubelet->labels, &labels);
-	for (size_t i = 0; i < kubelet->taints.count; i++)
-		strlist_add(&all_taints, kubelet->taints.items[i]);
+	strlist_add_all(&all_taints, &kubelet->taints);
 	control_plane_taints(context->role, &all_taints);
 	buf_add_list(&taints, &all_taints, ",");
 	TRY(OOM_IF(labels.failed || taints.failed || all_taints.failed, err));

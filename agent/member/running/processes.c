@@ -15,15 +15,12 @@ static bool is_component(
 	int process, const struct stat *network, enum component component)
 {
 	struct buf command CLEANUP(buf_done) = BUF_INIT;
-	const char *slash;
 	struct stat st;
 
 	if (fstatat(process, "ns/net", &st, 0) < 0 || st.st_ino != network->st_ino ||
 		fs_read(process, "cmdline", FS_TEXT_MAX, &command, NULL) < 0)
 		return false;
-	slash = strrchr(buf_text(&command), '/');
-	return strcmp(slash ? slash + 1 : buf_text(&command),
-		       component_name(component)) == 0;
+	return strcmp(str_base_name(buf_text(&command)), component_name(component)) == 0;
 }
 
 int processes_find(const struct env *env, enum component component, struct processes *ret,

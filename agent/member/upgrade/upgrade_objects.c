@@ -132,7 +132,7 @@ static int merge_texts(const struct sides *maps, json_t *merged, struct strlist 
 /* 1: the section had another tag than the image. */
 static int follow_tag(json_t *section, const char *image)
 {
-	const char *name = strrchr(image, '/'), *tag = strchr(name ? name : image, ':');
+	const char *tag = strchr(str_base_name(image), ':');
 	const char *found = json_text_at(section, "imageTag");
 
 	if (!tag || !*found || strcmp(found, tag + 1) == 0)

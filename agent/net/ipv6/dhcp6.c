@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/be.h"
 #include "base/str.h"
 #include "net/dhcp_client.h"
 #include "net/dhcp_options.h"
@@ -49,27 +50,19 @@ struct value {
 	size_t len;
 };
 
-static uint32_t read_u32(const uint8_t *bytes)
-{
-	uint32_t wire;
-
-	memcpy(&wire, bytes, sizeof(wire));
-	return ntohl(wire);
-}
-
 /* Takes the next option of that code off list. False at the end or a wrong length. */
 static bool next_option(struct value *list, unsigned int code, struct value *ret)
 {
 	while (list->len >= 4) {
 		const uint8_t *at = list->bytes;
-		size_t len = (size_t)at[2] << 8 | at[3];
+		size_t len = be_read16(at + 2);
 
 		if (len > list->len - 4)
 			return false;
 		list->bytes += 4 + len;
 		list->len -= 4 + len;
 		*ret = (struct value){at + 4, len};
-		if (((unsigned int)at[0] << 8 | at[1]) == code)
+		if (be_read16(at) == code)
 			return true;
 	}
 	return false;
@@ -230,16 +223,16 @@ static bool read_lease(struct dhcp6_client *client, struct value ia, uint64_t no
 	uint32_t renew_s, preferred_s, valid_s;
 	struct value value;
 
-	if (ia.len < 12 || read_u32(ia.bytes) != client->iaid ||
+	if (ia.len < 12 || be_read32(ia.bytes) != client->iaid ||
 		!find((struct value){ia.bytes + 12, ia.len - 12}, OPTION_ADDRESS, 24,
 			&value))
 		return false;
 	memcpy(address.bytes, value.bytes, 16);
-	preferred_s = read_u32(value.bytes + 16);
-	valid_s = read_u32(value.bytes + 20);
+	preferred_s = be_read32(value.bytes + 16);
+	valid_s = be_read32(value.bytes + 20);
 	if (!address_is_unicast(&address) || !preferred_s || preferred_s > valid_s)
 		return false;
-	renew_s = read_u32(ia.bytes + 4);
+	renew_s = be_read32(ia.bytes + 4);
 	if (!renew_s || renew_s > preferred_s) /* 0: as we like (RFC 9915 21.4) */
 		renew_s = preferred_s / 2;
 	if (renew_s < RENEW_MIN_S)
@@ -298,7 +291,7 @@ bool dhcp6_receive(
 	if (len < 4)
 		return false;
 	options = (struct value){bytes + 4, len - 4};
-	if (!is_answer(client, bytes[0], read_u32(bytes) & 0xffffffU, options))
+	if (!is_answer(client, bytes[0], be_read32(bytes) & 0xffffffU, options))
 		return false;
 	(void)find(options, OPTION_ADDRESSES, 12, &ia);
 	if (client->state == DHCP6_STATE_INFORMING)

@@ -5,7 +5,6 @@
 
 /* Offsets in the frame: an Ethernet header, subtype and version, then for each side a type, a
  * length, LACP_SIDE_LEN bytes and three reserved ones. */
-#define AT_SUBTYPE 14U
 #define AT_ACTOR 18U
 #define AT_PARTNER 38U
 #define AT_COLLECTOR 56U

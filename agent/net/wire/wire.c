@@ -6,6 +6,7 @@
 
 #include <linux/if_ether.h>
 
+#include "base/be.h"
 #include "base/str.h"
 
 /* What follows a frame's length, and names the protocol (IEEE 802.2, SNAP with Cisco's OUI). */
@@ -15,11 +16,6 @@
 
 /* A BPDU that a port sends which passes frames (IEEE 802.1D-2004 9.3.3). */
 #define RSTP_FORWARDS 0x20U
-
-static unsigned int get16(const uint8_t *at)
-{
-	return (unsigned int)at[0] << 8 | at[1];
-}
 
 static void keep_text(char text[32], const uint8_t *bytes, size_t len)
 {
@@ -66,10 +62,10 @@ static void take_lldp(
 	} else if (type == 5 && len) {
 		keep_text(wire->system, value, len);
 	} else if (type == 127 && len == 6 && !memcmp(value, port_vlan, 4)) {
-		wire->native_vlan = get16(value + 4);
+		wire->native_vlan = be_read16(value + 4);
 	} else if (type == 127 && len >= 7 && !memcmp(value, vlan_name, 4) &&
-		   get16(value + 4) != wire->native_vlan) {
-		note_vlan(wire, get16(value + 4));
+		   be_read16(value + 4) != wire->native_vlan) {
+		note_vlan(wire, be_read16(value + 4));
 	}
 }
 
@@ -77,7 +73,7 @@ static void read_lldp(struct wire *wire, const uint8_t *tlv, const uint8_t *end)
 {
 	while (end - tlv >= 2) {
 		unsigned int type = tlv[0] >> 1;
-		size_t len = get16(tlv) & 0x1ff;
+		size_t len = be_read16(tlv) & 0x1ff;
 
 		tlv += 2;
 		if (type == 0 || len > (size_t)(end - tlv))
@@ -91,8 +87,8 @@ static void read_lldp(struct wire *wire, const uint8_t *tlv, const uint8_t *end)
 static void read_cdp(struct wire *wire, const uint8_t *tlv, const uint8_t *end)
 {
 	while (end - tlv >= 4) {
-		unsigned int type = get16(tlv);
-		size_t len = get16(tlv + 2);
+		unsigned int type = be_read16(tlv);
+		size_t len = be_read16(tlv + 2);
 
 		if (len < 4 || len > (size_t)(end - tlv))
 			return;
@@ -100,7 +96,7 @@ static void read_cdp(struct wire *wire, const uint8_t *tlv, const uint8_t *end)
 			keep_text(
 				type == 1 ? wire->system : wire->port, tlv + 4, len - 4);
 		else if (type == 10 && len == 6)
-			wire->native_vlan = get16(tlv + 4);
+			wire->native_vlan = be_read16(tlv + 4);
 		tlv += len;
 	}
 }
@@ -109,7 +105,7 @@ static void read_cdp(struct wire *wire, const uint8_t *tlv, const uint8_t *end)
  * does not say whether it still does. */
 static void read_bpdu(struct wire *wire, const uint8_t *bpdu, size_t len)
 {
-	if (len < 35 || get16(bpdu) != 0)
+	if (len < 35 || be_read16(bpdu) != 0)
 		return;
 	wire->blocked_until_ms = wire->since_ms;
 	if (bpdu[2] < 2 || !(bpdu[4] & RSTP_FORWARDS))
@@ -124,7 +120,7 @@ static void read_llc(struct wire *wire, const uint8_t *llc, size_t len)
 		read_bpdu(wire, llc + 8, len - 8);
 		if (len >=
 			50) /* the VLAN that it speaks for: without a tag, the native one */
-			wire->native_vlan = get16(llc + 48);
+			wire->native_vlan = be_read16(llc + 48);
 	} else if (len > 12 && !memcmp(llc, LLC_CDP, 8)) {
 		read_cdp(wire, llc + 12, llc + len);
 	}
@@ -132,7 +128,7 @@ static void read_llc(struct wire *wire, const uint8_t *llc, size_t len)
 
 static bool is_router(const uint8_t *frame, size_t len)
 {
-	return len > 54 && get16(frame + 12) == ETH_P_IPV6 && frame[20] == 58 &&
+	return len > 54 && be_read16(frame + 12) == ETH_P_IPV6 && frame[20] == 58 &&
 	       frame[54] == 134; /* RFC 4861 4.2 */
 }
 
@@ -179,7 +175,7 @@ bool wire_is_foreign(const struct wire *wire, const struct address *router,
 
 void wire_take(struct wire *wire, unsigned int vlan, const uint8_t *frame, size_t len)
 {
-	unsigned int type = len > ETH_HLEN ? get16(frame + 12) : 0;
+	unsigned int type = len > ETH_HLEN ? be_read16(frame + 12) : 0;
 
 	/* Our own frames come back from a loop. */
 	if (type == 0 || !memcmp(frame + ETH_ALEN, wire->mac, ETH_ALEN) ||

@@ -131,8 +131,7 @@ static void warn_of_leases(const struct site *site, const struct summary *summar
 
 static bool is_ipxe(const char *file)
 {
-	const char *name = strrchr(file, '/') ? strrchr(file, '/') + 1 : file,
-		   *suffix = strrchr(name, '.');
+	const char *name = str_base_name(file), *suffix = strrchr(name, '.');
 
 	return (strstr(name, "ipxe") || strstr(name, "undionly") ||
 		       str_has_prefix(name, "snp")) &&

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/be.h"
 #include "base/str.h"
 
 /* Inside option 43: PXE 2.1, table 2-1. */
@@ -117,7 +118,7 @@ static void read_menu(const struct dhcp_value *all, struct pxe_answer *ret)
 
 	if (!menu || (control && (*control & CONTROL_TAKE_FILE) && *ret->file))
 		return;
-	ret->item = (uint16_t)(menu[0] << 8 | menu[1]);
+	ret->item = be_read16(menu);
 	if (servers && memcmp(servers, menu, 2) == 0 && servers[2])
 		ret->next = read_address(servers + 3);
 }

@@ -25,24 +25,11 @@ static const struct kind {
 } kinds[] = {
 	{".pem", false}, {".json", true}, {".token", false}, {".certificateKey", true}};
 
-struct path {
-	char text[320];
-};
-
-static struct path path_of(const char *folder, const char *name, const char *suffix)
-{
-	struct path path;
-
-	(void)snprintf(path.text, sizeof(path.text), "%s%s%s", folder, name, suffix);
-	return path;
-}
-
 static bool has_secret(
 	const struct seal_folders *folders, const char *name, const struct kind *kind)
 {
-	struct path path = path_of(RECORD_SITE_CREDENTIALS "/", name, kind->suffix);
-
-	return fs_exists(folders->from_fd, path.text);
+	return fs_exists(folders->from_fd,
+		PATH(RECORD_SITE_CREDENTIALS "/%s%s", name, kind->suffix));
 }
 
 bool seal_is_control_plane(const struct seal_folders *folders, const char *name)
@@ -55,7 +42,7 @@ bool seal_is_control_plane(const struct seal_folders *folders, const char *name)
 
 bool seal_was_compared(int from_fd, const char *name)
 {
-	struct path path = path_of(RECORD_SITE_RELEASED "/", name, "");
+	struct str_path path = str_path(RECORD_SITE_RELEASED "/%s", name);
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	uint8_t key[HPKE_PUBLIC_LEN];
 
@@ -77,8 +64,9 @@ static bool is_before(const struct timespec *one, const struct timespec *two)
 static bool is_changed(const struct seal_folders *folders, const char *name,
 	const struct kind *kind, const struct stat *released)
 {
-	struct path secret = path_of(RECORD_SITE_CREDENTIALS "/", name, kind->suffix);
-	struct path sealed = path_of("", name, kind->suffix);
+	struct str_path secret =
+		str_path(RECORD_SITE_CREDENTIALS "/%s%s", name, kind->suffix);
+	struct str_path sealed = str_path("%s%s", name, kind->suffix);
 	struct stat from, to;
 
 	if (fs_stat(folders->from_fd, secret.text, true, &from) < 0)
@@ -102,7 +90,7 @@ static bool has_same_code(const uint8_t *one, const uint8_t *two)
 enum seal_state seal_look(const struct seal_folders *folders, struct seal_ask *ask)
 {
 	const bool compare = seal_is_control_plane(folders, ask->name);
-	struct path path = path_of(RECORD_SITE_RELEASED "/", ask->name, "");
+	struct str_path path = str_path(RECORD_SITE_RELEASED "/%s", ask->name);
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	uint8_t key[HPKE_PUBLIC_LEN];
 	struct stat released;
@@ -129,9 +117,9 @@ static int seal_file(const struct seal_folders *folders, const struct seal_ask *
 	const struct kind *kind, struct err *err)
 {
 	const struct hpke_context context = {ask->name, ""};
-	struct path secret =
-		path_of(RECORD_SITE_CREDENTIALS "/", ask->name, kind->suffix);
-	struct path path = path_of("", ask->name, kind->suffix);
+	struct str_path secret =
+		str_path(RECORD_SITE_CREDENTIALS "/%s%s", ask->name, kind->suffix);
+	struct str_path path = str_path("%s%s", ask->name, kind->suffix);
 	struct buf plain CLEANUP(secret_done) = BUF_INIT,
 			 sealed CLEANUP(buf_done) = BUF_INIT;
 
@@ -144,7 +132,7 @@ static int seal_file(const struct seal_folders *folders, const struct seal_ask *
 static int note_key(
 	const struct seal_folders *folders, const struct seal_ask *ask, struct err *err)
 {
-	struct path path = path_of(RECORD_SITE_RELEASED "/", ask->name, "");
+	struct str_path path = str_path(RECORD_SITE_RELEASED "/%s", ask->name);
 	char key[MACHINE_KEY_TEXT_SIZE], text[RECORD_MAX];
 
 	machine_key_text(ask->key, key);

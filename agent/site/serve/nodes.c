@@ -98,8 +98,7 @@ static int list_nodes(struct question *question)
 					site->document.machines[i].advertise_address,
 					URL_API_PORT, url));
 	strlist_add(&endpoints, admin.server);
-	for (size_t i = 0; i < site->document.endpoints.count; i++)
-		strlist_add(&endpoints, site->document.endpoints.items[i]);
+	strlist_add_all(&endpoints, &site->document.endpoints);
 	config.ca_pem = buf_text(&admin.ca_pem);
 	config.client_cert_pem = buf_text(&admin.certificate_pem);
 	config.client_key_pem = buf_text(&admin.key_pem);

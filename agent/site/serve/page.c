@@ -55,12 +55,8 @@ int page_write(const struct site *site, struct err *err)
 		{FOLDER "rack.js", template_rack_js}};
 
 	TRY(write_password(site, err));
-	for (size_t i = 0; i < ARRAY_LEN(files); i++) {
-		struct buf text CLEANUP(buf_done) = BUF_INIT;
-
-		buf_add_str(&text, files[i].text);
-		TRY(site_put(site, files[i].path, &text, err));
-	}
+	for (size_t i = 0; i < ARRAY_LEN(files); i++)
+		TRY(site_put(site, files[i].path, BUF_OF(files[i].text), err));
 	return 0;
 }
 

@@ -403,7 +403,7 @@ int servers_install(const struct site *site, const char *more, char *ret, size_t
 		return err_set(err, E_USAGE,
 			"a unit takes paths of letters, digits and /._-: move the document, this program and the files of the options to such");
 	(void)snprintf(
-		ret, size, "promenade-serve-%s.service", strrchr(site->folder, '/') + 1);
+		ret, size, "promenade-serve-%s.service", str_base_name(site->folder));
 	(void)snprintf(path, sizeof(path), "/etc/systemd/system/%s", ret);
 	(void)snprintf(mark, sizeof(mark), "\nRequiresMountsFor=%s\n", site->path);
 	if (fs_read(site->env->run_fd, path, FS_TEXT_MAX, &old, NULL) == 0 &&

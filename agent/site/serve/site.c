@@ -71,8 +71,7 @@ int site_find_program(
 /* A link to a document elsewhere has its folder beside the link. */
 int site_open(struct site *site, const char *path, struct err *err)
 {
-	const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path,
-		   *dot = strrchr(name, '.');
+	const char *name = str_base_name(path), *dot = strrchr(name, '.');
 	char above[PATH_MAX];
 
 	if (!dot || dot == name || !dot[1] || strspn(name, ".") >= (size_t)(dot - name))

@@ -162,7 +162,7 @@ static int run(const struct site *site, const char *const *argv, bool say_output
 			screen_say(site->screen, "%s", line);
 	}
 	proc_result_text(&result, how, sizeof(how));
-	return result.status ? err_set(err, E_CHILD, "%s: %s", strrchr(argv[0], '/') + 1,
+	return result.status ? err_set(err, E_CHILD, "%s: %s", str_base_name(argv[0]),
 				       *last ? last : how)
 			     : 0;
 }
@@ -216,8 +216,7 @@ static void look_up(const struct artifact *artifact, const struct buf *lock, cha
 		char name[NAME_SIZE];
 
 		if (sscanf(line, "%64[0-9a-fA-F]%*[ \t*]%239[^\r\n]", ret, name) == 2 &&
-			strcmp(strrchr(name, '/') ? strrchr(name, '/') + 1 : name,
-				artifact->name) == 0)
+			strcmp(str_base_name(name), artifact->name) == 0)
 			return;
 		line += strcspn(line, "\n");
 	}
@@ -469,5 +468,5 @@ int site_artifact(struct site *site, const json_t *role, enum site_artifact kind
 	*ret = json_pack("{s:o, s:s}", "url",
 		json_sprintf("%s/artifacts/%s", site->http, artifact.name), "sha256",
 		artifact.digest);
-	return *ret ? 0 : ERR_OOM(err);
+	return OOM_IF(!*ret, err);
 }

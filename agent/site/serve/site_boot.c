@@ -292,9 +292,7 @@ static int write_scripts(
 		TRY(put_twice(site, scripts[i].name, &text, err));
 		buf_done(&text);
 	}
-	buf_add_str(&text, template_local_ipxe);
-	TRY(put_twice(site, "local.ipxe", &text, err));
-	buf_done(&text);
+	TRY(put_twice(site, "local.ipxe", BUF_OF(template_local_ipxe), err));
 	holes_expand(template_grub_cfg, holes, &text);
 	return site->document.serve.secure_boot
 		       ? put_twice(site, "grub/grub.cfg", &text, err)

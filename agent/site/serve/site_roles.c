@@ -369,8 +369,8 @@ static int name_role(const struct site *site, const struct cluster_machine *mach
 	int len = snprintf(ret, PATH_SIZE, SERVED "roles/%s/", rack_key_name(key));
 
 	(void)snprintf(ret + len, PATH_SIZE - (size_t)len, "%s.yaml", value);
-	for (char *colon = ret; key == RACK_MAC && (colon = strchr(colon, ':'));)
-		*colon = '-';
+	if (key == RACK_MAC)
+		str_replace_char(ret, ':', '-');
 	if (strlen(value) > 200 || strstr(ret, "//") || strstr(ret, "/./") ||
 		strstr(ret, "/../"))
 		return err_set(err, E_ROLE,
@@ -555,14 +555,11 @@ int site_write_roles(struct site *site, struct err *err)
 
 int site_put_cluster_record(struct site *site, struct err *err)
 {
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
-
 	site->has_cluster = true;
 	note_cluster(&site->first);
 	if (cluster_record_exists(site->fd))
 		return 0;
-	buf_add_str(&text, CLUSTER_RECORD_TEXT);
-	TRY(site_put(site, RECORD_SITE_CLUSTER, &text, err));
+	TRY(site_put(site, RECORD_SITE_CLUSTER, BUF_OF(CLUSTER_RECORD_TEXT), err));
 	screen_say(site->screen,
 		"the cluster's API server has answered: from now on every role joins that cluster, and none bootstraps it");
 	return 0;

@@ -136,10 +136,7 @@ static int check_policy(
 
 static void add_file(struct buf *ret, const char *name, const char *text)
 {
-	char path[64];
-
-	(void)snprintf(path, sizeof(path), POLICY_DIR "/%s", name);
-	cpio_add(ret, path, S_IFREG | 0600, text, strlen(text));
+	cpio_add(ret, PATH(POLICY_DIR "/%s", name), S_IFREG | 0600, text, strlen(text));
 }
 
 static int pack_policy(const struct site *site, struct buf *ret, struct err *err)
@@ -147,7 +144,6 @@ static int pack_policy(const struct site *site, struct buf *ret, struct err *err
 	int fd CLEANUP(fd_close) = fs_open(site->fd, RECORD_SITE_POLICY, O_DIRECTORY);
 	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
 	struct policy_review review = {.now = (int64_t)time(NULL)};
-	char name[48];
 
 	if (policy_read(fd, &review, &policy, err) < 0 ||
 		check_policy(site, &policy, err) < 0)
@@ -164,10 +160,8 @@ static int pack_policy(const struct site *site, struct buf *ret, struct err *err
 	add_file(ret, "policy.conf", policy.conf.bytes);
 	if (policy.client_pem.len)
 		add_file(ret, "client.pem", policy.client_pem.bytes);
-	for (size_t i = 0; i < policy.keys.count; i++) {
-		(void)snprintf(name, sizeof(name), "keys/site-%zu.pem", i);
-		add_file(ret, name, policy.keys.items[i]);
-	}
+	for (size_t i = 0; i < policy.keys.count; i++)
+		add_file(ret, PATH("keys/site-%zu.pem", i), policy.keys.items[i]);
 	cpio_add(ret, "TRAILER!!!", 0, "", 0);
 	return 0;
 }

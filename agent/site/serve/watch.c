@@ -239,7 +239,7 @@ static struct rack_scene scene_of(const struct site *site)
 {
 	const bool is_awaited = site->first.is_learned && !*site->first.address;
 
-	return (struct rack_scene){strrchr(site->folder, '/') + 1, site->document.version,
+	return (struct rack_scene){str_base_name(site->folder), site->document.version,
 		is_awaited ? site->first.name : NULL, (int64_t)time(NULL)};
 }
 
