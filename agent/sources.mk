@@ -29,12 +29,12 @@ SRC_host/volume := \
 SRC_units := \
 	table units
 SRC_net := \
-	address address_owner clock config dhcp dhcp_client dhcp_options net net_choose net_links net_made \
+	address clock config dhcp dhcp_client dhcp_options net net_choose net_links net_made \
 	net_state net_wait net_words netlink nlmsg packet resolve sntp
 SRC_net/ipv6 := \
 	dhcp6 net_ipv6 slaac
 SRC_net/wire := \
-	lacp wire wire_listen
+	address_owner lacp wire wire_listen
 SRC_fetch := \
 	fetch fetch_error fetch_exchange fetch_head fetch_stream role_source
 SRC_fetch/artifact := \

@@ -13,7 +13,7 @@
 #include "member/control/join_record.h"
 #include "member/data/local_etcd.h"
 #include "model/plan.h"
-#include "net/address_owner.h"
+#include "net/wire/address_owner.h"
 #include "record/record.h"
 
 static const struct call_limits brief = {.connect_ms = 2000, .request_ms = 4000};

@@ -17,7 +17,7 @@
 #include "member/identity/move.h"
 #include "member/kubelet/kubelet_parts.h"
 #include "member/steps/member_guard.h"
-#include "net/address_owner.h"
+#include "net/wire/address_owner.h"
 #include "record/record.h"
 
 static void read_recorded(const struct env *env, char address[64])

@@ -18,7 +18,7 @@
 #include "member/steps/member_address.h"
 #include "member/steps/steps.h"
 #include "member/worker/join.h"
-#include "net/address_owner.h"
+#include "net/wire/address_owner.h"
 #include "record/record.h"
 #include "role/yaml.h"
 #include "steps/network/node_ip.h"

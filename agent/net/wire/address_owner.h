@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Whether this host has an address, and whether another host has it too. */
-#ifndef PROMENADE_NET_ADDRESS_OWNER_H
-#define PROMENADE_NET_ADDRESS_OWNER_H
+#ifndef PROMENADE_NET_WIRE_ADDRESS_OWNER_H
+#define PROMENADE_NET_WIRE_ADDRESS_OWNER_H
 
 #include <stdbool.h>
 

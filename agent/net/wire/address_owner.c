@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "net/address_owner.h"
+#include "net/wire/address_owner.h"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
