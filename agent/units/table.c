@@ -87,6 +87,9 @@ const struct unit unit_table[] = {
 		.path = RECORD_IMPORT_IMAGES},
 	{"kubelet-kubeadm.conf", STEP_KIND_KUBELET, .why = "kubeadm's drop-in",
 		.path = KUBELET_DROPINS "10-kubeadm.conf"},
+	{"kubelet-conditions.conf", STEP_KIND_KUBELET,
+		.why = "started once there are credentials, after the engine",
+		.path = KUBELET_DROPINS "20-promenade.conf"},
 	{"kubelet-swap.conf", STEP_KIND_SWAP,
 		.why = "turns off what swap is on when kubelet starts",
 		.path = KUBELET_DROPINS "20-promenade-swap.conf"},
@@ -100,7 +103,6 @@ const struct unit unit_table[] = {
 		.has_work = has_credentials, .config = "/var/lib/kubelet/config.yaml"},
 
 	/* Their step computes the destination or a part of the text. */
-	{"kubelet-conditions.conf", .step = STEP_KIND_KUBELET},
 	{"kubelet-command.conf", .step = STEP_KIND_KUBELET},
 	{"swap-service.conf", .step = STEP_KIND_SWAP},
 	{"resolved-cmdline.conf", .step = STEP_KIND_PIVOT},

@@ -20,7 +20,6 @@
 #define UNIT "kubelet.service"
 #define DROPIN_DIR UNIT_DIR "/" UNIT ".d"
 #define KUBEADM_DROPIN DROPIN_DIR "/10-kubeadm.conf"
-#define OWN_DROPIN DROPIN_DIR "/20-promenade.conf"
 /* Its ExecStart= must come after those of all others, "override.conf" too. */
 #define LAST_DROPIN DROPIN_DIR "/zz-promenade.conf"
 /* Stands for the flags of KUBELET_FLAGS_PATH, to see whether the command gets them. */
@@ -55,7 +54,7 @@ static int list_ours(struct env *env, struct strlist *ret, struct err *err)
 		if (artifact_identify(env, paths[i], hex, NULL) == 0 && hex[0] &&
 			made_find(&made, paths[i], hex))
 			strlist_add(ret, paths[i]);
-	strlist_add(ret, OWN_DROPIN);
+	strlist_add(ret, unit_paths("kubelet-conditions.conf").file);
 	strlist_add(ret, LAST_DROPIN);
 	return OOM_IF(ret->failed, err);
 }
@@ -211,19 +210,15 @@ static void add_exec(
 static void add_conditions(
 	struct step_context *context, struct edits *edits, const struct found *found)
 {
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	const enum role_engine engine = context->role->node.engine;
 	const char *own = has_own_kubeconfig(context->role, found)
 				  ? value_of(found, "--kubeconfig")
 				  : NULL;
 
-	holes_expand(unit_text("kubelet-conditions.conf"),
+	edits_add_unit(edits, "kubelet-conditions.conf",
 		HOLES({"kubeconfig", own},
 			{"containerd", engine == ROLE_ENGINE_CONTAINERD ? "" : NULL},
-			{"docker", engine == ROLE_ENGINE_DOCKER ? "" : NULL}),
-		&text);
-	edits_add_file(edits, OWN_DROPIN, &text, 0644,
-		"started once there are credentials, after the engine");
+			{"docker", engine == ROLE_ENGINE_DOCKER ? "" : NULL}));
 }
 
 /* Where a unit says nowhere what starts it, the boot does. */

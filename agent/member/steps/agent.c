@@ -66,7 +66,8 @@ static void add_preset(const struct role *role, struct edits *ret)
 
 	buf_add_str(&text, "enable promenade-*.service\nenable kubelet.service\n");
 	for (const struct unit *unit = unit_table; unit->name; unit++)
-		if (str_has_suffix(unit->name, ".timer") && unit->is_wanted(role))
+		if (str_has_suffix(unit->name, ".timer") &&
+			(!unit->is_wanted || unit->is_wanted(role)))
 			buf_printf(&text, "enable %s\n", unit->name);
 	if (node->engine != ROLE_ENGINE_NONE)
 		buf_printf(&text, "enable %s.service\n",
