@@ -112,7 +112,7 @@ static int validate_policy(const char *path, int fd)
 	struct err err = ERR_INIT;
 
 	if (policy_read(fd, &review, &policy, &err) == 0)
-		err = review.expired;
+		err = review.minor;
 	if (err.code) {
 		(void)err_wrap(&err, "policy '%s'", path);
 		return command_fail(&err);
@@ -120,7 +120,7 @@ static int validate_policy(const char *path, int fd)
 	(void)printf("%s: the policy is good\n", path);
 	if (policy.ca_pem.len && !policy.require_signature && !policy.role_servers.count)
 		(void)printf(
-			"%s: warning: any host with a certificate from these CAs can give the machines a role: name your server in policy.conf with the line 'role-server HOST'\n",
+			"%s: warning: any host with a certificate from these CAs can give the machines a role: name your server in policy.conf with the line 'role-server HOST', unless the policy is for 'promenade serve', which adds that line\n",
 			path);
 	return command_flush();
 }
