@@ -29,8 +29,8 @@ SRC_host/volume := \
 SRC_units := \
 	table units
 SRC_net := \
-	address clock config dhcp dhcp_client dhcp_options net net_choose net_links net_made \
-	net_state net_wait net_words netlink nlmsg packet resolve sntp
+	address clock config dhcp dhcp_client dhcp_options net net_choose net_links net_made net_state net_wait \
+	net_words netlink nlmsg packet resolve sntp
 SRC_net/ipv6 := \
 	dhcp6 net_ipv6 slaac
 SRC_net/wire := \

@@ -104,8 +104,7 @@ static void tell(struct node *node, struct network_watch *watch, bool refused)
 static int watch_network(struct node *node, struct network_watch *watch,
 	const struct options *given, struct err *err)
 {
-	struct options options = {
-		.role = RECORD_ROLE, .ca = RECORD_EVENTS_CA, .system_cas = true};
+	struct options options = {.ca = RECORD_EVENTS_CA, .system_cas = true};
 	const struct role_cluster *cluster = &node->role.cluster;
 	int refused;
 
@@ -115,7 +114,9 @@ static int watch_network(struct node *node, struct network_watch *watch,
 	if (!fs_exists(node->env.target_fd, RECORD_EVENTS_CA))
 		options.ca = NULL;
 	/* Without a role that can be read the gateway has to do. */
-	IGNORE_RESULT(node_read_role(node, &options, err));
+	if (command_http_open(&node->env, &options, &node->http, err) == 0 &&
+		record_read(node->env.target_fd, RECORD_ROLE, &node->role_text, err) == 0)
+		IGNORE_RESULT(role_parse_known(&node->role_text, &node->role, NULL, err));
 	/* A control plane's API server may be the machine itself. */
 	watch->server = cluster->endpoint && cluster->role == ROLE_NODE_WORKER
 				? cluster->endpoint

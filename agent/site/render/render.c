@@ -195,6 +195,12 @@ static void add_warnings(const struct render *render)
 				input->document->machines[i].name);
 	if (!input->refresh) /* serve withdraws such roles itself */
 		warn_of_stale_roles(render);
+	if (input->out_fd >= 0 &&
+		fs_exists(input->out_fd, PATH(RECORD_SITE_SCHEMA "/%u", role_schema)))
+		strlist_printf(&render->files->remarks,
+			"warning: a newer release wrote '" RECORD_SITE_SCHEMA
+			"/%u', which this one does not update: stop serving it and all later schemas",
+			role_schema);
 	expiry_read_all(input->out_fd, input->now, expiries);
 	for (size_t i = 0; i < EXPIRY_FILES; i++)
 		if (expiries[i].is_ca && expiry_is_near(&expiries[i], input->now))

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/fs.h"
 #include "kube/assets/params.h"
 #include "formats/toml.h"
 #include "steps/containers/engine_parts.h"
