@@ -5,9 +5,7 @@
  * crash. */
 #include "boot/boot_fallback.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/fs.h"

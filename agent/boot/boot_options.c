@@ -2,7 +2,6 @@
 #include "boot/boot_options.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/fs.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Control groups, overlay, memory, CPUs, disks, clock, memory errors, heat, and what an
  * earlier kernel left when it died. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

@@ -6,7 +6,6 @@
  *    "answers": {"KEY": "text", "KEY": {"errno": "EINVAL"}}, "later": {...}}
  */
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "command/command_role.h"
 
-#include <stdio.h>
-
 #include "base/fs.h"
 #include "build_info.h"
 #include "command/command_parts.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "command/first_boot_notice.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "command/node.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/log.h"
 #include "check/source.h"

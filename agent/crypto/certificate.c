@@ -4,7 +4,6 @@
 #include "crypto/certificate.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <string.h>
 
 #include "crypto/certificate_parts.h"

@@ -2,7 +2,6 @@
 /* Only calls that mbedTLS 3.6 and 4.x share (design.md#libraries). */
 #include "crypto/verify.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -2,7 +2,6 @@
 #include "fetch/role_source.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 

@@ -6,7 +6,6 @@
 #include "formats/gpt.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <zlib.h>

@@ -2,7 +2,6 @@
 #include "formats/toml_scan.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* toml.io/en/v1.0.0. pos is the next byte; line counts from 1. */

@@ -2,8 +2,6 @@
 #include "host/policy.h"
 
 #include <arpa/inet.h>
-#include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "net/net.h"
 
-#include <errno.h>
 #include <linux/rtnetlink.h>
 #include <poll.h>
 #include <stdlib.h>

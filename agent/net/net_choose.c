@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Which link the machine goes with, and with what; the order of preference is in net.h.
  */
-#include <string.h>
 
 #include "net/net_state.h"
 #include "net/ipv6/slaac.h"

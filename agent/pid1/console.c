@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "pid1/console.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>

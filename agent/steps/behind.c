@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "steps/behind.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>

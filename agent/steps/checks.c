@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "steps/checks.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "base/log.h"
 #include "check/check.h"
 #include "report/events.h"

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "steps/panic.h"
 
-#include <string.h>
-
 #include "base/log.h"
 #include "check/log/pstore.h"
 #include "crypto/base64.h"

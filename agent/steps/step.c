@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <stdarg.h>
-#include <stdio.h>
 
 #include "steps/artifact_step.h"
 #include "steps/edit/store.h"

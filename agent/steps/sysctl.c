@@ -4,7 +4,6 @@
  * those that pods need. A file that is read later may set a parameter to another value. That
  * file stays, because a person has put it there, and each boot warns of it.
  */
-#include <string.h>
 
 #include "steps/kernel/kernel_parts.h"
 #include "steps/ops.h"

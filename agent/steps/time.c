@@ -7,7 +7,6 @@
  */
 #include "steps/time.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -3,10 +3,8 @@
  * ethtool_stats_keys, bnx2.c bnx2_stats_str_arr, bnx2x_ethtool.c, bnxt_ethtool.c. */
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "check/nic/ethtool.h"
 #include "check/nic/nic.h"
 
 enum meaning {

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The second look, after the agent's own downloads have loaded the NICs: a driver that hangs
  * does so under load. Only what was counted since the first look is reported. */
-#include <stdio.h>
 
 #include "check/nic/aer.h"
 #include "check/log/kmsg.h"

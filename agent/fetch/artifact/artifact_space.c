@@ -2,7 +2,6 @@
 /* Compares what all downloads need with what is free. Each download looks again by itself
  * (fetch_stream.c), when the others may have filled the disk already. */
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

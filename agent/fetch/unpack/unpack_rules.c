@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "fetch/unpack/unpack_rules.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <linux/dm-ioctl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>

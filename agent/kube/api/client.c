@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "kube/api/client.h"
 
-#include <string.h>
-
 #include "crypto/secret.h"
 #include "formats/url.h"
 

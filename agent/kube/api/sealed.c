@@ -3,7 +3,6 @@
 
 #include "base/log.h"
 #include "crypto/secret.h"
-#include "role/role.h"
 
 void sealed_show_code(const struct delivery *delivery, const struct machine_key *key)
 {

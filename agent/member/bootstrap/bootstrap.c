@@ -6,12 +6,9 @@
  */
 #include "member/bootstrap/bootstrap.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "base/fs.h"
-#include "crypto/certificate.h"
-#include "formats/json.h"
 #include "kube/api/client.h"
 #include "kube/assets/manifests.h"
 #include "kube/etcd/data_dir.h"

@@ -2,7 +2,6 @@
 /* Running the two servers of a bootstrap. Both listen on the loopback only; the addresses
  * that they write about themselves are the final ones. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>

@@ -6,8 +6,6 @@
  */
 #include "member/control/control_plane_join.h"
 
-#include <string.h>
-
 #include "base/fs.h"
 #include "base/fs_copy.h"
 #include "formats/json.h"

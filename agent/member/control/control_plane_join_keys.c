@@ -2,7 +2,6 @@
 /* The keys that a joining control plane shares with the others: getting those that kubeadm has
  * uploaded to Secret kube-system/kubeadm-certs, and checking those for encryption at rest
  * and the files that configure authentication and authorization. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 

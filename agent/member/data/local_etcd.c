@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/data/local_etcd.h"
 
-#include <string.h>
 #include <sys/file.h>
 
 #include "base/fs.h"

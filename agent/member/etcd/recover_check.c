@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/etcd/recover_check.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

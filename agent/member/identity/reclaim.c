@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/identity/reclaim.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

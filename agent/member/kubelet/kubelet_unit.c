@@ -4,7 +4,6 @@
  * edited either. All of that stays: the command line that it gives is computed first, as it
  * would be without the files of this agent, and a drop-in adds what is not in it.
  */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"

@@ -5,7 +5,6 @@
  * (member/bootstrap/bootstrap_record.h, join_record.h), so that it boots while the cluster is
  * down. Afterwards the step renews its certificates, from the keys that the machine has.
  */
-#include <errno.h>
 #include <string.h>
 #include <time.h>
 

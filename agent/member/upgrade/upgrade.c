@@ -3,7 +3,6 @@
 #include "member/upgrade/upgrade.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/fs_copy.h"

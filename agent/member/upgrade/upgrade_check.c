@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* Gathers what the rules of an upgrade need, from the target and from the cluster as it runs. */
-#include <string.h>
 
 #include "base/fs.h"
 #include "formats/json.h"

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <sys/file.h>
 
-#include "base/wait.h"
 #include "host/machine_key.h"
 
 /* So many keys may ask in one name, and no more: a person's code is compared with all of

@@ -2,7 +2,6 @@
 /* Renders the document, with what it leaves out filled in, and puts each role where its machine asks. */
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <time.h>

@@ -2,7 +2,6 @@
 /* The boot server's certificate, and the policy by which machines trust it. The policy is an archive behind the
  * initramfs, which the kernel unpacks over it. */
 #include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
 #include <time.h>
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Protects the containers of a docker that runs from a change of configuration. */
 #include <stdio.h>
-#include <string.h>
 
 #include <jansson.h>
 

@@ -2,7 +2,6 @@
 #include "steps/edit/original.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <linux/fs.h>
 #include <stdio.h>

@@ -4,7 +4,6 @@
  * an entry it would start \EFI\BOOT\BOOTX64.EFI, and shim's fallback.c would then put an entry of its
  * own before the network's, so that the machine never netboots again.
  */
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>

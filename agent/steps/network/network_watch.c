@@ -2,7 +2,6 @@
 #include "steps/network/network_watch.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "base/fs.h"
 #include "base/log.h"

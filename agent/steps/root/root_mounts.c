@@ -2,7 +2,6 @@
 /* The file systems of the installed OS: mounts those that its fstab has besides the root,
  * and makes all of them read-write, read-only, or unmounted. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* From the first column of fstab to a partition of facts. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>

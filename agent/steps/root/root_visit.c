@@ -2,7 +2,6 @@
 /* A look at file systems that may be anybody's: none is changed by it. */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Swap in fstab, and swap partitions that systemd-gpt-auto-generator turns on when fstab has
  * no swap line. */
-#include <errno.h>
 #include <string.h>
 
 #include "formats/fstab.h"

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* The sources of swap beside fstab. Each function adds edits only for what the target has. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
