@@ -106,7 +106,7 @@ def case_files(folder):
     secrets = {f"pki/{part}" for part in PARTS} | {
         "admin.conf", "credentials/cp-01.json", "credentials/cp-02.json", "credentials/worker-01.pem"}
     expected = secrets | {f"roles/{name}.yaml" for name in ("cp-01", "cp-02", "worker-01")} | {
-        ".gitignore", "review/objects.yaml", "review/kubelet-config.yaml"} | {
+        ".gitignore", "promenade-format", "review/objects.yaml", "review/kubelet-config.yaml"} | {
         f"review/cp-01/etc/kubernetes/manifests/{name}.yaml"
         for name in ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")}
     assert set(files) == expected, sorted(set(files) ^ expected)

@@ -25,6 +25,7 @@
 #include "base/log.h"
 #include "base/proc.h"
 #include "host/mount.h"
+#include "member/steps/steps.h"
 #include "steps/blobs.h"
 #include "steps/ops.h"
 #include "steps/root/root.h"
@@ -258,8 +259,11 @@ static inline int set_up(void **state)
 	w->facts.disk_count = 1;
 	w->role.os.fsck = true;
 	w->step = (struct step){.kind = STEP_KIND_ROOT, .root = &w->parts[0]};
-	w->context = (struct step_context){
-		.env = &w->env, .facts = &w->facts, .role = &w->role, .plan = &w->plan};
+	w->context = (struct step_context){.steps = &all_steps,
+		.env = &w->env,
+		.facts = &w->facts,
+		.role = &w->role,
+		.plan = &w->plan};
 	log_reset();
 	log_add_sink(&sink);
 	*state = w;

@@ -76,7 +76,7 @@ static void test_mistakes_name_their_line(void **state UNUSED)
 		{"unsigned-htpp yes\n", "line 1: unknown word 'unsigned-htpp'"},
 		{"# a\n\nunsigned-http true\n", "line 3: 'unsigned-http' is 'true'"},
 		{"unsigned-http\n", "line 1: 'unsigned-http' is ''"},
-		{"unsigned-http yes # why\n", "line 1: 'unsigned-http' is 'yes # why'"},
+		{"unsigned-http yes no\n", "line 1: 'unsigned-http' is 'no'"},
 		{"require-signature yes\nREQUIRE-SIGNATURE no", "line 2: unknown word"},
 		{"unsigned-http=yes", "line 1: unknown word 'unsigned-http=yes'"},
 		{"role-server \n", "line 1: unknown word 'role-server', or nothing"},

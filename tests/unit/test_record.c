@@ -18,9 +18,9 @@ static void check_forget(
 
 	temp_root_open(&root);
 	fd = root.env.run_fd;
-	temp_root_text(&root, membership, "node=n1\n");
+	temp_root_text(&root, membership + 1, "node=n1\n");
 	for (size_t i = 0; i < ARRAY_LEN(stored); i++)
-		temp_root_text(&root, stored[i], "x");
+		temp_root_text(&root, stored[i] + 1, "x");
 	assert_int_equal(record_forget(root.env.sys, fd,
 				 scopes ? scopes : record_scopes_of_clone(fd), NULL),
 		0);

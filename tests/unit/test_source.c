@@ -248,7 +248,7 @@ static void no_capture(void **state UNUSED)
 {
 	refused("", "line");
 	refused("[]", "\"format\"");
-	refused("{\"format\": \"promenade-facts/v2\", \"answers\": {}}", "facts --out");
+	refused("{\"format\": \"promenade-role/v1\", \"answers\": {}}", "facts --out");
 	refused("{\"format\": \"promenade-facts/v1\"}", "\"answers\"");
 	refused("{\"format\": \"promenade-facts/v1\", \"answers\": {}, \"later\": []}",
 		"\"later\"");
