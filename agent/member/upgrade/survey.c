@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "formats/json.h"
+#include "formats/version.h"
 #include "kube/assets/manifests.h"
 #include "member/control/join_record.h"
 #include "member/data/local_etcd.h"
@@ -42,7 +43,7 @@ static bool find_member(struct env *env, const struct role *role, struct fact_me
 	const size_t size = sizeof(ret->kubernetes);
 	const char *image = NULL;
 	char path[MANIFEST_PATH_SIZE];
-	unsigned int minor, patch;
+	struct version tag;
 
 	for (int is_aside = 0; is_aside < 2 && !text.len; is_aside++)
 		IGNORE_RESULT(
@@ -56,8 +57,9 @@ static bool find_member(struct env *env, const struct role *role, struct fact_me
 		return role->cluster.action != ROLE_CLUSTER_NONE &&
 		       role->cluster.role == ROLE_NODE_WORKER &&
 		       cluster_worker_version(env, role, ret->kubernetes, size);
-	if (image && sscanf(image, API_SERVER_IMAGE "1.%3u.%5u", &minor, &patch) == 2)
-		(void)snprintf(ret->kubernetes, size, "1.%u.%u", minor, patch);
+	if (image && version_parse(image + strlen(API_SERVER_IMAGE), &tag) == 0 &&
+		tag.major == 1)
+		(void)snprintf(ret->kubernetes, size, "1.%u.%u", tag.minor, tag.sublevel);
 	else
 		(void)str_copy(ret->kubernetes, size, ret->role_version);
 	if (manifest_read(env->target_fd, "", COMPONENT_ETCD, &etcd, NULL) == 0)

@@ -93,11 +93,12 @@ void root_say_origin(const struct fstab_entry *entry, char *text, size_t size)
 void root_say_why_not(const struct env *env, const struct facts *facts,
 	const struct fstab_entry *entry, struct err *ret)
 {
-	const struct fact_partition *partition;
+	const struct fact_partition *partition = NULL;
 
 	if (root_is_bind(entry))
 		IGNORE_RESULT(
 			err_set(ret, E_ROOT, "'%s' is no directory here", entry->spec));
-	else if (root_find_partition(env, facts, entry, &partition, ret) == 0)
+	else if (root_find_partition(env, facts, entry, &partition, ret) == 0 &&
+		 partition)
 		IGNORE_RESULT(err_set(ret, E_ROOT, "%s did not mount", partition->path));
 }
