@@ -13,6 +13,7 @@
 #include "command/command_parts.h"
 #include "host/env.h"
 #include "kube/pki/pki_expiry.h"
+#include "member/upgrade/survey.h"
 #include "record/record.h"
 #include "report/journal.h"
 #include "formats/json.h"
@@ -212,6 +213,9 @@ int command_status(const struct options *options)
 
 	if (rc == 0)
 		rc = env_set_target(&env, options->root, &err);
+	if (rc == 0 &&
+		survey_read_records(&env, &(struct upgrade_records){0}, &err) == -E_NEWER)
+		(void)fprintf(stderr, "warning: %s\n", err.text);
 	if (rc == 0 && strcmp(options->root, "/") == 0 &&
 		wait_list(env.run_fd, env.now_ms(), &waits) < 0)
 		rc = ERR_OOM(&err);

@@ -24,10 +24,12 @@ static int read_role(struct node *node, const struct options *given, struct err 
 	if (!given->ca && fs_exists(fd, RECORD_EVENTS_CA))
 		TRY(record_read(fd, RECORD_EVENTS_CA, &node->http.ca, err));
 	TRY(command_http_open(&node->env, &options, &node->http, err));
-	if (record_read(fd, RECORD_ROLE, &node->role_text, err) < 0 ||
-		role_parse_known(&node->role_text, &node->role, &unknown, err) < 0)
+	if (record_read(fd, RECORD_ROLE, &node->role_text, err) < 0)
 		return err_wrap(
 			err, "this needs root, on a machine that has accepted a role");
+	if (role_parse_known(&node->role_text, &node->role, &unknown, err) < 0)
+		return err_wrap(
+			err, "'" RECORD_ROLE "' is damaged or from a newer release");
 	if (*unknown.keys)
 		log_event(LOG_LEVEL_WARN, "role", "warn",
 			"the last good role has keys of a newer release than this agent, which continues without them: %s",

@@ -27,7 +27,7 @@ int record_check_format(int fd, const char *path, struct err *err)
 	if (format > FORMAT)
 		return err_set(err, E_NEWER,
 			"'%s' says that a newer release, %s, wrote this state in format %s. This release reads up to format %u: use that release or a later one",
-			path, str_trim(release), number, FORMAT);
+			path, *release ? str_trim(release) : "unnamed", number, FORMAT);
 	return 0;
 }
 

@@ -144,6 +144,11 @@ int record_state(
 	for (int i = 1; names[i]; i++)
 		if (strcmp(state, names[i]) == 0)
 			return i;
+	return record_refuse_state(path, state, err);
+}
+
+int record_refuse_state(const char *path, const char *state, struct err *err)
+{
 	return err_set(err, E_NEWER,
 		"'%s' has the unknown state '%.40s', so a newer release wrote it or it is damaged: use the newer release, or restore the file",
 		path, state);

@@ -46,4 +46,7 @@ int record_set(const struct sys_ops *sys, int fd, const char *path, const char *
 int record_state(const char *path, const char *state, const char *const *names,
 	struct err *err) MUST_USE;
 
+/* Reports a state that this release does not know. Returns -E_NEWER. */
+int record_refuse_state(const char *path, const char *state, struct err *err) MUST_USE;
+
 #endif

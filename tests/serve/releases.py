@@ -35,15 +35,25 @@ def case_newer_site_directory():
     assert tree() == before
 
 
+def case_newer_bootstrap_record():
+    write(*pair())
+    promenade("serve", "--write", DOCUMENT)
+    for text in ('{"name":"cp1"}\n', "cp1 10.9.0.11 final epoch=2\n"):
+        (LAB / "bootstrap").write_text(text)
+        has(promenade("serve", "--write", DOCUMENT, status=1), "bootstrap' has the unknown state .*newer release")
+        assert (LAB / "bootstrap").read_text() == text
+
+
 def case_newer_disk():
     prepare_root()
     assert (ROOT / "etc/promenade/format").read_text() == own_format()
-    for name, text in (("format", NEWER), ("upgrade", "state=staged\n"), ("turn", '{"state": "paused"}')):
+    for name, text in (("format", NEWER), ("upgrade", "state=staged\n"), ("turn", '{"state": "paused"}'), ("serial", "v2:99\n")):
         path = ROOT / "etc/promenade" / name
         path.write_text(text)
         before = tree(ROOT)
         for words in (("apply", "role.yaml"), ("plan", "role.yaml"), ("settle",)):
             has(promenade(*words, "--root", ROOT, status=1), f"'/etc/promenade/{name}' .*newer release")
+        has(promenade("status", "--root", ROOT), f"warning: '/etc/promenade/{name}' .*newer release")
         assert tree(ROOT) == before
         path.unlink()
 
@@ -54,6 +64,8 @@ def case_newer_last_good_role():
     path.write_text(json.dumps({**ROLE, "hologram": {"on": True}}))
     has(promenade("settle", "--root", ROOT), "newer release.*hologram")
     has(promenade("validate", path, status=2), "unknown key 'hologram'")
+    path.write_text(json.dumps({**ROLE, "node": {"swap": "compress"}}))
+    has(promenade("settle", "--root", ROOT, status=2), "role.yaml' is damaged or from a newer release")
 
 
 def case_newer_capture():

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "formats/json.h"
 #include "formats/version.h"
+#include "host/probe/probe.h"
 #include "kube/assets/manifests.h"
 #include "member/control/join_record.h"
 #include "member/data/local_etcd.h"
@@ -87,6 +88,23 @@ static int describe_member(struct env *env, const struct role *role,
 	return OOM_IF(ret->artifacts.failed, err);
 }
 
+int survey_read_records(
+	const struct env *env, struct upgrade_records *ret, struct err *err)
+{
+	const int fd = env->target_fd;
+	char serial[256];
+
+	TRY(record_check_format(fd, RECORD_FORMAT, err));
+	if (probe_is_by_root(fd, RECORD_SERIAL) &&
+		fs_read_line(fd, RECORD_SERIAL, serial, sizeof(serial)) == 0 &&
+		serial[strspn(serial, "0123456789")])
+		return record_refuse_state(RECORD_SERIAL, serial, err);
+	TRY(upgrade_read(env, &ret->upgrade, err));
+	ret->has_copy = fs_exists(fd, UPGRADE_FILES);
+	/* An unreadable lock must not prevent a boot or a rollback. Whoever acts on the lock reads it again. */
+	return turn_read(env, &ret->lock, err) == -E_NEWER ? -E_NEWER : 0;
+}
+
 int survey_read(struct env *env, const struct role *role, const struct buf *text,
 	struct survey *survey, struct err *err)
 {
@@ -94,12 +112,7 @@ int survey_read(struct env *env, const struct role *role, const struct buf *text
 	const bool is_boot = facts->moment == UPGRADE_AT_BOOT ||
 			     facts->moment == UPGRADE_AT_STALE_BOOT;
 
-	TRY(record_check_format(env->target_fd, RECORD_FORMAT, err));
-	TRY(upgrade_read(env, &survey->records.upgrade, err));
-	/* An unreadable lock must not prevent a boot or a rollback. Whoever acts on the lock reads it again. */
-	if (turn_read(env, &survey->records.lock, err) == -E_NEWER)
-		return err->code;
-	survey->records.has_copy = fs_exists(env->target_fd, UPGRADE_FILES);
+	TRY(survey_read_records(env, &survey->records, err));
 	if (!version_read_earlier(env, &survey->earlier) && is_boot)
 		log_event(LOG_LEVEL_WARN, "version", "warn",
 			"the last good role is damaged or from a newer release; only the keys that this agent can read count for the installed version");

@@ -42,4 +42,8 @@ struct upgrade_next survey_decide(
 /* Frees the survey. */
 void survey_done(struct survey *survey);
 
+/* The part of survey_read() that needs no role. Errors: E_NEWER, E_FORMAT, errno. */
+int survey_read_records(
+	const struct env *env, struct upgrade_records *ret, struct err *err) MUST_USE;
+
 #endif

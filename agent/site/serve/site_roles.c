@@ -46,16 +46,31 @@ static struct cluster_machine *find_first(
 	return best;
 }
 
-static void read_record(const struct site *site, struct site_first *ret)
+/* The record is "NAME [ADDRESS] [final] [joins]". Ignoring any other text could let a second machine bootstrap. */
+static int read_record(const struct site *site, struct site_first *ret, struct err *err)
 {
-	char line[160] = "";
+	char line[160] = "", *rest = NULL;
+	int rc = site->fd < 0
+			 ? 0
+			 : fs_read_line(site->fd, RECORD_SITE_FIRST, line, sizeof(line));
 
 	*ret = (struct site_first){.name = ""};
-	if (site->fd >= 0 &&
-		fs_read_line(site->fd, RECORD_SITE_FIRST, line, sizeof(line)) == 0)
-		(void)sscanf(line, "%63s %15[0-9.]", ret->name, ret->address);
-	ret->is_final = strstr(line, " final") != NULL;
-	ret->joins = strstr(line, " joins") != NULL;
+	if (rc < 0 && rc != -ENOENT)
+		return err_errno(
+			err, -rc, "read '%s/" RECORD_SITE_FIRST "'", site->folder);
+	for (const char *word = strtok_r(line, " \t", &rest); word;
+		word = strtok_r(NULL, " \t", &rest))
+		if (word == line && !strpbrk(word, "{=:"))
+			(void)str_copy(ret->name, sizeof(ret->name), word);
+		else if (strcmp(word, "final") == 0)
+			ret->is_final = true;
+		else if (strcmp(word, "joins") == 0)
+			ret->joins = true;
+		else if (word[strspn(word, "0123456789.")] ||
+			 !str_copy(ret->address, sizeof(ret->address), word))
+			return record_refuse_state(
+				PATH("%s/" RECORD_SITE_FIRST, site->folder), word, err);
+	return 0;
 }
 
 /* The address at which the API server has answered is the cluster's, whoever asks in the first machine's name later. */
@@ -73,7 +88,7 @@ int site_choose_first(const struct site *site, struct cluster_document *document
 	const bool has_cluster = site->has_cluster || cluster_record_exists(site->fd);
 	bool has_begun;
 
-	read_record(site, ret);
+	TRY(read_record(site, ret, err));
 	has_begun = ret->joins || has_cluster || site_is_released(site, ret->name);
 	machine = document->version ? find_first(document, has_begun ? ret->name : "")
 				    : NULL;
