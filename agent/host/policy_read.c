@@ -55,6 +55,12 @@ static struct strlist *find_list(struct policy *policy, const char *word)
 	return NULL;
 }
 
+static bool is_name(const char *text)
+{
+	return !strchr(".-", *text) && !strstr(text, "..") &&
+	       !text[strspn(text, HOST_CHARACTERS)];
+}
+
 static bool is_host(const char *text)
 {
 	char address[64];
@@ -62,8 +68,7 @@ static bool is_host(const char *text)
 	(void)str_copy(address, sizeof(address), text + (*text == '['));
 	if (*text == '[' && str_has_suffix(address, "]"))
 		*strrchr(address, ']') = '\0';
-	return !text[strspn(text, HOST_CHARACTERS)] ||
-	       inet_pton(AF_INET6, address, &(struct in6_addr){0}) == 1;
+	return is_name(text) || inet_pton(AF_INET6, address, &(struct in6_addr){0}) == 1;
 }
 
 /* Returns NULL, or what the word takes instead. */
@@ -81,13 +86,18 @@ static const char *take_value(
 	strlist_add(list, value);
 	if (*value && !reader->review)
 		return NULL;
+	/* This comes of appending a line to a file that has no final newline. */
+	if (strcmp(value, "yes") == 0 || strcmp(value, "no") == 0 ||
+		str_has_suffix(value, "os-cmdline") ||
+		(list == &reader->policy.os_cmdline &&
+			str_has_suffix(value, "role-server")))
+		return "one setting per line";
 	if (list == &reader->policy.role_servers)
-		return *value && is_host(value)
+		return is_host(value)
 			       ? NULL
-			       : "host names or addresses, without https://, port and path";
-	return *value && !strpbrk(value, "=#")
-		       ? NULL
-		       : "names of kernel parameters, without '=' and value";
+			       : "host names or addresses separated by spaces, without https://, port and path";
+	return is_name(value) ? NULL
+			      : "names of kernel parameters, without '=' and value";
 }
 
 /* A comment cannot take the place of the first value: an empty role-server would trust every host. */
@@ -166,12 +176,22 @@ static bool has_private_key(const struct buf *text)
 	return strstr(buf_text(text), "PRIVATE KEY-----") != NULL;
 }
 
+static int review_client(const struct buf *text, struct err *err)
+{
+	static const char name[] = "client.pem";
+	struct pem_bundle bundle CLEANUP(pem_bundle_done) = PEM_BUNDLE_INIT;
+	struct key *key CLEANUP(key_free) = NULL;
+
+	TRY(pem_split(buf_text(text), text->len, name, &bundle, err));
+	TRY(key_parse(buf_text(text), text->len, name, &key, err));
+	return certificate_key_check(
+		&(struct certificate_text){text->bytes, text->len, name}, key, err);
+}
+
 static int take_client(struct reader *reader, struct buf *text, struct err *err)
 {
-	if (reader->review &&
-		!(has_private_key(text) &&
-			strstr(buf_text(text), "-----BEGIN CERTIFICATE-----")))
-		return err_set(err, E_FORMAT,
+	if (reader->review && review_client(text, err) < 0)
+		return err_wrap(err,
 			"'client.pem' must hold a certificate and its private key, in PEM");
 	reader->policy.client_pem = *text;
 	*text = (struct buf)BUF_INIT;
@@ -189,25 +209,73 @@ static const struct kind {
 	{"policy.conf", NULL, take_conf},
 };
 
-/* Removes a byte order mark, narrows UTF-16, and ends every line with LF. Only comments have other characters than
- * ASCII. False if the bytes are not text. */
+/* Narrows UTF-16 and ends every line with LF. Removes indentation, the text of comment lines, and byte order marks,
+ * which concatenated files have on several lines. Only comments have other characters than ASCII. False if the
+ * bytes are not text in one encoding. */
 static bool decode_text(const struct buf *raw, struct buf *ret)
 {
 	const char *bytes = buf_text(raw);
 	const bool is_big = str_has_prefix(bytes, "\xfe\xff");
 	const bool is_wide = is_big || str_has_prefix(bytes, "\xff\xfe");
-	size_t at = is_wide ? 2 : str_has_prefix(bytes, "\xef\xbb\xbf") ? 3 : 0;
+	char previous = 0, first = 0; /* of the line, after its indentation */
 
-	for (char previous = 0; at + is_wide < raw->len; at += is_wide ? 2 : 1) {
+	for (size_t at = 0; at + is_wide < raw->len; at += is_wide ? 2 : 1) {
 		const char c = is_wide && bytes[at + !is_big] ? '?' : bytes[at + is_big];
+		const bool is_mark = is_wide ? memcmp(bytes + at, bytes, 2) == 0
+					     : strchr("\xef\xbb\xbf", c) != NULL;
 
 		if (!c)
 			return false;
-		if (c != '\n' || previous != '\r')
-			secret_add(ret, c == '\r' ? "\n" : &c, 1);
+		if (c == '\r' || (c == '\n' && previous != '\r'))
+			secret_add(ret, "\n", 1);
+		if (c == '\r' || c == '\n')
+			first = 0;
+		else if (!first && !is_mark && c != ' ' && c != '\t')
+			first = c;
+		if (first && first != '#')
+			secret_add(ret, &c, 1);
 		previous = c;
 	}
-	return true;
+	return !is_wide || !memmem(bytes, raw->len, "-----", 5);
+}
+
+/* Gives each object its own block. The TLS library ignores what follows a certificate in a block, even a private key. */
+static void decode_der(const struct buf *raw, const char *label, struct buf *ret)
+{
+	const char *at = raw->bytes, *const end = at + raw->len;
+
+	while (at < end && !ret->failed) {
+		const uint8_t *head = (const uint8_t *)at;
+		const size_t left = (size_t)(end - at);
+		size_t len = left;
+
+		if (left >= 4 && head[1] <= 0x82)
+			len = head[1] == 0x82   ? 4 + head[2] * 256U + head[3]
+			      : head[1] == 0x81 ? 3U + head[2]
+						: 2U + head[1];
+		len = len < left ? len : left;
+		ret->failed = pem_add(ret, label, at, len) < 0;
+		at += len + strspn(at + len, "\r\n");
+	}
+}
+
+/* A block whose BEGIN line is damaged would be skipped without notice. */
+static int check_blocks(const struct buf *text, const char *path, struct err *err)
+{
+	const char *at = buf_text(text), *const end = at + text->len, *close;
+	struct pem_block block;
+
+	while ((close = strstr(at, "---END "))) {
+		const int rc = pem_next(&at, end, path, &block, err);
+
+		if (rc < 0)
+			return rc;
+		if (!rc || close < block.text)
+			return err_set(err, E_FORMAT,
+				"'%s' has an END line without an intact BEGIN line: copy the whole block again",
+				path);
+	}
+	return 0;
 }
 
 static int take_file(
@@ -223,7 +291,7 @@ static int take_file(
 
 		if (fd == -ENOENT || fd == -ELOOP)
 			return err_set(err, E_FORMAT,
-				"'%s' is a link that leads to no file in the policy directory: copy the file there instead",
+				"'%s' is a link that is broken, is absolute or leaves the policy directory: copy the file there instead",
 				path);
 		if (fd < 0)
 			return fd;
@@ -231,15 +299,19 @@ static int take_file(
 	TRY(fs_read(reader->fd, path, POLICY_FILE_MAX, &raw, err));
 	if (kind->label && *buf_text(&raw) == DER_SEQUENCE &&
 		!memmem(raw.bytes, raw.len, "-----", 5))
-		text.failed = pem_add(&text, kind->label, raw.bytes, raw.len) < 0;
+		decode_der(&raw, kind->label, &text);
 	else if (!decode_text(&raw, &text) && reader->review)
-		return err_set(
-			err, E_FORMAT, "'%s' has a NUL byte: save it as UTF-8", path);
+		return err_set(err, E_FORMAT,
+			"'%s' has a NUL byte or mixes encodings: save it as %s", path,
+			kind->take == take_conf ? "UTF-8" : "PEM");
 	TRY(OOM_IF(text.failed, err));
-	if (reader->review && kind->take != take_client && has_private_key(&text))
+	if (reader->review && kind->take != take_client &&
+		(has_private_key(&text) || has_private_key(&raw)))
 		return err_set(err, E_TRUST,
 			"'%s' holds a private key, and everybody can fetch the policy: move that key out of the policy directory",
 			path);
+	if (reader->review && kind->label)
+		TRY(check_blocks(&text, path, err));
 	return kind->take(reader, &text, err);
 }
 

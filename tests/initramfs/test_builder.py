@@ -14,6 +14,7 @@ import unittest
 import fixture
 import kernel_modules
 import newc
+from testrig import x509
 
 BUILDER = os.path.join(os.path.dirname(newc.__file__), "mkinitramfs.py")
 MODULES = f"lib/modules/{fixture.RELEASE}"
@@ -202,8 +203,8 @@ class BuilderTest(unittest.TestCase):
         self.assertIn("lib/firmware/nic/main.fw", self.built())
 
     def test_private_key_is_refused_but_for_the_client(self):
-        key = "-----BEGIN EC PRIVATE KEY-----\n"
-        fixture.write(self.fixture.path("policy/client.pem"), "-----BEGIN CERTIFICATE-----\n" + key)
+        key = x509.new_key()
+        shutil.copy(x509.create(self.fixture.path("client")).pem, self.fixture.path("policy/client.pem"))
         self.assertEqual(self.built()["promenade/policy/client.pem"].mode, stat.S_IFREG | 0o600)
         os.remove(self.fixture.path("out.cpio.zst"))
         fixture.write(self.fixture.path("policy/keys/role.pem"), key)

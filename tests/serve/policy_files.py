@@ -3,6 +3,7 @@
 import contextlib
 import ssl
 import sys
+import textwrap
 
 from folder import read_policy
 from stage import AGENT, DOCUMENT, HOST, LAB, TOP, has, pair, promenade, write
@@ -38,6 +39,17 @@ def case_any_encoding_is_accepted():
                                      "policy.conf": f"role-server prov.example [::1]\nunsigned-http no\nrole-server {HOST}\n"}
 
 
+def case_every_ca_of_a_file_counts():
+    write(*pair())
+    one, two = (x509.create(name).text() for name in ("one", "two"))
+    for content in (x509.der_of(one) + x509.der_of(two), one + textwrap.indent(two, "  ") + textwrap.indent(one, "# "),
+                    *(one.encode(encoding) + two.encode(encoding) for encoding in ("utf-16", "utf-8-sig"))):
+        with added("ca/corp.pem", content):
+            promenade("serve", "--write", DOCUMENT)
+            packed = read_policy()["ca/site.pem"]
+            assert packed.startswith(one + two) and packed.count("BEGIN") == 3, packed
+
+
 def case_all_refuse_the_same():
     write(*pair())
     verdicts(0)
@@ -47,6 +59,11 @@ def case_all_refuse_the_same():
             ("ca/cut.pem", b"\x30\x82", ""), ("ca/empty.pem", "", ""), ("ca/p7.pem", "-----BEGIN PKCS7-----\n", "openssl pkcs7 -print_certs"),
             ("ca/key.pem", (ca + x509.new_key()).encode("utf-16"), "holds a private key"),
             ("keys/ca.pem", ca, ""), ("client.pem", ca, "a certificate and its private key"),
+            ("client.pem", ca + x509.new_key(), "a certificate and its private key"),
+            ("ca/both.pem", x509.der_of(ca) + x509.der_of(x509.new_key()), ""), ("ca/half.pem", f"{ca}#{ca}", "intact BEGIN"),
+            ("ca/mixed.pem", ca.encode("utf-16") + ca.encode(), "mixes encodings"),
+            ("policy.conf", "role-server a.examplerequire-signature yes", "one setting per line"),
+            ("policy.conf", "role-server a -- was b", "must be host names"), ("policy.conf", "os-cmdline a ; b", "must be names"),
             ("policy.conf", "# why\nunsigned-htpp yes\n", "line 2: unknown word"),
             ("policy.conf", "require-signature", "must be yes or no"), ("policy.conf", "unsigned-http no yes", "must be yes or no"),
             ("policy.conf", "require-signature yes", "there is no key"), ("policy.conf", "\0require-signature yes", "NUL"),
