@@ -14,6 +14,8 @@
 #include "record/record.h"
 #include "units/units.h"
 
+#define ELECTION_S 6
+
 /* The error of a server that does not answer, as a reason to wait. */
 static int not_yet(struct err *err, const char *what)
 {
@@ -61,6 +63,11 @@ static int ask_other(struct env *env, const struct local_etcd *local, size_t ind
 	struct etcd_status status;
 
 	TRY(etcd_status(local->client, url, &status, err));
+	/* If this member was the leader until a moment ago, the others are still holding an election. */
+	for (int i = 0; i < ELECTION_S && local->urls.count > 2 && !status.leader; i++) {
+		env->sleep_ms(1000);
+		TRY(etcd_status(local->client, url, &status, err));
+	}
 	if (local->urls.count > 2 && (!status.leader || *status.trouble))
 		return err_set(err, E_NOT_YET, "etcd at %s: %s", url,
 			*status.trouble ? status.trouble : "no leader");
