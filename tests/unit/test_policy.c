@@ -79,7 +79,7 @@ static void test_mistakes_name_their_line(void **state UNUSED)
 		{"unsigned-http yes no\n", "line 1: 'unsigned-http' is 'no'"},
 		{"require-signature yes\nREQUIRE-SIGNATURE no", "line 2: unknown word"},
 		{"unsigned-http=yes", "line 1: unknown word 'unsigned-http=yes'"},
-		{"role-server \n", "line 1: unknown word 'role-server', or nothing"},
+		{"role-server \n", "line 1: 'role-server' is ''; must be host"},
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
