@@ -131,6 +131,7 @@ test-programs: $(MUSL_UNPACK)
 # One of the thousand machines of tests/serve/crowd.py.
 CROWD_MACHINE := $(BUILD)/musl/serve/crowd_machine
 $(CROWD_MACHINE): tests/serve/crowd_machine.c $(OBJECTS_musl)
+	@mkdir -p $(@D)
 	$(Q)$(DEPS_CC_musl) $(CPPFLAGS_all) $(DEPS_CPPFLAGS_musl) $(CFLAGS_all) $(CFLAGS_musl) $(LDFLAGS_musl) \
 		-Wl,--wrap=connect -o $@ $< $(filter-out %/command/main.o,$(OBJECTS_musl)) $(DEPS_LIBS_musl)
 long-programs: $(CROWD_MACHINE)
