@@ -18,7 +18,7 @@ static const char alphabet[] = "abcdefghijklmnopqrstuvwxyz0123456789";
 
 int jws_token_parse(const char *text, size_t len, struct jws_token *ret, struct err *err)
 {
-	struct jws_token token;
+	struct jws_token token = {0};
 	bool good;
 
 	text = str_trim_bytes(text, &len);

@@ -307,8 +307,10 @@ static int find_item(const struct line *line, const struct fact_field *field, ch
 	if (line->index > count || line->index >= ITEMS_MAX)
 		return refuse_line(line, "items must be numbered from 0, in order", err);
 	if (line->index == count) {
-		items = realloc(items, (count + 1) * field->size);
-		TRY(OOM_IF(!items, err));
+		char *grown = realloc(items, (count + 1) * field->size);
+
+		TRY(OOM_IF(!grown, err));
+		items = grown;
 		memset(items + count * field->size, 0, field->size);
 		count++;
 		memcpy(base + field->offset, &items, sizeof(items));

@@ -55,7 +55,8 @@ static bool look(const char *bytes, size_t len, struct buf *verdict, struct buf 
 	int rc = source_replay(bytes, len, &source, &err);
 
 	if (rc < 0) {
-		demand(rc == -E_FORMAT && err.code == rc && *err.text);
+		demand((rc == -E_FORMAT || rc == -E_NEWER) && err.code == rc &&
+			*err.text);
 		return false;
 	}
 	if (facts_parse(source_header(source), strlen(source_header(source)), &facts,
