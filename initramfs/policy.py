@@ -20,7 +20,9 @@ def validate(copy, top, judge):
     judge = judge or next((HERE / path for path in AGENTS if (HERE / path).is_file()), None)
     if not judge:
         raise contents.Error("the promenade binary, which checks the policy, is missing: install the package, or run make")
-    done = subprocess.run([os.path.abspath(judge), "validate", copy], capture_output=True, text=True, check=False)
+    # Under the name "init", the agent runs only as PID 1.
+    done = subprocess.run(["promenade", "validate", copy], executable=os.path.abspath(judge),
+                          capture_output=True, text=True, check=False)
     if done.returncode:
         raise contents.Error(done.stderr.strip().removeprefix("promenade: ").replace(str(copy), top))
     for line in done.stdout.splitlines()[1:]:
