@@ -103,6 +103,7 @@ class BuilderTest(unittest.TestCase):
                 for name in files:
                     os.utime(os.path.join(root, name), (1, 1))
             twin = fixture.Fixture(other)
+            shutil.copytree(self.fixture.path("policy"), twin.path("policy"), dirs_exist_ok=True, copy_function=shutil.copyfile)
             self.assertEqual(build(twin.words("b.zst")).returncode, 0)
             with open(self.fixture.path("a.zst"), "rb") as a, open(twin.path("b.zst"), "rb") as b:
                 self.assertEqual(a.read(), b.read())
