@@ -180,7 +180,7 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         self.machine.query = f"?token={key}"
         self.servers.role(artifacts=f'  - {{url: "{base}/tool?{key}", sha256: "{self.servers.digest("tool")}", path: /opt/t}}'
                           f'\nreport: {{url: "{base}/events?t={key}", phoneHome: "{base}/refuses?t={key}"}}')
-        boot = self.boot(f"promenade.report={base}/kept-events?t={key}").finish()
+        boot = self.boot(f"promenade.report={base}/kept-events?t={key}", speed=2).finish()
         self.check_prepared(boot)
         self.assertRegex(boot.console, r"step=report state=done")
         self.assertNotIn("not accepted", boot.console)
