@@ -69,40 +69,31 @@ static int run_watch(
 	return 0;
 }
 
-int command_certificates_watch(const struct options *options)
+int command_certificates_watch(const struct options *options, struct err *err)
 {
-	return service_run(options, "certificates", run_watch);
+	return service_run(options, "certificates", run_watch, err);
 }
 
-static int list_certificates(const char *root, struct buf *out, struct err *err)
+int command_certificates(const struct options *options, struct err *err)
 {
+	struct buf out CLEANUP(buf_done) = BUF_INIT;
 	struct env env CLEANUP(env_done) = {.run_fd = -1, .target_fd = -1};
 	const int64_t now = (int64_t)time(NULL);
 	char text[EXPIRY_TEXT_SIZE];
 	struct pki_expiries list;
 
-	TRY(env_init(&env, err));
-	TRY(env_set_target(&env, root, err));
+	if (options->role && strcmp(options->role, "renew") == 0)
+		return service_run(options, "certificates", run_renewal, err);
+	if (options->role)
+		return err_set(
+			err, E_USAGE, "'certificates' takes no argument but: renew");
+	TRY(command_open_root(&env, options->root, err));
 	pki_expiries_read(env.target_fd, &list);
 	if (!list.count)
 		return err_set(err, E_NOT_FOUND,
 			"'/etc/kubernetes' has no certificates: this machine is not in a cluster");
 	for (size_t i = 0; i < list.count; i++)
-		buf_printf(out, "%s\n", expiry_describe(&list.items[i], NULL, now, text));
-	return OOM_IF(out->failed, err);
-}
-
-int command_certificates(const struct options *options)
-{
-	struct buf out CLEANUP(buf_done) = BUF_INIT;
-	struct err err = ERR_INIT;
-
-	if (options->role && strcmp(options->role, "renew") == 0)
-		return service_run(options, "certificates", run_renewal);
-	if (options->role)
-		IGNORE_RESULT(err_set(
-			&err, E_USAGE, "'certificates' takes no argument but: renew"));
-	else if (list_certificates(options->root, &out, &err) == 0)
-		return command_print(&out);
-	return command_fail(&err);
+		buf_printf(
+			&out, "%s\n", expiry_describe(&list.items[i], NULL, now, text));
+	return command_print(&out, err);
 }

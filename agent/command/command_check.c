@@ -111,30 +111,21 @@ static int exit_status_of(const struct look *look)
 	return 0;
 }
 
-static int check(struct look *look, const struct options *options, struct buf *ret,
-	struct err *err)
-{
-	int rc;
-
-	TRY(look_at(look, options, err));
-	TRY(run_checks(look, err));
-	rc = options->json
-		     ? check_render_json(&look->report, ret)
-		     : check_render_table(&look->report, isatty(STDOUT_FILENO) == 1, ret);
-	return rc < 0 ? err_errno(err, -rc, "print the checks") : 0;
-}
-
-int command_check(const struct options *options)
+int command_check(const struct options *options, struct err *err)
 {
 	struct look look CLEANUP(look_done) = LOOK_INIT;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct err err = ERR_INIT;
-	int status;
+	int rc;
 
-	if (check(&look, options, &text, &err) < 0)
-		return command_fail(&err);
-	status = command_print(&text);
-	return status ? status : exit_status_of(&look);
+	TRY(look_at(&look, options, err));
+	TRY(run_checks(&look, err));
+	rc = options->json ? check_render_json(&look.report, &text)
+			   : check_render_table(
+				     &look.report, isatty(STDOUT_FILENO) == 1, &text);
+	if (rc < 0)
+		return err_errno(err, -rc, "print the checks");
+	TRY(command_print(&text, err));
+	return exit_status_of(&look);
 }
 
 /* Writes the capture: header, and the answers to every question that the checks ask. */
@@ -149,23 +140,15 @@ static int write_capture(
 	return command_write_path(&look->env, path, &captured, err);
 }
 
-static int read_facts(struct look *look, const struct options *options, struct buf *ret,
-	struct err *err)
-{
-	TRY(look_at(look, options, err));
-	if (!options->facts)
-		TRY(survey_capture(&look->env, &look->facts.member, err));
-	TRY(OOM_IF(facts_render(&look->facts, ret) < 0, err));
-	return options->out ? write_capture(look, buf_text(ret), options->out, err) : 0;
-}
-
-int command_facts(const struct options *options)
+int command_facts(const struct options *options, struct err *err)
 {
 	struct look look CLEANUP(look_done) = LOOK_INIT;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct err err = ERR_INIT;
 
-	if (read_facts(&look, options, &text, &err) < 0)
-		return command_fail(&err);
-	return options->out ? 0 : command_print(&text);
+	TRY(look_at(&look, options, err));
+	if (!options->facts)
+		TRY(survey_capture(&look.env, &look.facts.member, err));
+	TRY(OOM_IF(facts_render(&look.facts, &text) < 0, err));
+	return options->out ? write_capture(&look, buf_text(&text), options->out, err)
+			    : command_print(&text, err);
 }

@@ -279,31 +279,31 @@ static int run_remove(
 
 /* The hourly work. The certificates come first, because etcd is asked with one of them; neither
  * part depends on the success of the other. */
-static int watch_all(const struct options *options)
+static int watch_all(const struct options *options, struct err *err)
 {
-	const int certificates = command_certificates_watch(options);
-	const int etcd = service_run(options, "etcd", run_watch);
+	const int certificates = command_certificates_watch(options, err);
+	struct err why = ERR_INIT;
+	const int etcd = service_run(options, "etcd", run_watch, &why);
 
+	if (etcd < 0)
+		*err = why;
 	return etcd ? etcd : certificates;
 }
 
-int command_etcd(const struct options *options)
+int command_etcd(const struct options *options, struct err *err)
 {
 	static const struct {
 		const char *word;
-		int (*run)(struct service *service, const struct options *options,
-			struct err *err);
+		service_work *run;
 	} tasks[] = {{"status", run_status}, {"backup", run_backup},
 		{"defragment", run_defragment}, {"remove", run_remove}};
-	struct err err = ERR_INIT;
 
 	if (options->role && strcmp(options->role, "watch") == 0 && !options->key)
-		return watch_all(options);
+		return watch_all(options, err);
 	for (size_t i = 0; options->role && i < ARRAY_LEN(tasks); i++)
 		if (strcmp(options->role, tasks[i].word) == 0 &&
 			(tasks[i].run == run_remove) == (options->key != NULL))
-			return service_run(options, "etcd", tasks[i].run);
-	IGNORE_RESULT(err_set(&err, E_USAGE,
-		"'etcd' needs one of: status, backup, watch, defragment, remove NAME"));
-	return command_fail(&err);
+			return service_run(options, "etcd", tasks[i].run, err);
+	return err_set(err, E_USAGE,
+		"'etcd' needs one of: status, backup, watch, defragment, remove NAME");
 }

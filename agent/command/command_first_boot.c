@@ -5,7 +5,6 @@
  * a disk can never take that of the machine it was cloned from.
  */
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -212,7 +211,6 @@ static int run(struct env *env, struct facts *facts, struct err *err)
 	struct wait_news_sink news = {.journal = &journal};
 	int rc;
 
-	TRY(env_set_target(env, "/", err));
 	TRY(probe_machine(env, facts, err));
 	if (!id_of(facts)[0])
 		return err_set(err, E_UNSUPPORTED,
@@ -236,18 +234,11 @@ static int run(struct env *env, struct facts *facts, struct err *err)
 	return rc;
 }
 
-int command_first_boot(const struct options *options UNUSED)
+int command_first_boot(const struct options *options UNUSED, struct err *err)
 {
 	struct env env CLEANUP(env_done) = {.run_fd = -1, .target_fd = -1};
 	struct facts facts CLEANUP(facts_done) = {.kernel = ""};
-	struct log_sink sink = log_sink_stderr();
-	struct err err = ERR_INIT;
-	int rc;
 
-	(void)signal(SIGPIPE, SIG_IGN);
-	(void)log_add_sink(&sink);
-	rc = env_init(&env, &err);
-	if (rc == 0)
-		rc = run(&env, &facts, &err);
-	return rc < 0 ? command_fail(&err) : 0;
+	TRY(command_open_root(&env, "/", err));
+	return run(&env, &facts, err);
 }

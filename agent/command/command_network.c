@@ -4,7 +4,6 @@
  * gateway and a server answer. A new network configuration with which neither does for two
  * minutes is taken back (steps/edit/trial.h).
  */
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -108,8 +107,7 @@ static int watch_network(struct node *node, struct network_watch *watch,
 	const struct role_cluster *cluster = &node->role.cluster;
 	int refused;
 
-	TRY(env_init(&node->env, err));
-	TRY(env_set_target(&node->env, "/", err));
+	TRY(command_open_root(&node->env, "/", err));
 	TRY(record_check_format(node->env.target_fd, RECORD_FORMAT, err));
 	if (!fs_exists(node->env.target_fd, RECORD_EVENTS_CA))
 		options.ca = NULL;
@@ -132,15 +130,10 @@ static int watch_network(struct node *node, struct network_watch *watch,
 	return refused;
 }
 
-int command_network(const struct options *options)
+int command_network(const struct options *options, struct err *err)
 {
 	struct node node CLEANUP(node_done) = NODE_INIT;
 	struct network_watch watch = {.server = NULL};
-	struct log_sink sink = log_sink_stderr();
-	struct err err = ERR_INIT;
 
-	sink.keeps = true; /* the journal of the system: a wait may be long */
-	(void)signal(SIGPIPE, SIG_IGN);
-	(void)log_add_sink(&sink);
-	return watch_network(&node, &watch, options, &err) < 0 ? command_fail(&err) : 0;
+	return watch_network(&node, &watch, options, err) < 0 ? err->code : 0;
 }

@@ -2,13 +2,11 @@
 /* `promenade apply`, `plan` and `validate`: the same engine and steps as in the
  * initramfs, on a mounted root or on "/". */
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <time.h>
 
 #include "base/fs.h"
-#include "base/log.h"
 #include "command/command.h"
 #include "command/command_parts.h"
 #include "command/node.h"
@@ -18,25 +16,15 @@
 #include "role/cluster_review.h"
 #include "steps/run.h"
 
-static int apply(struct node *node, const struct options *options, struct err *err)
-{
-	TRY(env_init(&node->env, err));
-	TRY(node_prepare(node, options, err));
-	return node_run(node, err);
-}
-
-int command_apply(const struct options *options)
+int command_apply(const struct options *options, struct err *err)
 {
 	struct node node CLEANUP(node_done) = NODE_INIT;
-	struct log_sink sink = log_sink_stderr();
-	struct err err = ERR_INIT;
 
-	(void)signal(SIGPIPE, SIG_IGN);
-	(void)log_add_sink(&sink);
-	if (apply(&node, options, &err) == 0)
+	if (env_init(&node.env, err) == 0 && node_prepare(&node, options, err) == 0 &&
+		node_run(&node, err) == 0)
 		return 0;
-	node_phone_failure(&node, &err);
-	return command_fail(&err);
+	node_phone_failure(&node, err);
+	return err->code;
 }
 
 static int preview(struct node *node, const struct options *options, struct buf *ret,
@@ -66,63 +54,55 @@ static void show_disks(const struct node *node)
 	}
 }
 
-int command_plan(const struct options *options)
+int command_plan(const struct options *options, struct err *err)
 {
 	struct node node CLEANUP(node_done) = NODE_INIT;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct err err = ERR_INIT;
 
-	if (preview(&node, options, &text, &err) < 0) {
+	if (preview(&node, options, &text, err) < 0) {
 		if (options->facts && node.role.os.install.present)
 			show_disks(&node);
-		return command_fail(&err);
+		return err->code;
 	}
 	/* Only a warning, because the plan is right all the same: --root may be the disk of
 	 * the machine that the role is for. */
-	if (!options->facts && node_check_role(&node, &err) < 0)
+	if (!options->facts && node_check_role(&node, err) < 0)
 		(void)fprintf(stderr,
-			"promenade: apply would refuse this role here: %s\n", err.text);
-	return command_print(&text);
+			"promenade: apply would refuse this role here: %s\n", err->text);
+	return command_print(&text, err);
 }
 
 /* CAs for an image's policy. One that is not valid yet sets the machines' clocks. */
-static int validate_cas(const char *path)
+static int validate_cas(const char *path, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct err err = ERR_INIT;
 	int64_t start, end;
-	int rc = command_read_path(path, ROLE_BYTES_MAX, &text, &err);
 
-	if (rc == 0)
-		rc = certificate_latest_start(
-			&(struct certificate_text){text.bytes, text.len, path}, &start,
-			&end, &err);
-	if (rc == 0 && end < time(NULL))
-		rc = err_set(&err, E_TRUST, "'%s': a certificate has expired", path);
-	if (rc < 0)
-		return command_fail(&err);
+	TRY(command_read_path(path, ROLE_BYTES_MAX, &text, err));
+	TRY(certificate_latest_start(
+		&(struct certificate_text){text.bytes, text.len, path}, &start, &end,
+		err));
+	if (end < time(NULL))
+		return err_set(err, E_TRUST, "'%s': a certificate has expired", path);
 	(void)printf("%s: the certificates are good\n", path);
-	return command_flush();
+	return command_flush(err);
 }
 
-static int validate_policy(const char *path, int fd)
+static int validate_policy(const char *path, int fd, struct err *err)
 {
 	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
 	struct policy_review review = {.now = (int64_t)time(NULL)};
-	struct err err = ERR_INIT;
 
-	if (policy_read(fd, &review, &policy, &err) == 0)
-		err = review.minor;
-	if (err.code) {
-		(void)err_wrap(&err, "policy '%s'", path);
-		return command_fail(&err);
-	}
+	if (policy_read(fd, &review, &policy, err) == 0)
+		*err = review.minor;
+	if (err->code)
+		return err_wrap(err, "policy '%s'", path);
 	(void)printf("%s: the policy is good\n", path);
 	if (policy.ca_pem.len && !policy.require_signature && !policy.role_servers.count)
 		(void)printf(
 			"%s: warning: any host with a certificate from these CAs can give the machines a role: name your server in policy.conf with the line 'role-server HOST', unless the policy is for 'promenade serve', which adds that line\n",
 			path);
-	return command_flush();
+	return command_flush(err);
 }
 
 /* A pipe can be read only once, and is taken for a role. */
@@ -136,26 +116,25 @@ static bool is_cluster_document(const char *path)
 	       cluster_document_is(buf_text(&text), text.len);
 }
 
-int command_validate(const struct options *options)
+int command_validate(const struct options *options, struct err *err)
 {
 	struct strlist gaps CLEANUP(strlist_done) = STRLIST_INIT;
 	struct node node CLEANUP(node_done) = NODE_INIT;
 	struct role_mistakes mistakes = {.count = 0};
-	struct err err = ERR_INIT;
 	int directory CLEANUP(fd_close) =
 		open(options->role, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (directory >= 0)
-		return validate_policy(options->role, directory);
+		return validate_policy(options->role, directory, err);
 	if (str_has_suffix(options->role, ".pem"))
-		return validate_cas(options->role);
+		return validate_cas(options->role, err);
 	if (is_cluster_document(options->role))
-		return command_validate_cluster(options);
-	if (env_init(&node.env, &err) < 0 || node_read_role(&node, options, &err) < 0 ||
-		params_check_role(&node.role, &err) < 0 ||
-		review_role(&node.role, &node.role_text, &gaps, &mistakes, &err) < 0) {
-		command_print_mistakes(options->role, &mistakes, &err);
-		return command_fail(&err);
+		return command_validate_cluster(options, err);
+	if (env_init(&node.env, err) < 0 || node_read_role(&node, options, err) < 0 ||
+		params_check_role(&node.role, err) < 0 ||
+		review_role(&node.role, &node.role_text, &gaps, &mistakes, err) < 0) {
+		command_print_mistakes(options->role, &mistakes, err);
+		return err->code;
 	}
 	(void)printf("%s: role '%s' is good%s\n", options->role, node.role.name,
 		role_root_is_named(&node.role.os.root) || node.role.os.install.present
@@ -168,5 +147,5 @@ int command_validate(const struct options *options)
 	params_list_gaps(&node.role, &gaps);
 	for (size_t i = 0; i < gaps.count; i++)
 		(void)printf("%s: warning: %s\n", options->role, gaps.items[i]);
-	return command_flush();
+	return command_flush(err);
 }

@@ -9,26 +9,24 @@
 
 #include "base/fs.h"
 
-int command_fail(const struct err *err)
+int command_open_root(struct env *env, const char *root, struct err *err)
 {
-	(void)fprintf(stderr, "promenade: %s\n", err->text);
-	return err_exit_status(err->code);
+	TRY(env_init(env, err));
+	return env_set_target(env, root, err);
 }
 
-int command_flush(void)
+int command_flush(struct err *err)
 {
-	struct err err = ERR_INIT;
-
 	if (fflush(stdout) == 0 && !ferror(stdout))
 		return 0;
-	IGNORE_RESULT(err_errno(&err, errno, "write standard output"));
-	return command_fail(&err);
+	return err_errno(err, errno, "write standard output");
 }
 
-int command_print(const struct buf *text)
+int command_print(const struct buf *text, struct err *err)
 {
+	TRY(OOM_IF(text->failed, err));
 	(void)fputs(buf_text(text), stdout);
-	return command_flush();
+	return command_flush(err);
 }
 
 int command_read_path(const char *path, size_t max, struct buf *ret, struct err *err)

@@ -13,15 +13,14 @@
 #include "model/facts.h"
 #include "role/role.h"
 
-/* Says err on stderr; the exit status of its class. */
-int command_fail(const struct err *err) MUST_USE;
+/* Initializes env with the OS at root as its target. Errors: errno. */
+int command_open_root(struct env *env, const char *root, struct err *err) MUST_USE;
 
-/* Ends what was printed on stdout. 0, or the exit status when it could not be written,
- * which is said. */
-int command_flush(void) MUST_USE;
+/* Flushes standard output. Errors: errno, also of an earlier write. */
+int command_flush(struct err *err) MUST_USE;
 
-/* Prints on stdout, as command_flush(). */
-int command_print(const struct buf *text) MUST_USE;
+/* Prints on stdout, as command_flush(). Fails with ENOMEM if text->failed is set. */
+int command_print(const struct buf *text, struct err *err) MUST_USE;
 
 /* A path that a person typed: relative to where they are, links followed; "-" is standard
  * input. Errors: errno, E_TOO_BIG above max bytes. */

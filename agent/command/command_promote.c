@@ -14,14 +14,13 @@ static void print_progress(const char *what)
 	(void)fflush(stdout);
 }
 
-int command_promote(const struct options *options)
+int command_promote(const struct options *options, struct err *err)
 {
 	struct env env CLEANUP(env_done) = {.run_fd = -1, .target_fd = -1};
-	struct err err = ERR_INIT;
 
-	if (env_init(&env, &err) < 0 || env_set_target(&env, options->root, &err) < 0 ||
-		promote_run(&env, print_progress, &err) < 0)
-		return command_fail(&err);
+	TRY(command_open_root(&env, options->root, err));
+	if (promote_run(&env, print_progress, err) < 0)
+		return err->code;
 	print_progress("etcd on this machine has its vote");
 	return 0;
 }

@@ -118,19 +118,15 @@ static int render_cluster(
 	return rc;
 }
 
-int command_render(const struct options *options)
+int command_render(const struct options *options, struct err *err)
 {
 	struct work work CLEANUP(work_done) = {.out_fd = -1};
-	struct err err = ERR_INIT;
 
-	if (!options->cluster || !options->out) {
-		(void)fprintf(stderr,
-			"promenade: render needs --cluster FILE and --out DIR; see 'promenade --help'\n");
-		return err_exit_status(E_USAGE);
-	}
-	if (render_cluster(&work, options, &err) < 0)
-		return command_fail(&err);
+	if (!options->cluster || !options->out)
+		return err_set(err, E_USAGE,
+			"render needs --cluster FILE and --out DIR; see 'promenade --help'");
+	TRY(render_cluster(&work, options, err));
 	for (size_t i = 0; i < work.files.remarks.count; i++)
 		(void)fprintf(stderr, "promenade: %s\n", work.files.remarks.items[i]);
-	return command_flush();
+	return command_flush(err);
 }

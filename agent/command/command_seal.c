@@ -139,21 +139,17 @@ static int follow_log(
 	return rc;
 }
 
-int command_seal(const struct options *options)
+int command_seal(const struct options *options, struct err *err)
 {
 	struct seal_folders folders CLEANUP(folders_done) = {
 		.sys = sys_default(), .from_fd = -1, .out_fd = -1};
-	struct err err = ERR_INIT;
-	int rc;
 
-	if (options->follow ? options->role != NULL : !options->key) {
-		(void)fprintf(stderr,
-			"promenade: seal needs NAME and KEY, or --follow ACCESS-LOG; see 'promenade --help'\n");
-		return err_exit_status(E_USAGE);
-	}
-	rc = open_folders(options, &folders, &err);
-	if (rc == 0)
-		rc = options->follow ? follow_log(&folders, options->follow, &err)
-				     : seal_by_hand(&folders, options, &err);
-	return rc < 0 ? command_fail(&err) : command_flush();
+	if (options->follow ? options->role != NULL : !options->key)
+		return err_set(err, E_USAGE,
+			"seal needs NAME and KEY, or --follow ACCESS-LOG; see 'promenade --help'");
+	TRY(open_folders(options, &folders, err));
+	if ((options->follow ? follow_log(&folders, options->follow, err)
+			     : seal_by_hand(&folders, options, err)) < 0)
+		return err->code;
+	return command_flush(err);
 }

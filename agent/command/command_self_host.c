@@ -37,25 +37,19 @@ static int tend(
 	return 0;
 }
 
-int command_ready(const struct options *options)
+int command_ready(const struct options *options, struct err *err)
 {
 	struct env env CLEANUP(env_done) = {.run_fd = -1, .target_fd = -1};
-	struct err err = ERR_INIT;
 
-	if (env_init(&env, &err) < 0 || env_set_target(&env, options->root, &err) < 0 ||
-		self_host_ask_ready(&env, COMPONENT_API_SERVER, &err) < 0)
-		return command_fail(&err);
-	return 0;
+	TRY(command_open_root(&env, options->root, err));
+	return self_host_ask_ready(&env, COMPONENT_API_SERVER, err);
 }
 
-int command_self_host(const struct options *options)
+int command_self_host(const struct options *options, struct err *err)
 {
-	struct err err = ERR_INIT;
-
 	if (!options->role)
-		return service_run(options, "self-host", tend);
+		return service_run(options, "self-host", tend, err);
 	if (strcmp(options->role, "prepare") == 0 && !options->key)
-		return service_run(options, "self-host", prepare);
-	IGNORE_RESULT(err_set(&err, E_USAGE, "'self-host' takes no word but: prepare"));
-	return command_fail(&err);
+		return service_run(options, "self-host", prepare, err);
+	return err_set(err, E_USAGE, "'self-host' takes no word but: prepare");
 }

@@ -115,22 +115,21 @@ static int open_site(
 	return read_document_as(&work->site, options->role, is_dry, err);
 }
 
-int command_validate_cluster(const struct options *options)
+int command_validate_cluster(const struct options *options, struct err *err)
 {
 	struct work work CLEANUP(work_done) = WORK_INIT;
-	struct err err = ERR_INIT;
-	int rc = open_site(&work, options, true, &err);
+
+	TRY(open_site(&work, options, true, err));
 
 	/* Its CAs may be root's alone, and no role depends on which they are. */
 	fd_close(&work.site.fd);
-	if (rc < 0 || site_check_roles(&work.site, &err) < 0)
-		return command_fail(&err);
+	TRY(site_check_roles(&work.site, err));
 	screen_say(&work.screen, "%s: the document of %zu machine(s) is good%s",
 		options->role, work.site.document.machine_count,
 		work.site.document.version
 			? ""
 			: ", but makes no cluster: that needs 'version'");
-	return command_flush();
+	return command_flush(err);
 }
 
 static void introduce(const struct site *site)
@@ -299,18 +298,16 @@ static int ask(struct work *work, const struct options *options, struct err *err
 	return ask_explain(site, err);
 }
 
-int command_serve(const struct options *options)
+int command_serve(const struct options *options, struct err *err)
 {
 	struct work work CLEANUP(work_done) = WORK_INIT;
-	struct err err = ERR_INIT;
 
 	(void)umask(022); /* the servers read the folder as another user */
 	(void)signal(
 		SIGCHLD, SIG_DFL); /* where it is ignored, no child is heard to end */
 	if (options->write + options->watch + options->install + options->ask > 1)
-		IGNORE_RESULT(err_set(&err, E_USAGE,
-			"--write, --watch, --install and --ask exclude each other"));
-	else if ((options->ask ? ask : serve)(&work, options, &err) == 0)
-		return command_flush();
-	return command_fail(&err);
+		return err_set(err, E_USAGE,
+			"--write, --watch, --install and --ask exclude each other");
+	TRY((options->ask ? ask : serve)(&work, options, err));
+	return command_flush(err);
 }

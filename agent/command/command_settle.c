@@ -91,7 +91,7 @@ static int settle(
 		       : 0;
 }
 
-int command_settle(const struct options *options)
+int command_settle(const struct options *options, struct err *err)
 {
-	return service_run(options, "settle", settle);
+	return service_run(options, "settle", settle, err);
 }

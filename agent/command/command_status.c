@@ -203,28 +203,22 @@ static int render(const struct env *env, char *journal, const struct strlist *wa
 	return out->failed ? -ENOMEM : 0;
 }
 
-int command_status(const struct options *options)
+int command_status(const struct options *options, struct err *err)
 {
 	struct buf journal CLEANUP(buf_done) = BUF_INIT, out CLEANUP(buf_done) = BUF_INIT;
 	struct strlist waits CLEANUP(strlist_done) = STRLIST_INIT;
 	struct env env CLEANUP(env_done) = {.run_fd = -1, .target_fd = -1};
-	struct err err = ERR_INIT;
-	int rc = env_init(&env, &err);
+	int rc;
 
-	if (rc == 0)
-		rc = env_set_target(&env, options->root, &err);
-	if (rc == 0 &&
-		survey_read_records(&env, &(struct upgrade_records){0}, &err) == -E_NEWER)
-		(void)fprintf(stderr, "warning: %s\n", err.text);
-	if (rc == 0 && strcmp(options->root, "/") == 0 &&
-		wait_list(env.run_fd, env.now_ms(), &waits) < 0)
-		rc = ERR_OOM(&err);
-	if (rc == 0)
-		rc = read_journal(&env, options->root, &journal, &err);
+	TRY(command_open_root(&env, options->root, err));
+	if (survey_read_records(&env, &(struct upgrade_records){0}, err) == -E_NEWER)
+		(void)fprintf(stderr, "warning: %s\n", err->text);
+	if (strcmp(options->root, "/") == 0)
+		TRY(OOM_IF(wait_list(env.run_fd, env.now_ms(), &waits) < 0, err));
+	rc = read_journal(&env, options->root, &journal, err);
 	/* A worker that ends at its start has written none. */
-	if (rc == -ENOENT && waits.count)
-		rc = 0;
-	if (rc == 0 && render(&env, journal.bytes, &waits, options, &out) < 0)
-		rc = ERR_OOM(&err);
-	return rc < 0 ? command_fail(&err) : command_print(&out);
+	if (rc < 0 && !(rc == -ENOENT && waits.count))
+		return rc;
+	TRY(OOM_IF(render(&env, journal.bytes, &waits, options, &out) < 0, err));
+	return command_print(&out, err);
 }

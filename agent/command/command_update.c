@@ -291,9 +291,9 @@ static int update(
 	return 0;
 }
 
-int command_update(const struct options *options)
+int command_update(const struct options *options, struct err *err)
 {
-	return service_run(options, "update", update);
+	return service_run(options, "update", update, err);
 }
 
 int update_settle(struct service *service, struct survey *survey, struct err *err)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The command line: a table of commands and a table of options. */
 #include <link.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "boot/boot.h"
 #include "build_info.h"
 #include "command/command.h"
@@ -21,62 +23,68 @@
 
 struct command {
 	const char *name;
-	int (*run)(const struct options *options);
+	command_run *run;
 	enum { NO_ROLE, MAY_HAVE_ROLE, NEEDS_ROLE, NEEDS_FILE, NAME_AND_KEY } role;
+	/* Who reads the log on standard error. The journal does not get the repeated lines of a long wait. */
+	enum { NO_LOG, PERSON, JOURNAL } log;
 	const char *takes[6]; /* its options */
 };
 
 static const struct command commands[] = {
-	{"apply", command_apply, NEEDS_ROLE, {"--root", "--ca"}},
-	{"first-boot", command_first_boot, NO_ROLE, {NULL}},
-	{"plan", command_plan, NEEDS_ROLE, {"--root", "--facts", "--ca"}},
-	{"validate", command_validate, NEEDS_ROLE, {"--ca"}},
-	{"check", command_check, MAY_HAVE_ROLE, {"--root", "--facts", "--json", "--ca"}},
-	{"facts", command_facts, MAY_HAVE_ROLE, {"--root", "--facts", "--out", "--ca"}},
-	{"status", command_status, NO_ROLE, {"--root", "--json", "--svg"}},
-	{"serve", command_serve, NEEDS_FILE,
+	{"apply", command_apply, NEEDS_ROLE, PERSON, {"--root", "--ca"}},
+	{"first-boot", command_first_boot, NO_ROLE, PERSON, {NULL}},
+	{"plan", command_plan, NEEDS_ROLE, NO_LOG, {"--root", "--facts", "--ca"}},
+	{"validate", command_validate, NEEDS_ROLE, NO_LOG, {"--ca"}},
+	{"check", command_check, MAY_HAVE_ROLE, NO_LOG,
+		{"--root", "--facts", "--json", "--ca"}},
+	{"facts", command_facts, MAY_HAVE_ROLE, NO_LOG,
+		{"--root", "--facts", "--out", "--ca"}},
+	{"status", command_status, NO_ROLE, NO_LOG, {"--root", "--json", "--svg"}},
+	{"serve", command_serve, NEEDS_FILE, NO_LOG,
 		{"--write", "--watch", "--install", "--ask", "--key", "--ca"}},
-	{"render", command_render, NO_ROLE, {"--cluster", "--out", "--key", "--renew"}},
-	{"seal", command_seal, NAME_AND_KEY, {"--from", "--out", "--follow"}},
-	{"promote", command_promote, NO_ROLE, {"--root"}},
-	{"settle", command_settle, NO_ROLE, {"--root", "--ca"}},
-	{"update", command_update, NO_ROLE, {"--root", "--ca"}},
-	{"etcd", command_etcd, NAME_AND_KEY, {"--root", "--ca"}},
-	{"certificates", command_certificates, MAY_HAVE_ROLE, {"--root", "--ca"}},
-	{"self-host", command_self_host, NAME_AND_KEY, {"--root", "--ca"}},
-	{"release-leases", command_release_leases, NO_ROLE, {"--root"}},
-	{"ready", command_ready, NO_ROLE, {"--root"}},
-	{"network", command_network, NAME_AND_KEY, {NULL}},
+	{"render", command_render, NO_ROLE, NO_LOG,
+		{"--cluster", "--out", "--key", "--renew"}},
+	{"seal", command_seal, NAME_AND_KEY, NO_LOG, {"--from", "--out", "--follow"}},
+	{"promote", command_promote, NO_ROLE, NO_LOG, {"--root"}},
+	{"settle", command_settle, NO_ROLE, JOURNAL, {"--root", "--ca"}},
+	{"update", command_update, NO_ROLE, JOURNAL, {"--root", "--ca"}},
+	{"etcd", command_etcd, NAME_AND_KEY, JOURNAL, {"--root", "--ca"}},
+	{"certificates", command_certificates, MAY_HAVE_ROLE, JOURNAL,
+		{"--root", "--ca"}},
+	{"self-host", command_self_host, NAME_AND_KEY, JOURNAL, {"--root", "--ca"}},
+	{"release-leases", command_release_leases, NO_ROLE, NO_LOG, {"--root"}},
+	{"ready", command_ready, NO_ROLE, NO_LOG, {"--root"}},
+	{"network", command_network, NAME_AND_KEY, JOURNAL, {NULL}},
 };
 
 static const char *const help_general[] = {HELP_GENERAL};
 static const char *const help_role[] = {HELP_ROLE};
 
-static int PRINTF(1, 2) usage(const char *fmt, ...)
+static int PRINTF(2, 3) usage(struct err *err, const char *fmt, ...)
 {
-	char text[512];
+	char text[ERR_TEXT_MAX - 32];
 	va_list args;
 
 	va_start(args, fmt);
 	(void)str_show_args(text, sizeof(text), fmt, args);
 	va_end(args);
-	(void)fprintf(stderr, "promenade: %s; see 'promenade --help'\n", text);
-	return err_exit_status(E_USAGE);
+	return err_set(err, E_USAGE, "%s; see 'promenade --help'", text);
 }
 
 /* topic NULL: the commands. */
-static int help(const char *topic)
+static int help(const char *topic, struct err *err)
 {
 	bool role = topic && strcmp(topic, "role") == 0;
 	const char *const *lines = role ? help_role : help_general;
 	size_t count = role ? ARRAY_LEN(help_role) : ARRAY_LEN(help_general);
 
 	if (topic && !role)
-		return usage("there is help on the commands and on 'role', not on '%s'",
+		return usage(err,
+			"there is help on the commands and on 'role', not on '%s'",
 			topic);
 	for (size_t i = 0; i < count; i++)
 		(void)puts(lines[i]);
-	return command_flush();
+	return command_flush(err);
 }
 
 static const struct command *find_command(const char *name)
@@ -87,49 +95,36 @@ static const struct command *find_command(const char *name)
 	return NULL;
 }
 
-/* Place of an option's value, or NULL for a word that is no option with a value. */
-static const char **value_place(struct options *options, const char *word)
+/* Where an option goes: it has either a value or a flag. */
+struct place {
+	const char *word, **value;
+	bool *flag;
+};
+
+static struct place find_place(struct options *options, const char *word)
 {
-	const struct {
-		const char *word;
-		const char **place;
-	} places[] = {
-		{"--root", &options->root},
-		{"--facts", &options->facts},
-		{"--out", &options->out},
-		{"--ca", &options->ca},
-		{"--cluster", &options->cluster},
-		{"--key", &options->key},
-		{"--from", &options->from},
-		{"--follow", &options->follow},
+	const struct place places[] = {
+		{"--root", .value = &options->root},
+		{"--facts", .value = &options->facts},
+		{"--out", .value = &options->out},
+		{"--ca", .value = &options->ca},
+		{"--cluster", .value = &options->cluster},
+		{"--key", .value = &options->key},
+		{"--from", .value = &options->from},
+		{"--follow", .value = &options->follow},
+		{"--json", .flag = &options->json},
+		{"--svg", .flag = &options->svg},
+		{"--watch", .flag = &options->watch},
+		{"--renew", .flag = &options->renew},
+		{"--write", .flag = &options->write},
+		{"--install", .flag = &options->install},
+		{"--ask", .flag = &options->ask},
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(places); i++)
 		if (strcmp(places[i].word, word) == 0)
-			return places[i].place;
-	return NULL;
-}
-
-/* Likewise for an option without a value. */
-static bool *flag_place(struct options *options, const char *word)
-{
-	const struct {
-		const char *word;
-		bool *place;
-	} places[] = {
-		{"--json", &options->json},
-		{"--svg", &options->svg},
-		{"--watch", &options->watch},
-		{"--renew", &options->renew},
-		{"--write", &options->write},
-		{"--install", &options->install},
-		{"--ask", &options->ask},
-	};
-
-	for (size_t i = 0; i < ARRAY_LEN(places); i++)
-		if (strcmp(places[i].word, word) == 0)
-			return places[i].place;
-	return NULL;
+			return places[i];
+	return (struct place){.word = NULL};
 }
 
 static bool takes(const struct command *command, const char *option)
@@ -140,36 +135,38 @@ static bool takes(const struct command *command, const char *option)
 	return false;
 }
 
-/* argv behind the command into options. 0 or the exit status of a usage error. */
-static int parse_options(
-	int argc, char **argv, const struct command *command, struct options *options)
+/* argv behind the command into options. */
+static int parse_options(int argc, char **argv, const struct command *command,
+	struct options *options, struct err *err)
 {
 	for (int i = 0; i < argc; i++) {
-		const char **place = value_place(options, argv[i]);
-		bool *flag = flag_place(options, argv[i]);
+		const struct place place = find_place(options, argv[i]);
 
 		if (argv[i][0] == '-' && argv[i][1] && !takes(command, argv[i]))
-			return usage("'%s' takes no '%s'", command->name, argv[i]);
-		if (place) {
+			return usage(err, "'%s' takes no '%s'", command->name, argv[i]);
+		if (place.value) {
 			if (i + 1 == argc)
-				return usage("'%s' needs a value behind it", argv[i]);
-			*place = argv[++i];
-		} else if (flag) {
-			*flag = true;
+				return usage(
+					err, "'%s' needs a value behind it", argv[i]);
+			*place.value = argv[++i];
+		} else if (place.flag) {
+			*place.flag = true;
 		} else if (command->role == NAME_AND_KEY && options->role &&
 			   !options->key) {
 			options->key = argv[i];
 		} else if (command->role == NO_ROLE || options->role) {
-			return usage("one word too many for '%s': '%s'", command->name,
-				argv[i]);
+			return usage(err, "one word too many for '%s': '%s'",
+				command->name, argv[i]);
 		} else {
 			options->role = argv[i];
 		}
 	}
 	if (command->role == NEEDS_ROLE && !options->role)
-		return usage("'%s' needs a ROLE (a file, '-' or a URL)", command->name);
+		return usage(
+			err, "'%s' needs a ROLE (a file, '-' or a URL)", command->name);
 	if (command->role == NEEDS_FILE && !options->role && !options->ask)
-		return usage("'%s' needs the FILE of a cluster document", command->name);
+		return usage(
+			err, "'%s' needs the FILE of a cluster document", command->name);
 	return 0;
 }
 
@@ -198,11 +195,10 @@ static int protect_pointers(
 	return 1;
 }
 
-int main(int argc, char **argv)
+static int run(int argc, char **argv, struct err *err)
 {
 	struct options options = {.root = "/"};
 	const struct command *command;
-	int status;
 
 	(void)dl_iterate_phdr(protect_pointers, NULL);
 	/* No core dump, and no reader of a memory that holds secrets. A program that is
@@ -218,22 +214,40 @@ int main(int argc, char **argv)
 		(is_init(argv[0]) || (argc >= 2 && strcmp(argv[1], "init") == 0))) {
 		if (getpid() == 1)
 			init_main(boot_worker);
-		return usage("'init' runs only as PID 1 of an initramfs");
+		return usage(err, "'init' runs only as PID 1 of an initramfs");
 	}
 	if (argc < 2)
-		return usage("no command given");
+		return usage(err, "no command given");
 	if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "help") == 0)
-		return help(argv[2]);
+		return help(argv[2], err);
 	if (strcmp(argv[1], "--version") == 0) {
 		(void)printf("promenade %s\n", BUILD_VERSION);
-		return command_flush();
+		return command_flush(err);
 	}
 	command = find_command(argv[1]);
 	if (!command)
-		return usage("unknown command '%s'", argv[1]);
+		return usage(err, "unknown command '%s'", argv[1]);
 	for (int i = 2; i < argc; i++)
 		if (strcmp(argv[i], "--help") == 0)
-			return help(argv[i + 1]);
-	status = parse_options(argc - 2, argv + 2, command, &options);
-	return status ? status : command->run(&options);
+			return help(argv[i + 1], err);
+	TRY(parse_options(argc - 2, argv + 2, command, &options, err));
+	if (command->log != NO_LOG) {
+		struct log_sink sink = log_sink_stderr();
+
+		sink.keeps = command->log == JOURNAL;
+		(void)signal(SIGPIPE, SIG_IGN);
+		(void)log_add_sink(&sink);
+	}
+	return command->run(&options, err);
+}
+
+int main(int argc, char **argv)
+{
+	struct err err = ERR_INIT;
+	const int rc = run(argc, argv, &err);
+
+	if (rc >= 0)
+		return rc;
+	(void)fprintf(stderr, "promenade: %s\n", err.text);
+	return err_exit_status(err.code ? err.code : rc);
 }

@@ -2,28 +2,24 @@
 /* The netboot image has no room for the commands of the operator's machine: build/init is linked with this file in
  * their place. */
 #include "command/command.h"
-#include "command/command_parts.h"
 
-int command_serve(const struct options *options UNUSED)
+int command_serve(const struct options *options UNUSED, struct err *err)
 {
-	struct err err = ERR_INIT;
-
-	IGNORE_RESULT(err_set(&err, E_USAGE,
-		"this copy of the program came with a netboot image, and takes no cluster document: run the one of the package, or build/promenade"));
-	return command_fail(&err);
+	return err_set(err, E_USAGE,
+		"this copy of the program came with a netboot image, and takes no cluster document: run the one of the package, or build/promenade");
 }
 
-int command_validate_cluster(const struct options *options)
+int command_validate_cluster(const struct options *options, struct err *err)
 {
-	return command_serve(options);
+	return command_serve(options, err);
 }
 
-int command_render(const struct options *options)
+int command_render(const struct options *options, struct err *err)
 {
-	return command_serve(options);
+	return command_serve(options, err);
 }
 
-int command_seal(const struct options *options)
+int command_seal(const struct options *options, struct err *err)
 {
-	return command_serve(options);
+	return command_serve(options, err);
 }

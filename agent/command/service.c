@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "command/service.h"
 
-#include <signal.h>
 #include <stdarg.h>
 
 #include "base/fs.h"
@@ -42,8 +41,7 @@ static int open_service(
 {
 	struct node *node = &service->node;
 
-	TRY(env_init(&node->env, err));
-	TRY(env_set_target(&node->env, options->root, err));
+	TRY(command_open_root(&node->env, options->root, err));
 	TRY(record_check_format(node->env.target_fd, RECORD_FORMAT, err));
 	TRY(read_role(node, options, err));
 	/* These commands have no use for the role as it was served, and keep only the effective one. */
@@ -76,23 +74,17 @@ static void service_done(struct service *service)
 	node_done(&service->node);
 }
 
-int service_run(const struct options *options, const char *step,
-	int (*work)(
-		struct service *service, const struct options *options, struct err *err))
+int service_run(const struct options *options, const char *step, service_work *work,
+	struct err *err)
 {
 	struct service service CLEANUP(service_done) = {.step = step, .node = NODE_INIT};
-	struct log_sink sink = log_sink_stderr();
-	struct err err = ERR_INIT;
 	int rc;
 
-	sink.keeps = true; /* the journal of the system: a wait may be long */
-	(void)signal(SIGPIPE, SIG_IGN);
-	(void)log_add_sink(&sink);
-	if (open_service(&service, options, &err) < 0)
-		return command_fail(&err);
-	rc = work(&service, options, &err);
+	if (open_service(&service, options, err) < 0)
+		return err->code;
+	rc = work(&service, options, err);
 	if (rc < 0)
-		service_tell(&service, REPORT_FAIL, "%s", err.text);
+		service_tell(&service, REPORT_FAIL, "%s", err->text);
 	deliver(&service);
 	return rc < 0 ? err_exit_status(rc) : service.status;
 }

@@ -19,12 +19,14 @@ struct service {
 	int status; /* to exit with, of work that has told its failure itself */
 };
 
+typedef int service_work(
+	struct service *service, const struct options *options, struct err *err);
+
 /* Runs work on the OS at options->root. Waits are shown and reported; so is the error of work,
- * as the event step with result FAIL. Returns the exit status. Blocks as work does, and up to
+ * as the event step with result FAIL. Returns as a command does. Blocks as work does, and up to
  * 10 s more for the events. */
-int service_run(const struct options *options, const char *step,
-	int (*work)(struct service *service, const struct options *options,
-		struct err *err)) MUST_USE;
+int service_run(const struct options *options, const char *step, service_work *work,
+	struct err *err) MUST_USE;
 
 /* Tells the log, the journal of `promenade status` and whoever gets the events. */
 void service_tell(struct service *service, enum report_result result, const char *fmt,

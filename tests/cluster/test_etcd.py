@@ -93,6 +93,7 @@ class One(EtcdCase):
         self.assertIn("etcd watch", cp1.read("etc/systemd/system/promenade-etcd.service"))
         said = self.show(cp1.run("etcd", "watch"))
         self.assertRegex(said, r"restored, it has \d\d+ keys")
+        self.assertEqual(said.count("restored, it has"), 1)
         self.assertNotIn("s3cret", said)
         self.assertNotIn("keys", cp1.run("etcd", "watch"))
         store = self.fleet.folder / "backups"
