@@ -176,6 +176,14 @@ int fs_read_line(int dirfd, const char *path, char *line, size_t size)
 	return str_copy(line, size, text) ? 0 : -ENOSPC;
 }
 
+bool fs_line_is(int dirfd, const char *path, const char *text)
+{
+	char line[512];
+
+	return fs_read_line(dirfd, path, line, sizeof(line)) == 0 &&
+	       strcmp(line, text) == 0;
+}
+
 int fs_read_link(int dirfd, const char *path, char *target, size_t size)
 {
 	int fd CLEANUP(fd_close) = fs_open(dirfd, path, O_PATH | O_NOFOLLOW);

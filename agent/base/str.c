@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 static int reserve(struct buf *buf, size_t extra)
 {
@@ -167,6 +168,14 @@ bool strlist_has(const struct strlist *list, const char *text)
 {
 	for (size_t i = 0; i < list->count; i++)
 		if (strcmp(list->items[i], text) == 0)
+			return true;
+	return false;
+}
+
+bool strlist_has_nocase(const struct strlist *list, const char *text)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (strcasecmp(list->items[i], text) == 0)
 			return true;
 	return false;
 }

@@ -79,6 +79,9 @@ int strlist_printf(struct strlist *list, const char *fmt, ...) PRINTF(2, 3);
 /* True when an item equals text. */
 bool strlist_has(const struct strlist *list, const char *text) MUST_USE;
 
+/* The same, ignoring case. */
+bool strlist_has_nocase(const struct strlist *list, const char *text) MUST_USE;
+
 /* Sorts by strcmp. */
 void strlist_sort(struct strlist *list);
 

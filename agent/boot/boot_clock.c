@@ -139,8 +139,7 @@ static int64_t claimed_by(struct fetch *stranger, const char *url)
 		return 0;
 	get.url = front.bytes;
 	/* Every answer has a Date, a refusal too (RFC 9110 6.6.1). */
-	IGNORE_RESULT(fetch_small(stranger, &get, &answer, NULL));
-	buf_done(&answer.body);
+	IGNORE_RESULT(fetch_status(stranger, &get, &answer, NULL));
 	return answer.dated ? answer.behind_s : 0;
 }
 

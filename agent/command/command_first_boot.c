@@ -50,14 +50,6 @@ static int write_line(
 	return env_write_record(env, path, BUF_OF(text), err);
 }
 
-static bool line_is(const struct env *env, const char *path, const char *line)
-{
-	char found[300];
-
-	return fs_read_line(env->target_fd, path, found, sizeof(found)) == 0 &&
-	       strcmp(found, line) == 0;
-}
-
 /* What an earlier instance had accepted binds this one to nothing: its serial above all.
  * Certificates of another name are the cluster step's to find. */
 static int forget_other(const struct env *env, struct err *err)
@@ -120,7 +112,7 @@ static int leave_kernel(struct node *node, struct err *err)
 		return err->code;
 	(void)snprintf(
 		mark, sizeof(mark), "%s %s", node->facts.kernel, id_of(&node->facts));
-	if (line_is(env, RECORD_LEFT_KERNEL, mark))
+	if (fs_line_is(env->target_fd, RECORD_LEFT_KERNEL, mark))
 		return err_set(err, E_KERNEL,
 			"kernel %s is too old; the machine was rebooted for %s and came back with the same one: make %s the boot loader's default",
 			node->facts.kernel, newest, newest);
@@ -215,7 +207,7 @@ static int run(struct env *env, struct facts *facts, struct err *err)
 	if (!id_of(facts)[0])
 		return err_set(err, E_UNSUPPORTED,
 			"this instance has no name: cloud-init has no instance-id (see 'cloud-init status --long'), and the firmware no UUID");
-	if (line_is(env, RECORD_INSTANCE, id_of(facts)))
+	if (fs_line_is(env->target_fd, RECORD_INSTANCE, id_of(facts)))
 		return go_on(env, facts, err);
 	first_boot_notice(env, "it has not finished; see 'journalctl -u promenade'");
 	journal_init(&journal, env);

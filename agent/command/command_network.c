@@ -49,10 +49,7 @@ static void tell_of_kubelet(
 
 	wait_news_connect(&node->env.waits, &news);
 	while (!is_up && node->env.now_ms() - wait.since_ms < KUBELET_MS) {
-		struct fetch_answer answer = {.status = 0};
-
-		is_up = fetch_small(node->http.fetch, &request, &answer, NULL) == 0;
-		buf_done(&answer.body);
+		is_up = fetch_status(node->http.fetch, &request, NULL, NULL) == 0;
 		if (!is_up)
 			env_wait(&node->env, PAUSE_MS, &wait);
 	}

@@ -5,7 +5,6 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 #include <time.h>
 
 #include <mbedtls/asn1.h>
@@ -368,14 +367,6 @@ int certificate_check_authority(
 	return check_time(&crt, text->name, now, err);
 }
 
-static bool pins_match(const struct strlist *pins, const char *pin)
-{
-	for (size_t i = 0; i < pins->count; i++)
-		if (strcasecmp(pins->items[i], pin) == 0)
-			return true;
-	return false;
-}
-
 int certificate_pin_check(
 	const struct certificate_text *text, const struct strlist *pins, struct err *err)
 {
@@ -388,7 +379,7 @@ int certificate_pin_check(
 		if (pin_of(crt, pin) < 0)
 			return err_set(err, E_BUG,
 				"check '%s': the crypto library refuses", text->name);
-		if (pins_match(pins, pin))
+		if (strlist_has_nocase(pins, pin))
 			return 0;
 		if (crt == &chain)
 			memcpy(first, pin, sizeof(first));

@@ -206,3 +206,15 @@ int fetch_small(struct fetch *fetch, const struct fetch_request *request,
 	fetch_exchange_stop(&exchange);
 	return rc;
 }
+
+int fetch_status(struct fetch *fetch, const struct fetch_request *request,
+	struct fetch_answer *ret, struct err *err)
+{
+	struct fetch_answer answer = {.status = 0};
+	const int rc = fetch_small(fetch, request, &answer, err);
+
+	buf_done(&answer.body);
+	if (ret)
+		*ret = answer;
+	return rc;
+}

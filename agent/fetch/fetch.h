@@ -161,6 +161,10 @@ struct fetch_answer {
 int fetch_small(struct fetch *fetch, const struct fetch_request *request,
 	struct fetch_answer *ret, struct err *err) MUST_USE;
 
+/* The same, but the body is discarded. ret may be NULL. */
+int fetch_status(struct fetch *fetch, const struct fetch_request *request,
+	struct fetch_answer *ret, struct err *err) MUST_USE;
+
 /* URLs of one file that are asked; more are left out. */
 #define FETCH_URLS_MAX 8U
 

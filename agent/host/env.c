@@ -163,3 +163,12 @@ int env_remove_tree(const struct env *env, const char *path, struct err *err)
 {
 	return fs_remove_tree(env->sys, env->target_fd, path, err);
 }
+
+bool env_is_mounted(const struct env *env, const char *path)
+{
+	/* O_DIRECTORY would have an automount of the running OS ask its server. */
+	int fd CLEANUP(fd_close) = fs_open(env->target_fd, path, O_PATH);
+	int above CLEANUP(fd_close) = fd < 0 ? fd : fs_open_above(fd);
+
+	return above == -EXDEV;
+}

@@ -87,6 +87,9 @@ int env_remove(const struct env *env, const char *path, struct err *err) MUST_US
 /* fs_remove_tree() in the installed OS. */
 int env_remove_tree(const struct env *env, const char *path, struct err *err) MUST_USE;
 
+/* True when something is mounted on the target's directory path. */
+bool env_is_mounted(const struct env *env, const char *path) MUST_USE;
+
 #define ENV_BOOT_ID_SIZE 40
 
 /* Writes the kernel's ID of this boot to ret, or "unknown", and returns ret. */

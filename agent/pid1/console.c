@@ -81,12 +81,9 @@ static void add_rig_port(int run_fd)
 	if (fs_list(run_fd, "sys/class/virtio-ports", &ports) < 0)
 		return;
 	for (size_t i = 0; i < ports.count; i++) {
-		char name[64];
-
-		if (fs_read_line(run_fd,
-			    PATH("sys/class/virtio-ports/%s/name", ports.items[i]), name,
-			    sizeof(name)) == 0 &&
-			strcmp(name, PORT_NAME) == 0) {
+		if (fs_line_is(run_fd,
+			    PATH("sys/class/virtio-ports/%s/name", ports.items[i]),
+			    PORT_NAME)) {
 			int fd = open_device(run_fd, ports.items[i]);
 			struct log_sink plain = log_sink_fd(fd, false);
 

@@ -33,11 +33,10 @@ int record_check_format(int fd, const char *path, struct err *err)
 
 int record_stamp(const struct sys_ops *sys, int fd, const char *path, struct err *err)
 {
-	struct buf old CLEANUP(buf_done) = BUF_INIT, text CLEANUP(buf_done) = BUF_INIT;
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	buf_printf(&text, "format=%u\nrelease=%s\n", FORMAT, BUILD_VERSION);
-	if (record_read(fd, path, &old, NULL) == 0 &&
-		strcmp(buf_text(&old), buf_text(&text)) == 0)
+	if (record_holds(fd, path, &text))
 		return 0;
 	TRY(record_check_format(fd, path, err));
 	return record_write(sys, fd, path, &text, err);

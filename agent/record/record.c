@@ -38,6 +38,14 @@ int record_read(int fd, const char *path, struct buf *ret, struct err *err)
 	return fs_read(fd, path, FS_TEXT_MAX, ret, err);
 }
 
+bool record_holds(int fd, const char *path, const struct buf *text)
+{
+	struct buf found CLEANUP(buf_done) = BUF_INIT;
+
+	return record_read(fd, path, &found, NULL) == 0 &&
+	       strcmp(buf_text(&found), buf_text(text)) == 0;
+}
+
 int record_write(const struct sys_ops *sys, int fd, const char *path,
 	const struct buf *text, struct err *err)
 {

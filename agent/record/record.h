@@ -22,6 +22,9 @@ mode_t record_mode(const char *path) MUST_USE;
 /* Reads a record. The caller frees ret. Errors: those of fs_read(); only ENOENT means that it is absent. */
 int record_read(int fd, const char *path, struct buf *ret, struct err *err) MUST_USE;
 
+/* True if the record exists and has exactly this text. */
+bool record_holds(int fd, const char *path, const struct buf *text) MUST_USE;
+
 /* Replaces a record atomically and durably. Errors: errno, including ENOMEM if text->failed is set; E_BUG if
  * the table does not have the path. */
 int record_write(const struct sys_ops *sys, int fd, const char *path,

@@ -72,10 +72,7 @@ static int post(struct env *env, struct fetch *fetch, const struct fetch_request
 	int rc = -E_NET;
 
 	for (unsigned int i = 0; i < POST_TRIES; i++) {
-		struct fetch_answer answer = {.status = 0};
-
-		rc = fetch_small(fetch, request, &answer, err);
-		buf_done(&answer.body);
+		rc = fetch_status(fetch, request, NULL, err);
 		if (rc == 0 || err_class(rc) != ERR_CLASS_RETRY)
 			break;
 		env->sleep_ms(200U + env_jitter(env, 300U));

@@ -106,10 +106,7 @@ static int match_mac(const char *wanted, const struct strlist *mac_list, struct 
 
 bool role_has_pin(const struct role_cluster *cluster, const char *pin)
 {
-	for (size_t i = 0; i < cluster->ca_cert_hashes.count; i++)
-		if (strcasecmp(cluster->ca_cert_hashes.items[i], pin) == 0)
-			return true;
-	return false;
+	return strlist_has_nocase(&cluster->ca_cert_hashes, pin);
 }
 
 int role_match_machine(const struct role *role, const char *uuid, const char *serial,

@@ -157,11 +157,8 @@ static void add_change(
 
 static bool is_named(const struct step_context *context)
 {
-	char name[256];
-
-	return fs_read_line(context->env->run_fd, "proc/sys/kernel/hostname", name,
-		       sizeof(name)) == 0 &&
-	       strcmp(name, context->role->name) == 0;
+	return fs_line_is(
+		context->env->run_fd, "proc/sys/kernel/hostname", context->role->name);
 }
 
 static int services_check(struct step_context *context, const struct step *step UNUSED,

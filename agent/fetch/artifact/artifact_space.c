@@ -94,8 +94,7 @@ static int ask_size(struct env *env, struct fetch *fetch, const struct artifact 
 		return 0; /* the step reports what is wrong there */
 	TRY(buf_printf(&url, "%.*s", (int)strcspn(artifact->url, " "), artifact->url));
 	request.url = url.bytes;
-	rc = fetch_small(fetch, &request, &answer, NULL);
-	buf_done(&answer.body);
+	rc = fetch_status(fetch, &request, &answer, NULL);
 	if (rc == -E_NET || rc == -E_TIMEOUT || rc == -ENOMEM)
 		return rc;
 	if (rc < 0 || !answer.length || answer.length > ARTIFACT_BYTES_MAX)

@@ -142,11 +142,7 @@ uint64_t probe_serial(int target_fd)
 
 bool probe_is_recorded(int target_fd, const char *step, const char *guid)
 {
-	char line[64];
-
-	return fs_read_line(target_fd, PATH(RECORD_INSTALL "/%s", step), line,
-		       sizeof(line)) == 0 &&
-	       strcmp(line, guid) == 0;
+	return fs_line_is(target_fd, PATH(RECORD_INSTALL "/%s", step), guid);
 }
 
 /* True on a disk that came from another machine, by the role that was kept there. What that

@@ -82,20 +82,25 @@ int manifest_write(const struct cluster_params *params, enum component component
 	return OOM_IF(yaml_write(pod, ret) < 0, err);
 }
 
+int manifest_read_file(int dirfd, const char *path, json_t **ret, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	TRY(fs_read(dirfd, path, FS_TEXT_MAX, &text, err));
+	return yaml_read(buf_text(&text), text.len, path, ret, err);
+}
+
 int manifest_read(int dirfd, const char *top, enum component component, json_t **ret,
 	struct err *err)
 {
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	char path[160], usual[160], own[MANIFEST_PATH_SIZE];
+	char own[MANIFEST_PATH_SIZE];
+	const bool is_aside =
+		!fs_exists(
+			dirfd, PATH("%s%s", top, manifest_path(component, false, own))) &&
+		fs_exists(dirfd, PATH("%s%s", top, manifest_path(component, true, own)));
 
-	(void)snprintf(
-		path, sizeof(path), "%s%s", top, manifest_path(component, true, own));
-	(void)snprintf(
-		usual, sizeof(usual), "%s%s", top, manifest_path(component, false, own));
-	if (fs_exists(dirfd, usual) || !fs_exists(dirfd, path))
-		(void)str_copy(path, sizeof(path), usual);
-	TRY(fs_read(dirfd, path, FS_TEXT_MAX, &text, err));
-	return yaml_read(buf_text(&text), text.len, path, ret, err);
+	return manifest_read_file(dirfd,
+		PATH("%s%s", top, manifest_path(component, is_aside, own)), ret, err);
 }
 
 const char *manifest_flag(const json_t *pod, const char *name)

@@ -43,6 +43,10 @@ int manifest_write(const struct cluster_params *params, enum component component
 int manifest_make(const struct cluster_params *params, enum component component,
 	json_t **ret, struct err *err) MUST_USE;
 
+/* Reads any YAML file beneath dirfd. Caller json_decref()s. Errors: E_FORMAT, errno. */
+int manifest_read_file(
+	int dirfd, const char *path, json_t **ret, struct err *err) MUST_USE;
+
 /* Reads the static pod that is in MANIFEST_DIR beneath the folder top ("": the root) of dirfd,
  * whoever wrote it, also one that has stepped aside. Caller json_decref()s. Errors: E_FORMAT, errno. */
 int manifest_read(int dirfd, const char *top, enum component component, json_t **ret,

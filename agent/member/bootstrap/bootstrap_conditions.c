@@ -41,8 +41,7 @@ int bootstrap_check_clock(const struct control_plane_config *config, struct err 
 			   buf_add_str(&front, "/") < 0,
 		err));
 	request.url = front.bytes;
-	rc = fetch_small(config->fetch, &request, &answer, err);
-	buf_done(&answer.body);
+	rc = fetch_status(config->fetch, &request, &answer, err);
 	if (rc == -E_TLS) /* the message says whether the clock is the cause */
 		return rc;
 	behind = answer.dated ? answer.behind_s : 0;

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/fs.h"
+#include "crypto/certificate_parts.h"
 #include "fetch/artifact/artifact.h"
 #include "formats/json.h"
 #include "kube/assets/objects.h"
@@ -102,12 +102,9 @@ static int add_manifests(struct bootstrap *bootstrap, json_t *objects, struct er
 static int add_origin(struct bootstrap *bootstrap, json_t *objects, struct err *err)
 {
 	const struct claim *claim = &bootstrap->claim;
-	time_t now = (time_t)bootstrap->node.config->now;
-	struct tm utc;
-	char stamp[32] = "";
+	char stamp[CERTIFICATE_TIME_SIZE];
 
-	if (gmtime_r(&now, &utc))
-		(void)strftime(stamp, sizeof(stamp), "%Y-%m-%dT%H:%M:%SZ", &utc);
+	(void)certificate_time_text(bootstrap->node.config->now, stamp);
 	return OOM_IF(
 		json_array_append_new(objects,
 			json_pack(

@@ -132,9 +132,8 @@ static int identify(
 		.max_ms = LOOK_MS,
 		.certificates = &shown};
 	struct fetch_answer answer = {.status = 0};
-	const int rc = fetch_small(fetch, &request, &answer, &(struct err)ERR_INIT);
+	const int rc = fetch_status(fetch, &request, &answer, &(struct err)ERR_INIT);
 
-	buf_done(&answer.body);
 	if (rc == -ENOMEM || shown.failed)
 		return -ENOMEM;
 	if (certificate_is_issued_by(&shown, &node->authorities.ca.certificate_pem) ||

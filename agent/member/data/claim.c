@@ -96,10 +96,7 @@ int claim_data_found(
 
 static bool accepts_pin(const struct claim *claim, const char *pin)
 {
-	for (size_t i = 0; i < claim->pins->count; i++)
-		if (strcasecmp(claim->pins->items[i], pin) == 0)
-			return true;
-	return !claim->pins->count;
+	return !claim->pins->count || strlist_has_nocase(claim->pins, pin);
 }
 
 /* The record has the pin from before a CA rotation. */

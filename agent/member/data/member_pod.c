@@ -24,14 +24,6 @@ static const char *const shared_flags[] = {"auto-compaction-mode",
 	"heartbeat-interval", "max-request-bytes", "max-txn-ops", "quota-backend-bytes",
 	"snapshot-count", "tls-max-version", "tls-min-version"};
 
-static bool is_mounted(const struct env *env, const char *path)
-{
-	int fd CLEANUP(fd_close) = fs_open(env->target_fd, path, O_PATH);
-	int above CLEANUP(fd_close) = fd < 0 ? fd : fs_open_above(fd);
-
-	return above == -EXDEV;
-}
-
 /* Why etcd's data cannot be kept in this directory, or NULL. */
 static const char *why_unfit(const struct env *env, const char *dir)
 {
@@ -46,7 +38,7 @@ static const char *why_unfit(const struct env *env, const char *dir)
 	for (size_t i = 0; i < fstab.count; i++)
 		if (fstab_is_mounted_by_os(&fstab.items[i]) &&
 			str_is_beneath(dir, fstab.items[i].file) &&
-			!is_mounted(env, fstab.items[i].file))
+			!env_is_mounted(env, fstab.items[i].file))
 			return "its file system is not mounted";
 	return NULL;
 }

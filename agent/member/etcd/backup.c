@@ -150,7 +150,6 @@ static int check_by_restoring(
 
 static void describe(const struct env *env, const char *path, struct backup *ret)
 {
-	char uploaded[sizeof(ret->path)];
 	struct stat st;
 
 	if (fs_stat(env->target_fd, path, true, &st) < 0)
@@ -158,9 +157,7 @@ static void describe(const struct env *env, const char *path, struct backup *ret
 	(void)str_copy(ret->path, sizeof(ret->path), path);
 	ret->age_s = time(NULL) - st.st_mtime;
 	ret->size_bytes = (uint64_t)st.st_size;
-	ret->uploaded = fs_read_line(env->target_fd, UPLOADED_PATH, uploaded,
-				sizeof(uploaded)) == 0 &&
-			strcmp(uploaded, path) == 0;
+	ret->uploaded = fs_line_is(env->target_fd, UPLOADED_PATH, path);
 }
 
 /* The files that a person puts beside them are not ours to remove. The oldest comes first; those of
@@ -262,13 +259,11 @@ static int put(struct fetch *fetch, const struct role *role, const char *name,
 		.body_bytes = content->bytes,
 		.body_len = content->len,
 		.max_ms = TRANSFER_MS};
-	struct fetch_answer answer = {.status = 0};
 	int rc;
 
 	TRY(OOM_IF(bootstrap_backup_url(&role->cluster, name, &url) < 0, err));
 	request.url = url.bytes;
-	rc = fetch_small(fetch, &request, &answer, err);
-	buf_done(&answer.body);
+	rc = fetch_status(fetch, &request, NULL, err);
 	return rc < 0 ? err_wrap(err, "upload the backup, which stays on this machine")
 		      : 0;
 }

@@ -75,13 +75,12 @@ bool leave_has_left(const struct env *env, const struct role *role)
 /* The rest of such a role is not for a member: it may have no kubelet, or replace its identity. */
 int leave_check_pin(const struct env *env, const struct role *role, struct err *err)
 {
-	char *pin = role->cluster.leave.ca_cert_hash, left[CERTIFICATE_PIN_SIZE + 1];
+	char *pin = role->cluster.leave.ca_cert_hash;
 
 	if (!pin || stays(env, &role->cluster) ||
 		identity_check_ca(env, &(struct strlist){.items = &pin, .count = 1},
 			&(struct err)ERR_INIT) != -E_TRUST ||
-		(fs_read_line(env->target_fd, RECORD_LEFT, left, sizeof(left)) == 0 &&
-			strcmp(left, pin) == 0))
+		fs_line_is(env->target_fd, RECORD_LEFT, pin))
 		return 0;
 	return err_set(err, E_ROLE,
 		"this machine stays in its cluster, because cluster.leave names another one: set its caCertHash to the pin in 'caCertHashes' of the role that it has had");

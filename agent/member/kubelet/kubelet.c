@@ -228,16 +228,14 @@ static int make_stamp(struct step_context *context, struct buf *ret, struct err 
 static int lacks_program(struct step_context *context, struct err *err)
 {
 	const struct role *role = context->role;
-	struct buf stamp CLEANUP(buf_done) = BUF_INIT, found CLEANUP(buf_done) = BUF_INIT;
+	struct buf stamp CLEANUP(buf_done) = BUF_INIT;
 
 	if (!role->node.kubelet.image ||
 		(role->cluster.keeps_version &&
 			fs_exists(context->env->target_fd, role->node.kubelet.binary)))
 		return 0;
 	TRY(make_stamp(context, &stamp, err));
-	IGNORE_RESULT(
-		record_read(context->env->target_fd, RECORD_KUBELET_IMAGE, &found, NULL));
-	return strcmp(buf_text(&found), buf_text(&stamp)) != 0;
+	return !record_holds(context->env->target_fd, RECORD_KUBELET_IMAGE, &stamp);
 }
 
 static void kubelet_places(const struct step_context *context, struct strlist *ret)

@@ -64,14 +64,6 @@ static void make_record(const struct join_config *config, struct buf *ret)
 		config->local.systemd_resolved, !config->local.swap);
 }
 
-static bool record_is(const struct env *env, const struct buf *record)
-{
-	struct buf found CLEANUP(buf_done) = BUF_INIT;
-
-	return record_read(env->target_fd, RECORD_WORKER, &found, NULL) == 0 &&
-	       strcmp(buf_text(&found), buf_text(record)) == 0;
-}
-
 bool cluster_worker_version(
 	struct env *env, const struct role *role, char *version, size_t size)
 {
@@ -105,7 +97,7 @@ static int check_worker(const struct join_config *config, const struct step *ste
 			&ret->changes, "remove what an earlier membership left: %s", why);
 	if (found != JOIN_FOUND_GOOD)
 		strlist_add(&ret->changes, step->reason);
-	else if (!conf || !record_is(config->env, &record) ||
+	else if (!conf || !record_holds(config->env->target_fd, RECORD_WORKER, &record) ||
 		 !fs_exists(config->env->target_fd, JOIN_KUBELET_CONFIG))
 		strlist_add(&ret->changes,
 			"write kubelet's configuration for the certificate that is there");

@@ -193,8 +193,7 @@ static int check_servers(const struct cluster *cluster, struct err *err)
 
 		(void)snprintf(
 			url, sizeof(url), "%s/readyz", cluster->endpoints.items[i]);
-		rc = fetch_small(fetch, &request, &answer, err);
-		buf_done(&answer.body);
+		rc = fetch_status(fetch, &request, &answer, err);
 		if (!joins && answer.status)
 			return err_set(err, E_INSTALL,
 				"this machine could make no cluster, because one answers at '%s'; give this machine a role with 'action: join'",

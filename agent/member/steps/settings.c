@@ -20,7 +20,6 @@
 #include "member/worker/join.h"
 #include "net/wire/address_owner.h"
 #include "record/record.h"
-#include "role/yaml.h"
 #include "steps/network/node_ip.h"
 
 #define SEE_MANUAL "see \"Changing the endpoint\" in operating-a-cluster.md"
@@ -54,16 +53,15 @@ static int keep_networks(
 	const struct env *env, const json_t *api_server, struct role_cluster *cluster)
 {
 	struct role_networking *wanted = &cluster->networking;
-	struct buf text CLEANUP(buf_done) = BUF_INIT, kept CLEANUP(buf_done) = BUF_INIT;
+	struct buf kept CLEANUP(buf_done) = BUF_INIT;
 	json_t *manager CLEANUP(json_done) = NULL, *kubelet CLEANUP(json_done) = NULL;
 	struct err ignored = ERR_INIT;
 
 	/* What cannot be read has no value to keep. */
 	IGNORE_RESULT(manifest_read(
 		env->target_fd, "", COMPONENT_CONTROLLER_MANAGER, &manager, &ignored));
-	if (env_read(env, JOIN_KUBELET_CONFIG, &text, NULL) == 0)
-		IGNORE_RESULT(yaml_read(buf_text(&text), text.len, JOIN_KUBELET_CONFIG,
-			&kubelet, &ignored));
+	IGNORE_RESULT(manifest_read_file(
+		env->target_fd, JOIN_KUBELET_CONFIG, &kubelet, &ignored));
 	TRY(keep_network("serviceCIDR",
 		manifest_flag(api_server, "service-cluster-ip-range"),
 		&wanted->service_cidr, &kept));

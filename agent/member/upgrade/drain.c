@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "formats/json.h"
+#include "kube/api/api_status.h"
 
 #define MARK "promenade/cordoned"
 #define PAUSE_MS 2000U
@@ -98,11 +99,8 @@ static bool stays(const json_t *pod)
 	const json_t *owners = json_object_get(metadata, "ownerReferences");
 	const char *phase = json_text_at(json_object_get(pod, "status"), "phase");
 
-	for (size_t i = 0; i < json_array_size(owners); i++)
-		if (strcmp(json_text_at(json_array_get(owners, i), "kind"),
-			    "DaemonSet") == 0)
-			return true;
-	return strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0 ||
+	return api_json_find(owners, "kind", "DaemonSet") ||
+	       strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0 ||
 	       json_object_get(json_object_get(metadata, "annotations"),
 		       "kubernetes.io/config.mirror");
 }

@@ -9,6 +9,7 @@
 #include "kube/api/shared_config.h"
 #include "member/data/local_etcd.h"
 #include "member/running/self_host.h"
+#include "member/worker/node_object.h"
 #include "record/record.h"
 
 #define PAUSE_MS 1000U
@@ -39,25 +40,11 @@ static int mark_trial(
 	struct client client CLEANUP(client_done) = {.api = NULL};
 	json_t *patch CLEANUP(json_done) =
 		json_pack("{s:{s:{s:s?}}}", "metadata", "annotations", ON_TRIAL, version);
-	char path[128];
 
-	(void)snprintf(path, sizeof(path), "/api/v1/nodes/%s", name);
 	TRY(open_servers(env, &client, err));
-	return patch ? api_patch(client.api, API_PATCH_MERGE, path, patch, NULL, err)
+	return patch ? api_patch(client.api, API_PATCH_MERGE,
+			       PATH("/api/v1/nodes/%s", name), patch, NULL, err)
 		     : ERR_OOM(err);
-}
-
-static bool is_ready(const json_t *status)
-{
-	const json_t *conditions = json_object_get(status, "conditions");
-
-	for (size_t i = 0; i < json_array_size(conditions); i++)
-		if (strcmp(json_text_at(json_array_get(conditions, i), "type"),
-			    "Ready") == 0)
-			return strcmp(json_text_at(
-					      json_array_get(conditions, i), "status"),
-				       "True") == 0;
-	return false;
 }
 
 /* A Node is Ready for up to 50 s after its machine has gone down; the boot's ID tells. */
@@ -76,7 +63,7 @@ static int judge_node(const struct env *env, const json_t *node,
 		!params_is_version(version, record->to.kubernetes))
 		return err_set(err, E_NOT_YET, "kubelet is %.40s and not v%s", version,
 			record->to.kubernetes);
-	if (!is_ready(status))
+	if (!node_object_is_ready(status))
 		return err_set(err, E_NOT_YET,
 			"the Node is not Ready ('kubectl describe node')");
 	return 0;
@@ -88,15 +75,13 @@ static int look_at_node(struct env *env, const struct role *role,
 	struct strlist urls CLEANUP(strlist_done) = STRLIST_INIT;
 	struct client client CLEANUP(client_done) = {.api = NULL};
 	json_t *node CLEANUP(json_done) = NULL;
-	char path[128];
 	int rc;
 
-	(void)snprintf(path, sizeof(path), "/api/v1/nodes/%s", role->name);
 	/* kubelet.conf of a control plane names its own server. */
 	if (role->cluster.role == ROLE_NODE_WORKER)
 		TRY(api_endpoints(&role->cluster, &urls, err));
 	TRY(client_open(env, CLIENT_NODE, urls.items, urls.count, &client, err));
-	rc = api_get(client.api, path, &node, err);
+	rc = api_get(client.api, PATH("/api/v1/nodes/%s", role->name), &node, err);
 	if (rc < 0 && rc != -E_NOT_FOUND)
 		return FAULT_ELSEWHERE;
 	if (record && role->cluster.self_hosted && role->cluster.role != ROLE_NODE_WORKER)

@@ -237,8 +237,7 @@ static int call_fleet_lock(struct turn *turn, const char *action, struct err *er
 		str_has_suffix(note->fleet_lock, "/") ? "" : "/", action);
 	request.body_len = (size_t)snprintf(body, sizeof(body),
 		"{\"client_params\":{\"id\":\"%s\",\"group\":\"%s\"}}", id, note->group);
-	rc = fetch_small(fetch, &request, &answer, err);
-	buf_done(&answer.body);
+	rc = fetch_status(fetch, &request, &answer, err);
 	return answer.status == 423 ? 1 : rc;
 }
 

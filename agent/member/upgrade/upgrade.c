@@ -130,13 +130,9 @@ static int make_copy(const struct env *env, const struct strlist *paths, bool ha
 	struct err *err)
 {
 	TRY(fs_make_private(env->sys, env->target_fd, RECORD_UPGRADE_COPY, err));
-	for (size_t i = 0; i < paths->count; i++) {
-		struct buf copy CLEANUP(buf_done) = BUF_INIT;
-
-		TRY(OOM_IF(
-			buf_printf(&copy, UPGRADE_FILES "%s", paths->items[i]) < 0, err));
-		TRY(fs_copy(env->sys, env->target_fd, paths->items[i], copy.bytes, err));
-	}
+	for (size_t i = 0; i < paths->count; i++)
+		TRY(fs_copy(env->sys, env->target_fd, paths->items[i],
+			PATH(UPGRADE_FILES "%s", paths->items[i]), err));
 	TRY(fs_copy(env->sys, env->target_fd, UPGRADE_FILES, UPGRADE_ROOM, err));
 	return has_etcd ? fs_copy(env->sys, env->target_fd, etcd_paths(env).member,
 				  UPGRADE_ETCD, err)
@@ -163,7 +159,6 @@ static int upgrade_pod(const struct env *env, const struct cluster_params params
 {
 	json_t *before CLEANUP(json_done) = NULL, *after CLEANUP(json_done) = NULL;
 	json_t *found CLEANUP(json_done) = NULL, *pod CLEANUP(json_done) = NULL;
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char path[MANIFEST_PATH_SIZE];
 
 	(void)manifest_path(component, false, path);
@@ -171,8 +166,7 @@ static int upgrade_pod(const struct env *env, const struct cluster_params params
 	TRY(manifest_make(&params[1], component, &after, err));
 	TRY(manifest_read(env->target_fd, UPGRADE_FILES, component, &found, err));
 	pod = merge_upgrade(before, after, found);
-	TRY(OOM_IF(!pod || yaml_write(pod, &text) < 0, err));
-	return env_write(env, path, &text, 0600, err);
+	return pod ? aside_write_pod(env, path, pod, err) : ERR_OOM(err);
 }
 
 static int upgrade_kubelet_config(const struct control_plane *node,
@@ -180,12 +174,11 @@ static int upgrade_kubelet_config(const struct control_plane *node,
 {
 	json_t *before CLEANUP(json_done) = NULL, *after CLEANUP(json_done) = NULL;
 	json_t *found CLEANUP(json_done) = NULL, *config CLEANUP(json_done) = NULL;
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	TRY(kubelet_config_base(&params[0], &before, err));
 	TRY(kubelet_config_base(&params[1], &after, err));
-	TRY(env_read(node->config->env, UPGRADE_FILES JOIN_KUBELET_CONFIG, &text, err));
-	TRY(yaml_read(buf_text(&text), text.len, JOIN_KUBELET_CONFIG, &found, err));
+	TRY(manifest_read_file(node->config->env->target_fd,
+		UPGRADE_FILES JOIN_KUBELET_CONFIG, &found, err));
 	config = merge_upgrade(before, after, found);
 	return config ? control_plane_write_kubelet_config(node, config, err)
 		      : ERR_OOM(err);

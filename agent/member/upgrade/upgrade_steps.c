@@ -17,7 +17,6 @@
 #include "member/upgrade/survey.h"
 #include "member/worker/join.h"
 #include "record/record.h"
-#include "role/yaml.h"
 #include "units/units.h"
 
 /* The way back writes kubelet, which may be on a file system that is mounted read-only. */
@@ -46,13 +45,11 @@ static void warn_of_second_pods(const struct env *env, struct strlist *ret)
 	IGNORE_RESULT(fs_list_layers(
 		env->target_fd, (const char *const[]){MANIFEST_DIR, NULL}, "", &paths));
 	for (size_t i = 0; i < paths.count; i++) {
-		struct buf text CLEANUP(buf_done) = BUF_INIT;
 		json_t *pod CLEANUP(json_done) = NULL;
 		const char *path = paths.items[i], *name;
 		char own[128];
 
-		if (env_read(env, path, &text, NULL) < 0 ||
-			yaml_read(buf_text(&text), text.len, path, &pod, NULL) < 0)
+		if (manifest_read_file(env->target_fd, path, &pod, NULL) < 0)
 			continue;
 		name = json_text_at(json_object_get(pod, "metadata"), "name");
 		(void)snprintf(own, sizeof(own), MANIFEST_DIR "/%.63s.yaml", name);

@@ -5,22 +5,14 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 
 #include "arch.h"
+#include "crypto/certificate_parts.h"
 #include "formats/json.h"
 
 #define NODES_PATH "/api/v1/nodes"
 #define NODE_PATH_SIZE 128
 #define MARK_ATTEMPTS 5
-
-static bool is_ready(const json_t *status)
-{
-	const json_t *ready =
-		api_json_find(json_object_get(status, "conditions"), "type", "Ready");
-
-	return strcmp(json_text_at(ready, "status"), "True") == 0;
-}
 
 static bool has_address(const json_t *status, const char *address)
 {
@@ -51,7 +43,7 @@ static bool is_ours(const json_t *status, const struct node_object *node)
 		return strcasecmp(uuid, node->machine_uuid) == 0;
 	return has_address(status, node->address) ||
 	       (!*uuid && json_array_size(json_object_get(status, "addresses")) == 0 &&
-		       !is_ready(status));
+		       !node_object_is_ready(status));
 }
 
 static int refuse_name(
@@ -61,7 +53,7 @@ static int refuse_name(
 
 	return err_set(err, E_EXISTS,
 		"node '%s' is %s on another machine (system UUID %s, %s), this one has %s: correct the role's name; or, if that machine is gone, back up its Node and run 'kubectl delete node %s'",
-		node->name, is_ready(status) ? "Ready" : "not Ready",
+		node->name, node_object_is_ready(status) ? "Ready" : "not Ready",
 		*uuid ? uuid : "unknown", first_address(status),
 		*node->machine_uuid ? node->machine_uuid : "none", node->name);
 }
@@ -76,7 +68,8 @@ static int check_name(
 
 	if (rc < 0)
 		return rc == -E_NOT_FOUND ? 0 : rc;
-	if (!status || (only_ready && !is_ready(status)) || is_ours(status, node))
+	if (!status || (only_ready && !node_object_is_ready(status)) ||
+		is_ours(status, node))
 		return 0;
 	return refuse_name(status, node, err);
 }
@@ -269,12 +262,9 @@ static int mark_existing(struct api *api, const struct node_object *node, struct
  * seconds, and pods are bound to a machine that is not up (cluster.md#node). */
 static json_t *make_status(const struct node_object *node)
 {
-	time_t now = (time_t)node->now;
-	struct tm tm;
-	char stamp[32];
+	char stamp[CERTIFICATE_TIME_SIZE];
 
-	(void)gmtime_r(&now, &tm);
-	(void)strftime(stamp, sizeof(stamp), "%Y-%m-%dT%H:%M:%SZ", &tm);
+	(void)certificate_time_text(node->now, stamp);
 	return json_pack("{s:[{s:s, s:s, s:s, s:s, s:s, s:s}]}", "conditions", "type",
 		"Ready", "status", "False", "reason", "Provisioning", "message",
 		"promenade prepared this machine; its kubelet has not started yet",
@@ -312,4 +302,12 @@ int node_object_register(struct api *api, const struct node_object *node, struct
 		return rc;
 	TRY(mark_existing(api, node, err));
 	return set_not_ready(api, node, err);
+}
+
+bool node_object_is_ready(const json_t *status)
+{
+	const json_t *ready =
+		api_json_find(json_object_get(status, "conditions"), "type", "Ready");
+
+	return strcmp(json_text_at(ready, "status"), "True") == 0;
 }

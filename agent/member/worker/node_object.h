@@ -49,4 +49,7 @@ int node_object_register(
 int node_object_mark(
 	struct api *api, const char *name, const json_t *marks, struct err *err) MUST_USE;
 
+/* True if this status of a Node has the condition Ready. */
+bool node_object_is_ready(const json_t *status) MUST_USE;
+
 #endif

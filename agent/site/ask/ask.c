@@ -295,12 +295,10 @@ int ask_try_file(const struct site *site, const struct address *server, const ch
 		.max_ms = FILE_MS,
 		.write = note_block,
 		.context = &has_block};
-	struct fetch_answer answer = {.status = 0};
 	int rc;
 
 	if (server)
 		return try_tftp(server, file, err);
-	rc = fetch_small(site->fetch, &request, &answer, err);
-	buf_done(&answer.body);
+	rc = fetch_status(site->fetch, &request, NULL, err);
 	return has_block ? 0 : rc;
 }

@@ -71,8 +71,8 @@ bool cluster_record_probe(
 	struct fetch *fetch CLEANUP(fetch_free) = NULL;
 
 	config.limits.connect_ms = CONNECT_MS;
-	if (fs_read(dir_fd, RECORD_SITE_PKI "/ca.crt", FS_TEXT_MAX, &ca, NULL) < 0 ||
-		!ca.len || fetch_new(env, &config, &fetch, &(struct err)ERR_INIT) < 0)
+	if (record_read(dir_fd, RECORD_SITE_PKI "/ca.crt", &ca, NULL) < 0 || !ca.len ||
+		fetch_new(env, &config, &fetch, &(struct err)ERR_INIT) < 0)
 		return false;
 	list_urls(document, &urls);
 	if (record_read(dir_fd, RECORD_SITE_ADMIN, &text, NULL) == 0 &&

@@ -107,9 +107,8 @@ static bool look(struct network_watch *watch)
 	watch->uplink = now;
 	if (watch->server && fetch && !watch->server_answers)
 		watch->server_answers =
-			fetch_small(fetch, &request, &answer, NULL) == -E_TLS ||
+			fetch_status(fetch, &request, &answer, NULL) == -E_TLS ||
 			answer.status;
-	buf_done(&answer.body);
 	answers = now.answers || watch->server_answers;
 	(void)snprintf(watch->seen, sizeof(watch->seen), "gateway %s %s",
 		now.gateway[0] ? now.gateway

@@ -134,11 +134,8 @@ static const char *other_way(const struct step_context *context)
 static int check_allowed(const struct step_context *context, struct err *err)
 {
 	const struct env *env = context->env;
-	char line[128];
 
-	if (fs_read_line(env->run_fd, "proc/sys/kernel/kexec_load_disabled", line,
-		    sizeof(line)) == 0 &&
-		strcmp(line, "1") == 0)
+	if (fs_line_is(env->run_fd, "proc/sys/kernel/kexec_load_disabled", "1"))
 		return err_set(err, E_KERNEL,
 			"kexec: switched off (kernel.kexec_load_disabled=1); %s",
 			other_way(context));

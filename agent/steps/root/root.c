@@ -156,7 +156,7 @@ static int mount_all(
 	TRY(apply_fstab_options(run, root, &fstab, err));
 	/* An /etc of its own stays mounted for the OS, which then reads the fstab in it. */
 	TRY(root_mount_others(run, &fstab, "/etc", err));
-	if (root_is_mounted(run->env, "/etc"))
+	if (env_is_mounted(run->env, "/etc"))
 		TRY(read_fstab(run, &fstab, err));
 	TRY(OOM_IF(root_add_by_type(run->env, run->facts, root, &fstab) < 0, err));
 	return root_mount_others(run, &fstab, NULL, err);

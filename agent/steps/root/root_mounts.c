@@ -189,7 +189,7 @@ static int try_entry(struct mounting *mounting, size_t i)
 
 	if (mounting->tried[i] || mounting->depth == DEPTH_MAX ||
 		fstab_find(mounting->fstab, entry->file) != entry ||
-		root_is_mounted(mounting->run->env, entry->file))
+		env_is_mounted(mounting->run->env, entry->file))
 		return 0;
 	mounting->tried[i] = true;
 	mounting->depth++;

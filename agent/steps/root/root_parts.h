@@ -95,9 +95,6 @@ int root_add_units(const struct env *env, struct fstab *fstab) MUST_USE;
 int root_add_by_type(const struct env *env, const struct facts *facts,
 	const struct fact_partition *root, struct fstab *fstab) MUST_USE;
 
-/* True when something is mounted on the target's directory path. */
-bool root_is_mounted(const struct env *env, const char *path) MUST_USE;
-
 /* Mounts, read-only and in systemd's order, what the OS mounts from disks at boot apart from
  * the root, and the directories that it binds; with run->as_is those that the pivot needs; with
  * only that mount point and what it needs. Nothing is refused: what cannot be mounted is one

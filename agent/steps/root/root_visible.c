@@ -28,15 +28,6 @@ static void missing_done(struct missing_list *list)
 	free(list->items);
 }
 
-bool root_is_mounted(const struct env *env, const char *path)
-{
-	/* O_DIRECTORY would have an automount of the running OS ask its server. */
-	int fd CLEANUP(fd_close) = fs_open(env->target_fd, path, O_PATH);
-	int above CLEANUP(fd_close) = fd < 0 ? fd : fs_open_above(fd);
-
-	return above == -EXDEV;
-}
-
 static int list_missing(
 	const struct env *env, const struct fstab *fstab, struct missing_list *ret)
 {
@@ -47,7 +38,7 @@ static int list_missing(
 
 		if (!fstab_is_mounted_by_os(missing.entry) ||
 			fstab_find(fstab, file) != missing.entry ||
-			root_is_mounted(env, file))
+			env_is_mounted(env, file))
 			continue;
 		missing.has_point = fs_stat(env->target_fd, file, true, &st) == 0;
 		if (missing.has_point) {
@@ -149,7 +140,7 @@ int root_blame_boot(struct env *env, const struct facts *facts, struct err *err)
 	const struct fstab_entry *entry;
 	struct err why = ERR_INIT;
 
-	if (err->code != -E_KERNEL || root_is_mounted(env, "/boot") ||
+	if (err->code != -E_KERNEL || env_is_mounted(env, "/boot") ||
 		root_read_fstab(env, &fstab, NULL) < 0 ||
 		!(entry = fstab_find(&fstab, "/boot")))
 		return err->code;
