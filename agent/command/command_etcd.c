@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "command/command_parts.h"
 #include "kube/etcd/etcd_member.h"
 #include "member/etcd/backup.h"
 #include "member/etcd/encryption.h"

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/data/member_pod.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 
 #include "base/fs.h"

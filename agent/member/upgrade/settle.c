@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "member/upgrade/settle.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "formats/json.h"

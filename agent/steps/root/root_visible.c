@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* What the installed OS mounts and this machine has not mounted hides what is written there. */
-#include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
