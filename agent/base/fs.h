@@ -70,7 +70,7 @@ int fs_read_fd(
  * (-ENOSPC when it does not fit). For sysfs attributes. */
 int fs_read_line(int dirfd, const char *path, char *line, size_t size) MUST_USE;
 
-/* True if fs_read_line() succeeds and gives this text. */
+/* True if fs_read_line() gives this text, which has at most 511 bytes. */
 bool fs_line_is(int dirfd, const char *path, const char *text) MUST_USE;
 
 /* Target of the symlink at path (last component not followed) into target[size].

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 
 static int reserve(struct buf *buf, size_t extra)
 {
@@ -410,4 +411,15 @@ struct str_path str_path(const char *fmt, ...)
 	(void)vsnprintf(path.text, sizeof(path.text), fmt, args);
 	va_end(args);
 	return path;
+}
+
+const char *str_time(int64_t time, char text[STR_TIME_SIZE])
+{
+	time_t seconds = (time_t)time;
+	struct tm tm;
+
+	if (!gmtime_r(&seconds, &tm) ||
+		!strftime(text, STR_TIME_SIZE, "%Y-%m-%dT%H:%M:%SZ", &tm))
+		(void)str_copy(text, STR_TIME_SIZE, "?");
+	return text;
 }

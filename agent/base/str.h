@@ -184,6 +184,11 @@ int buf_add_shown(struct buf *buf, const char *text);
 /* 64 lower-case hex digits of 32 bytes into hex[65]. */
 void str_hex32(const uint8_t bytes[32], char hex[65]);
 
+#define STR_TIME_SIZE 24U
+
+/* "2026-11-22T19:00:00Z" into text, which is returned. */
+const char *str_time(int64_t time, char text[STR_TIME_SIZE]);
+
 /* Frees *text; for CLEANUP on a char pointer. */
 void str_free(char **text);
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/log.h"
 #include "kube/etcd/etcd_member.h"
 #include "member/etcd/backup.h"
 #include "member/etcd/encryption.h"
@@ -280,12 +281,14 @@ static int run_remove(
  * part depends on the success of the other. */
 static int watch_all(const struct options *options, struct err *err)
 {
-	const int certificates = command_certificates_watch(options, err);
-	struct err why = ERR_INIT;
-	const int etcd = service_run(options, "etcd", run_watch, &why);
+	int certificates = command_certificates_watch(options, err), etcd;
 
-	if (etcd < 0)
-		*err = why;
+	if (certificates < 0) {
+		log_event(LOG_LEVEL_ERROR, "certificates", "failed", "%s", err->text);
+		certificates = err_exit_status(certificates);
+	}
+	*err = (struct err)ERR_INIT;
+	etcd = service_run(options, "etcd", run_watch, err);
 	return etcd ? etcd : certificates;
 }
 

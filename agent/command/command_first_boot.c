@@ -196,40 +196,34 @@ static int go_on(struct env *env, const struct facts *facts, struct err *err)
 	return 0;
 }
 
-static int run(struct env *env, struct facts *facts, struct err *err)
-{
-	struct journal journal;
-	struct wait_news_sink news = {.journal = &journal};
-	int rc;
-
-	TRY(probe_machine(env, facts, err));
-	if (!id_of(facts)[0])
-		return err_set(err, E_UNSUPPORTED,
-			"this instance has no name: cloud-init has no instance-id (see 'cloud-init status --long'), and the firmware no UUID");
-	if (fs_line_is(env->target_fd, RECORD_INSTANCE, id_of(facts)))
-		return go_on(env, facts, err);
-	first_boot_notice(env, "it has not finished; see 'journalctl -u promenade'");
-	journal_init(&journal, env);
-	wait_news_connect(&env->waits, &news);
-	rc = record_check_format(env->target_fd, RECORD_FORMAT, err);
-	if (rc == 0)
-		rc = forget_other(env, err);
-	if (rc == 0)
-		rc = apply(env, facts, PATIENCE_MS, err);
-	if (rc == 0)
-		rc = write_line(env, RECORD_INSTANCE, id_of(facts), err);
-	first_boot_notice(env, rc < 0 ? err->text : NULL);
-	/* What failed before the first step is in no journal yet. */
-	journal_add(&journal, "instance", rc < 0 ? "failed" : "done",
-		rc < 0 ? err->text : id_of(facts));
-	return rc;
-}
-
 int command_first_boot(const struct options *options UNUSED, struct err *err)
 {
 	struct env env CLEANUP(env_done) = {.run_fd = -1, .target_fd = -1};
 	struct facts facts CLEANUP(facts_done) = {.kernel = ""};
+	struct journal journal;
+	struct wait_news_sink news = {.journal = &journal};
+	int rc;
 
 	TRY(command_open_root(&env, "/", err));
-	return run(&env, &facts, err);
+	TRY(probe_machine(&env, &facts, err));
+	if (!id_of(&facts)[0])
+		return err_set(err, E_UNSUPPORTED,
+			"this instance has no name: cloud-init has no instance-id (see 'cloud-init status --long'), and the firmware no UUID");
+	if (fs_line_is(env.target_fd, RECORD_INSTANCE, id_of(&facts)))
+		return go_on(&env, &facts, err);
+	first_boot_notice(&env, "it has not finished; see 'journalctl -u promenade'");
+	journal_init(&journal, &env);
+	wait_news_connect(&env.waits, &news);
+	rc = record_check_format(env.target_fd, RECORD_FORMAT, err);
+	if (rc == 0)
+		rc = forget_other(&env, err);
+	if (rc == 0)
+		rc = apply(&env, &facts, PATIENCE_MS, err);
+	if (rc == 0)
+		rc = write_line(&env, RECORD_INSTANCE, id_of(&facts), err);
+	first_boot_notice(&env, rc < 0 ? err->text : NULL);
+	/* What failed before the first step is in no journal yet. */
+	journal_add(&journal, "instance", rc < 0 ? "failed" : "done",
+		rc < 0 ? err->text : id_of(&facts));
+	return rc;
 }

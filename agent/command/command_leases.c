@@ -16,5 +16,6 @@ int command_release_leases(const struct options *options, struct err *err)
 	rc = leases_release(&env, &changes, err);
 	for (size_t i = 0; i < changes.count; i++)
 		(void)puts(changes.items[i]);
+	(void)fflush(stdout); /* before the message of an error */
 	return rc < 0 ? rc : command_flush(err);
 }

@@ -97,40 +97,34 @@ static void tell(struct node *node, struct network_watch *watch, bool refused)
 	report_close(report, DRAIN_MS, &lost);
 }
 
-static int watch_network(struct node *node, struct network_watch *watch,
-	const struct options *given, struct err *err)
-{
-	struct options options = {.ca = RECORD_EVENTS_CA, .system_cas = true};
-	const struct role_cluster *cluster = &node->role.cluster;
-	int refused;
-
-	TRY(command_open_root(&node->env, "/", err));
-	TRY(record_check_format(node->env.target_fd, RECORD_FORMAT, err));
-	if (!fs_exists(node->env.target_fd, RECORD_EVENTS_CA))
-		options.ca = NULL;
-	/* Without a role that can be read the gateway has to do. */
-	if (command_http_open(&node->env, &options, &node->http, err) == 0 &&
-		record_read(node->env.target_fd, RECORD_ROLE, &node->role_text, err) == 0)
-		IGNORE_RESULT(role_parse_known(&node->role_text, &node->role, NULL, err));
-	/* A control plane's API server may be the machine itself. */
-	watch->server = cluster->endpoint && cluster->role == ROLE_NODE_WORKER
-				? cluster->endpoint
-				: given->key;
-	if (given->role && strpbrk(given->role, ":."))
-		watch->family = strchr(given->role, ':') ? AF_INET6 : AF_INET;
-	watch->env = &node->env;
-	watch->fetch = node->http.fetch;
-	refused = network_watch_run(watch, err);
-	wait_end(&node->env.waits, "network");
-	if (refused >= 0)
-		tell(node, watch, refused);
-	return refused;
-}
-
-int command_network(const struct options *options, struct err *err)
+int command_network(const struct options *given, struct err *err)
 {
 	struct node node CLEANUP(node_done) = NODE_INIT;
 	struct network_watch watch = {.server = NULL};
+	struct options options = {.ca = RECORD_EVENTS_CA, .system_cas = true};
+	const struct role_cluster *cluster = &node.role.cluster;
+	int refused;
 
-	return watch_network(&node, &watch, options, err) < 0 ? err->code : 0;
+	TRY(command_open_root(&node.env, "/", err));
+	TRY(record_check_format(node.env.target_fd, RECORD_FORMAT, err));
+	if (!fs_exists(node.env.target_fd, RECORD_EVENTS_CA))
+		options.ca = NULL;
+	/* Without a role that can be read the gateway has to do. */
+	if (command_http_open(&node.env, &options, &node.http, err) == 0 &&
+		record_read(node.env.target_fd, RECORD_ROLE, &node.role_text, err) == 0)
+		IGNORE_RESULT(role_parse_known(&node.role_text, &node.role, NULL, err));
+	/* A control plane's API server may be the machine itself. */
+	watch.server = cluster->endpoint && cluster->role == ROLE_NODE_WORKER
+			       ? cluster->endpoint
+			       : given->key;
+	if (given->role && strpbrk(given->role, ":."))
+		watch.family = strchr(given->role, ':') ? AF_INET6 : AF_INET;
+	watch.env = &node.env;
+	watch.fetch = node.http.fetch;
+	refused = network_watch_run(&watch, err);
+	wait_end(&node.env.waits, "network");
+	if (refused < 0)
+		return refused;
+	tell(&node, &watch, refused);
+	return 0;
 }

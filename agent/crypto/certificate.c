@@ -363,7 +363,7 @@ static int check_spec(const char *common_name, const char *organization, struct 
 static int fit_times(struct certificate_spec *spec,
 	const struct certificate_parent *parent, struct err *err)
 {
-	char text[CERTIFICATE_TIME_SIZE];
+	char text[STR_TIME_SIZE];
 	int64_t from, to;
 
 	if (parent) {
@@ -377,7 +377,7 @@ static int fit_times(struct certificate_spec *spec,
 	if (spec->not_after <= spec->not_before)
 		return err_set(err, E_TRUST,
 			"issue a certificate for '%s': it would end (%s) before it begins; is its CA expired, or the clock wrong?",
-			spec->common_name, certificate_time_text(spec->not_after, text));
+			spec->common_name, str_time(spec->not_after, text));
 	return 0;
 }
 

@@ -7,8 +7,6 @@
 
 #include "crypto/certificate.h"
 
-#define CERTIFICATE_TIME_SIZE 24U
-
 /* An issuer, read. */
 struct certificate_parent {
 	mbedtls_x509_crt crt;
@@ -32,9 +30,6 @@ void certificate_parent_done(struct certificate_parent *parent);
 
 /* Seconds since the epoch. */
 int64_t certificate_time_of(const mbedtls_x509_time *time);
-
-/* "2026-11-22T19:00:00Z" into text, which is returned. */
-const char *certificate_time_text(int64_t time, char text[CERTIFICATE_TIME_SIZE]);
 
 /* Moves *p from a SubjectPublicKeyInfo to the bits of its key, *ret_len bytes. False when
  * it is none. */

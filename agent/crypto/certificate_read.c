@@ -34,17 +34,6 @@ int64_t certificate_time_of(const mbedtls_x509_time *time)
 	return timegm(&tm);
 }
 
-const char *certificate_time_text(int64_t time, char text[CERTIFICATE_TIME_SIZE])
-{
-	time_t seconds = (time_t)time;
-	struct tm tm;
-
-	if (!gmtime_r(&seconds, &tm) ||
-		!strftime(text, CERTIFICATE_TIME_SIZE, "%Y-%m-%dT%H:%M:%SZ", &tm))
-		(void)str_copy(text, CERTIFICATE_TIME_SIZE, "?");
-	return text;
-}
-
 bool certificate_spki_bits(unsigned char **p, const unsigned char *end, size_t *ret_len)
 {
 	size_t len;
@@ -250,7 +239,7 @@ static int check_time(
 	const mbedtls_x509_crt *crt, const char *name, int64_t now, struct err *err)
 {
 	char subject[CERTIFICATE_NAME_MAX + 1];
-	char limit_text[CERTIFICATE_TIME_SIZE], now_text[CERTIFICATE_TIME_SIZE];
+	char limit_text[STR_TIME_SIZE], now_text[STR_TIME_SIZE];
 	int64_t from = certificate_time_of(&crt->valid_from);
 	int64_t to = certificate_time_of(&crt->valid_to);
 
@@ -258,14 +247,12 @@ static int check_time(
 		return err_set(err, E_TRUST,
 			"check '%s': the certificate of '%s' is valid from %s, and the clock says %s; set the clock, or issue it anew",
 			name, shown_name(&crt->subject, subject),
-			certificate_time_text(from, limit_text),
-			certificate_time_text(now, now_text));
+			str_time(from, limit_text), str_time(now, now_text));
 	if (now > to)
 		return err_set(err, E_TRUST,
 			"check '%s': the certificate of '%s' expired at %s, and the clock says %s; issue a new one",
 			name, shown_name(&crt->subject, subject),
-			certificate_time_text(to, limit_text),
-			certificate_time_text(now, now_text));
+			str_time(to, limit_text), str_time(now, now_text));
 	return 0;
 }
 

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/fs.h"
-#include "crypto/certificate_parts.h"
 #include "fetch/artifact/artifact.h"
 #include "formats/json.h"
 #include "kube/assets/objects.h"
@@ -102,9 +101,9 @@ static int add_manifests(struct bootstrap *bootstrap, json_t *objects, struct er
 static int add_origin(struct bootstrap *bootstrap, json_t *objects, struct err *err)
 {
 	const struct claim *claim = &bootstrap->claim;
-	char stamp[CERTIFICATE_TIME_SIZE];
+	char stamp[STR_TIME_SIZE];
 
-	(void)certificate_time_text(bootstrap->node.config->now, stamp);
+	(void)str_time(bootstrap->node.config->now, stamp);
 	return OOM_IF(
 		json_array_append_new(objects,
 			json_pack(

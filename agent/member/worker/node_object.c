@@ -7,7 +7,6 @@
 #include <strings.h>
 
 #include "arch.h"
-#include "crypto/certificate_parts.h"
 #include "formats/json.h"
 
 #define NODES_PATH "/api/v1/nodes"
@@ -262,9 +261,9 @@ static int mark_existing(struct api *api, const struct node_object *node, struct
  * seconds, and pods are bound to a machine that is not up (cluster.md#node). */
 static json_t *make_status(const struct node_object *node)
 {
-	char stamp[CERTIFICATE_TIME_SIZE];
+	char stamp[STR_TIME_SIZE];
 
-	(void)certificate_time_text(node->now, stamp);
+	(void)str_time(node->now, stamp);
 	return json_pack("{s:[{s:s, s:s, s:s, s:s, s:s, s:s}]}", "conditions", "type",
 		"Ready", "status", "False", "reason", "Provisioning", "message",
 		"promenade prepared this machine; its kubelet has not started yet",
