@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""kube/etcd/etcd against real etcds - Debian's (grpc-gateway v1) and the newest one where tests/cluster/kube
-has built it (v2) - and against scripted members for what a real one will not do.
+"""kube/etcd/etcd against a real etcd, and against scripted members for what a real one will not do. The real one is
+Debian's (grpc-gateway v1) or, with ETCD=newest, the one that tests/cluster/kube builds (v2).
 
 usage: etcd.py [CASE]..."""
 import base64
-import glob
 import json
 import os
 import shutil
@@ -82,20 +81,13 @@ def post(member, path, body):
 
 
 def real(function):
-    """The case once for each real etcd."""
-    for name, binary in binaries():
-        def run(binary=binary):
-            function(binary)
-        run.__name__ = f"{function.__name__}_{name}"
-        cases.CASES.append(run)
-    return function
-
-
-def binaries():
-    found = [("debian", shutil.which("etcd"))]
-    cache = os.path.join(os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache")), "promenade/kube")
-    newest = glob.glob(cache + "/current/bin/etcd") or sorted(glob.glob(cache + "/etcd-*/etcd"))
-    return [row for row in found + [("newest", path) for path in newest[:1]] if row[1]]
+    """A case that takes the path of the real etcd."""
+    def run():
+        binary = str(lab.binaries() / "etcd") if os.environ.get("ETCD") == "newest" else shutil.which("etcd")
+        need(binary, "no real etcd is here; agent/deps/need.sh test installs Debian's")
+        function(binary)
+    run.__name__ = function.__name__
+    return case(run)
 
 
 # Real members.
@@ -262,18 +254,12 @@ def main():
     global SITE
     with tempfile.TemporaryDirectory() as folder:
         SITE = cases.Site(os.path.join(folder, "site"))
-        if not binaries():
-            cases.CASES.append(no_etcd)
         try:
             cases.run_all(sys.argv[1:], 3)
         finally:
             for process in list(PROCESSES):  # of cases that failed
                 process.kill()
                 process.wait()
-
-
-def no_etcd():
-    raise cases.Failed("no real etcd is here; agent/deps/need.sh test installs Debian's")
 
 
 if __name__ == "__main__":
