@@ -58,10 +58,12 @@ class Leave(LeaveCase):
             caCertHashes=[pin],
             credential={"url": self.fleet.provision.serve(f"/second/{name}", credential)}, leave={"caCertHash": self.fleet.pin})
 
+    def get_from_second(self, *words):
+        return subprocess.run([self.fleet.old.program("kubectl"), "--kubeconfig", self.second / "admin.conf", "get", *words,
+                               f"--server=https://{self.cp3.address}:6443"], capture_output=True, text=True, check=False).stdout
+
     def nodes_of_second(self):
-        done = subprocess.run([self.fleet.old.program("kubectl"), "--kubeconfig", self.second / "admin.conf", "get", "nodes",
-                               "-o", "name", f"--server=https://{self.cp3.address}:6443"], capture_output=True, text=True, check=False)
-        return done.stdout.replace("node/", "").split()
+        return self.get_from_second("nodes", "-o", "name").replace("node/", "").split()
 
     def test_1_refusals(self):
         cp1, cp2, cp3, w2 = self.cp1, self.cp2, self.cp3, self.w2
@@ -139,6 +141,7 @@ class Leave(LeaveCase):
         # A node must not get rid of a taint by registering again.
         self.fleet.api("PATCH", NODES + "w2", {"spec": {"taints": [{"key": "untrusted", "effect": "NoSchedule"}]}})
         self.hand_over(self.w2, "join")
+        until("the second cluster is ready", lambda: self.get_from_second("--raw", "/readyz").strip() == "ok")
         self.assertRegex(self.show(self.w2.boot()), "kubectl delete node w2.*only an administrator")
         self.assertTrue(self.has_node("w2"))
         self.assertEqual(self.nodes_of_second(), ["cp3", "w2"])

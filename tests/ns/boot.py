@@ -265,7 +265,7 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
     def test_what_stops_the_start_is_shown_too(self):
         boot = self.boot("x" * 70000, speed=60)
         self.assertTrue(boot.await_text("what happened: read ", times=1 if LOOP else 4), boot.console)
-        self.assertIn("what to do: ", boot.console)
+        self.assertTrue(boot.await_text("what to do: "), boot.console)
         self.assertNotIn("the worker ended", boot.console)
         boot.cut()
 
