@@ -16,7 +16,7 @@ util-linux xz-utils zstd
 # What the suites run that start no virtual machine: real servers, real file systems.
 test="
 btrfs-progs bzip2 ccache cpio curl dnsmasq-base dosfstools e2fsprogs etcd-server fdisk gfs2-utils iproute2
-docker-registry isc-dhcp-server kea-dhcp4-server qemu-utils skopeo systemd tgt
+docker-registry isc-dhcp-server kea-dhcp4-server qemu-utils skopeo systemd tgt udev
 libcmocka-dev lldpd mount nginx ocfs2-tools openssl openvswitch-switch procps python3-jsonschema python3-yaml swtpm xfsprogs
 sbsigntool systemd-boot-efi zsh chromium-headless-shell
 "

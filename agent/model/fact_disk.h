@@ -51,7 +51,7 @@ struct fact_disk {
 	char serial[80];
 	char model[80];
 	char by_path[128];
-	char kind[8];   /* "hdd", "ssd", "nvme", "usb" or "san"; "": a volume */
+	char kind[8];   /* "hdd", "ssd", "nvme", "mmc", "usb" or "san"; "": a volume */
 	char table[40]; /* the ID of its partition table, else the table's type */
 	/* Of a disk without partitions and signatures: FACT_CONTENT_*, or a digest of both its
 	 * ends. "": it cannot be read. */

@@ -326,7 +326,7 @@ static bool has_name(const struct facts *facts, const struct role_install *insta
 	if (!install->by_path)
 		return storage_has_id(disk, given_name(install));
 	for (size_t d = 0; d < facts->disk_count; d++)
-		if (strcmp(facts->disks[d].by_path, install->by_path) == 0 &&
+		if (storage_has_by_path(&facts->disks[d], install->by_path) &&
 			install_is_path(disk, &facts->disks[d]))
 			return true;
 	return false;
@@ -398,7 +398,7 @@ static enum rank rank_disk(const struct facts *facts, const struct role_install 
 	if (install_names_disk(install))
 		return RANK_NAMED;
 	if (find_obstacle(disk) == unreadable && disk->size_bytes >> 30 &&
-		strcmp(disk->kind, "san") != 0)
+		strcmp(disk->kind, "san") != 0 && strcmp(disk->kind, "mmc") != 0)
 		return RANK_UNREADABLE;
 	if (!fits_rule(install, disk))
 		return RANK_NONE;

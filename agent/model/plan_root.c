@@ -18,7 +18,7 @@ static bool disk_matches(const struct role_root *root, const struct fact_disk *d
 	if (root->disk_serial)
 		return storage_has_id(disk, root->disk_serial);
 	if (root->disk_by_path)
-		return strcmp(root->disk_by_path, disk->by_path) == 0;
+		return storage_has_by_path(disk, root->disk_by_path);
 	return true;
 }
 

@@ -109,6 +109,31 @@ bool storage_has_id(const struct fact_disk *disk, const char *id)
 	       has_model_and_serial(disk, id);
 }
 
+/* Roles for releases up to fe7e4aa name only the last PCI device with a four-digit domain. They omit
+ * the buses above it, and the device behind an Intel VMD. */
+static bool has_short_by_path(const char *full, const char *name)
+{
+	const char *pci = strstr(full, "pci-");
+	const char *inner = pci ? strstr(pci, "-pci-") : NULL;
+	const char *rest = inner ? strchr(inner + strlen("-pci-"), '-') : NULL;
+
+	if (!rest)
+		return pci && strcmp(pci, name) == 0;
+	return strcmp(PATH("%.*s%s", (int)(inner - pci), pci, rest), name) == 0;
+}
+
+bool storage_has_by_path(const struct fact_disk *disk, const char *name)
+{
+	const char *full = disk->by_path;
+
+	if (str_has_prefix(name, "virtio-pci-"))
+		name += strlen("virtio-");
+	/* udev also creates an ATA link without the device number. */
+	return full[0] &&
+	       (strcmp(full, name) == 0 || has_short_by_path(full, name) ||
+		       (strstr(name, "-ata-") && strcmp(full, PATH("%s.0", name)) == 0));
+}
+
 /* The links of lvm2's, mdadm's and multipath-tools' rules for udev. */
 static bool has_volume_link(const struct fact_disk *disk,
 	const struct fact_partition *partition, const char *path)
@@ -160,8 +185,7 @@ bool storage_has_link(const struct fact_disk *disk,
 		!str_has_suffix(name, suffix))
 		return false;
 	name[strlen(name) - strlen(suffix)] = '\0';
-	return by_id ? storage_has_id(disk, name)
-		     : disk->by_path[0] && strcmp(disk->by_path, name) == 0;
+	return by_id ? storage_has_id(disk, name) : storage_has_by_path(disk, name);
 }
 
 bool storage_is_lv(const struct fact_disk *disk)

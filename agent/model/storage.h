@@ -40,6 +40,9 @@ bool storage_has_id(const struct fact_disk *disk, const char *id) MUST_USE;
 bool storage_has_link(const struct fact_disk *disk,
 	const struct fact_partition *partition, const char *path) MUST_USE;
 
+/* True when name is one of the disk's links in /dev/disk/by-path. */
+bool storage_has_by_path(const struct fact_disk *disk, const char *name) MUST_USE;
+
 /* True for a logical volume. */
 bool storage_is_lv(const struct fact_disk *disk) MUST_USE;
 
