@@ -22,8 +22,8 @@ SRC_host := \
 SRC_host/module := \
 	module module_alias module_insert module_uevent module_unpack
 SRC_host/probe := \
-	block block_by_path block_id block_volume probe probe_instance probe_layout probe_network probe_nic \
-	probe_target probe_unclaimed probe_unit
+	block block_by_path block_id block_volume probe probe_controllers probe_instance probe_layout \
+	probe_network probe_nic probe_target probe_unclaimed probe_unit
 SRC_host/volume := \
 	btrfs dm lvm md multipath volume volume_release
 SRC_units := \

@@ -292,7 +292,8 @@ static int judge_target(struct boot *boot, struct step_context *context, struct 
  * where they refuse, one that has an OS gets to it as after any other failure. */
 static int install_os(struct boot *boot, struct run *run, size_t *from, struct err *err)
 {
-	int rc = boot_choose_disk(&boot->asked, boot->allowed, run->refused, err);
+	int rc = boot_choose_disk(
+		&boot->asked, run->context, boot->allowed, run->refused, err);
 
 	if (rc < 0 || !boot->allowed[0])
 		return rc;

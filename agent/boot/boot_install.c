@@ -5,6 +5,10 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "host/probe/probe.h"
+#include "model/storage.h"
+#include "steps/install/install_parts.h"
+#include "steps/step.h"
 
 /* A rule must see all disks, above all the one that was installed before. The kernel does not say
  * when the last one has come, so it counts as the last after this time. SATA, SAS and RAID
@@ -13,6 +17,8 @@
 #define QUIET_SCSI_MS 15000U
 /* So long a disk is awaited where none fits. */
 #define ABSENT_MS 30000U
+/* An NVMe controller may take 127.5 s to become ready (CAP.TO), and the kernel may reset it once. */
+#define CONTROLLER_MS 300000U
 #define LOOK_MS 500U
 
 /* An event is one line, and only so many are kept for a server that is slow. */
@@ -30,32 +36,68 @@ static unsigned int patience_ms(const struct boot_role *asked, int rc)
 		       : QUIET_MS;
 }
 
+static int refuse_controller(const char *controller, struct err *err)
+{
+	return err_set(err, E_INSTALL,
+		"%s has not started, and this machine's OS may be on its disk; repair the controller, or name a disk in os.install.disk",
+		controller);
+}
+
 static int await_disks(
 	struct boot_role *asked, struct install_choice *ret, struct err *err)
 {
 	struct boot_machine *machine = asked->network->machine;
 	uint64_t changed_ms = machine->env->now_ms();
-	struct wait wait = {.step = "install",
-		.what = "more disks to appear",
-		.since_ms = changed_ms,
-		.end = "decides by those that are here"};
+	struct wait wait = {.step = "install", .since_ms = changed_ms};
+	char controller[PROBE_CONTROLLER_SIZE];
 	size_t most = 0;
 
 	for (;;) {
-		uint64_t now_ms = machine->env->now_ms();
+		const uint64_t now_ms = machine->env->now_ms();
+		const bool is_starting =
+			probe_starting_controller(machine->env, controller);
 		int rc;
 
 		TRY(boot_look(machine, err));
 		rc = install_choose(&machine->facts, &asked->role, ret, err);
-		if (machine->facts.disk_count > most) {
-			most = machine->facts.disk_count;
-			changed_ms = now_ms;
-		}
-		wait.end_ms = changed_ms + patience_ms(asked, rc);
-		if ((rc == 0 && ret->generation) || now_ms >= wait.end_ms)
+		if ((rc == 0 && ret->generation) || !patience_ms(asked, rc))
 			return rc;
+		if (is_starting || machine->facts.disk_count > most)
+			changed_ms = now_ms;
+		if (machine->facts.disk_count > most)
+			most = machine->facts.disk_count;
+		wait.what = is_starting ? controller : "more disks to appear";
+		wait.end = is_starting ? "reports it as failed"
+				       : "decides by those that are here";
+		wait.end_ms = is_starting ? wait.since_ms + CONTROLLER_MS
+					  : changed_ms + patience_ms(asked, rc);
+		if (now_ms >= wait.end_ms)
+			return is_starting ? refuse_controller(controller, err) : rc;
 		boot_wait(asked->network, now_ms + LOOK_MS, &wait);
 	}
+}
+
+/* The size of the image costs a request, so it is measured only if it can change the choice. */
+static int choose_disk(struct boot_role *asked, struct step_context *context,
+	struct install_choice *ret, struct err *err)
+{
+	struct facts *facts = &asked->network->machine->facts;
+	const struct role_install *install = &asked->role.os.install;
+	char controller[PROBE_CONTROLLER_SIZE];
+	int rc;
+
+	facts->image_bytes = 0;
+	rc = await_disks(asked, ret, err);
+	wait_end(&context->env->waits, "install");
+	if ((rc < 0 && rc != -E_INSTALL) || !install_is_guess(facts, install))
+		return rc;
+	if (storage_count_disks(facts) > 1 && !asked->is_stale)
+		TRY(install_measure(context, install, &facts->image_bytes, err));
+	TRY(install_choose(facts, &asked->role, ret, err));
+	if (probe_starting_controller(context->env, controller) ||
+		probe_failed_controller(context->env, controller))
+		return refuse_controller(controller, err);
+	return 0;
 }
 
 static void tell_list(
@@ -92,8 +134,8 @@ static int check_new(
 		choice->name);
 }
 
-int boot_choose_disk(struct boot_role *asked, char ret_hash[INSTALL_HASH_SIZE],
-	struct strlist *ret_evidence, struct err *err)
+int boot_choose_disk(struct boot_role *asked, struct step_context *context,
+	char ret_hash[INSTALL_HASH_SIZE], struct strlist *ret_evidence, struct err *err)
 {
 	struct boot_machine *machine = asked->network->machine;
 	struct strlist list CLEANUP(strlist_done) = STRLIST_INIT;
@@ -102,8 +144,7 @@ int boot_choose_disk(struct boot_role *asked, char ret_hash[INSTALL_HASH_SIZE],
 
 	wait_enter(&machine->env->waits, "install");
 	TRY(boot_load_storage(machine, err));
-	rc = await_disks(asked, &choice, err);
-	wait_end(&machine->env->waits, "install");
+	rc = choose_disk(asked, context, &choice, err);
 	if (rc < 0) {
 		tell_list(asked, false, ret_evidence);
 		return err_wrap(err, "install");

@@ -130,6 +130,7 @@ struct facts {
 	size_t swap_count;
 	struct fact_disk *disks;
 	size_t disk_count;
+	uint64_t image_bytes; /* disk space that os.install needs; 0: not measured */
 	struct fact_target target;
 	struct fact_member member;
 	struct fact_lease lease;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/install.h"
 
+#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -342,6 +343,8 @@ static bool fits_rule(const struct role_install *install, const struct fact_disk
 	uint64_t gib = disk->size_bytes >> 30;
 
 	return !find_obstacle(disk) && strstr(kinds[install->kind], disk->kind) &&
+	       (!install->model ||
+		       fnmatch(install->model, disk->model, FNM_CASEFOLD) == 0) &&
 	       gib >= install->min_gib && (!install->max_gib || gib <= install->max_gib);
 }
 
@@ -402,6 +405,8 @@ static enum rank rank_disk(const struct facts *facts, const struct role_install 
 		return RANK_UNREADABLE;
 	if (!fits_rule(install, disk))
 		return RANK_NONE;
+	if (is_blank(disk) && disk->size_bytes < facts->image_bytes)
+		return RANK_NONE;
 	if (is_blank(disk))
 		return is_begun(disk) ? RANK_BEGUN : RANK_BLANK;
 	if (install->destroy && read_contents(facts, disk, &contents, NULL) == 0 &&
@@ -415,6 +420,18 @@ struct best {
 	const struct fact_disk *disk, *rival;
 	enum rank rank;
 };
+
+/* Device names depend on the order of probing, so they do not decide. */
+static void note_tie(const struct role_install *install, const struct fact_disk *disk,
+	struct best *best)
+{
+	const int order = strverscmp(disk->by_path, best->disk->by_path);
+
+	if (best->rank != RANK_BLANK || install->on_tie == ROLE_TIE_WAIT)
+		best->rival = disk;
+	else if ((order ? order : strcmp(disk->serial, best->disk->serial)) < 0)
+		best->disk = disk;
+}
 
 static struct best find_best(
 	const struct facts *facts, const struct role_install *install)
@@ -430,7 +447,7 @@ static struct best find_best(
 		if (rank == best.rank &&
 			(rank != RANK_BLANK || install->pick == ROLE_PICK_ONLY ||
 				disk->size_bytes == best.disk->size_bytes))
-			best.rival = disk;
+			note_tie(install, disk, &best);
 		else if (rank > best.rank ||
 			 (install->pick == ROLE_PICK_SMALLEST) ==
 				 (disk->size_bytes < best.disk->size_bytes))
@@ -454,6 +471,11 @@ const struct fact_disk *install_find_own(const struct facts *facts,
 	return mark.is_own ? best.disk : NULL;
 }
 
+bool install_is_guess(const struct facts *facts, const struct role_install *install)
+{
+	return find_best(facts, install).rank == RANK_BLANK;
+}
+
 static int refuse_absent(
 	const struct facts *facts, const struct role_install *install, struct err *err)
 {
@@ -463,8 +485,13 @@ static int refuse_absent(
 	TRY(OOM_IF(facts_add_unclaimed(facts, "storage", &unclaimed) < 0, err));
 	return err_set(err, E_ROOT,
 		"no disk here %s%s; %s%sname one of this machine's in os.install.disk",
-		name ? "is " : "fits the rule", name ? name : "", buf_text(&unclaimed),
-		unclaimed.len ? "; or " : "");
+		name ? "is "
+		: facts->image_bytes
+			? PATH("fits the rule and has the %llu MiB that the image needs",
+				  ((unsigned long long)(facts->image_bytes - 1) >> 20) +
+					  1)
+			: "fits the rule",
+		name ? name : "", buf_text(&unclaimed), unclaimed.len ? "; or " : "");
 }
 
 static int refuse_several(
@@ -474,7 +501,7 @@ static int refuse_several(
 		[RANK_USED] =
 			"are not blank, nor is any other that fits; back up what you need, then set os.install.destroy to the hash of the one that may be destroyed",
 		[RANK_BLANK] =
-			"are both blank, and the rule fits both; name one in os.install.disk",
+			"are both blank, and the rule fits both; name one in os.install.disk, or add `onTie: first` there to take either",
 		[RANK_UNREADABLE] = "cannot be read; name a disk in os.install.disk",
 		[RANK_FOREIGN] =
 			"were installed by other machines; name a disk in os.install.disk",
@@ -604,8 +631,9 @@ static void list_disk(
 	if (obstacle)
 		strlist_printf(ret, "%s %s", name, obstacle);
 	else if (is_blank(disk))
-		strlist_printf(ret, "%s is blank: kind=%s wwn=%s byPath=%s", name,
-			disk->kind, disk->wwn, disk->by_path);
+		strlist_printf(ret, "%s is blank: kind=%s wwn=%s byPath=%s%s%s", name,
+			disk->kind, disk->wwn, disk->by_path,
+			disk->model[0] ? " model=" : "", disk->model);
 	else if (read_contents(facts, disk, &contents, NULL) == 0)
 		strlist_printf(ret,
 			contents.shared ? "%s is shared%.0s:" : "%s has the hash '%s':",

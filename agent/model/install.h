@@ -44,6 +44,10 @@ struct install_choice {
 /* True when the role names the disk, false when it has a rule for it. */
 bool install_names_disk(const struct role_install *install) MUST_USE;
 
+/* True when a rule has to choose among blank disks, because no disk has a better claim. */
+bool install_is_guess(
+	const struct facts *facts, const struct role_install *install) MUST_USE;
+
 /* Decides by the role's os.install. Errors: E_ROOT when no disk here is the one, though one may
  * still appear; E_INSTALL when a person must decide, with what to write into the role; ENOMEM. */
 int install_choose(const struct facts *facts, const struct role *role,

@@ -31,6 +31,7 @@ SERIAL = number(1, 2**53 - 1)  # what every reader of JSON holds exactly
 NIC_POLICY = choice("role_nic_policy", "ROLE_NIC", "require-healthy warn ignore", absent="BY_MAKE")
 DEGRADED = choice("role_degraded", "ROLE_DEGRADED", "refuse allow")
 PICK = choice("role_pick", "ROLE_PICK", "only smallest largest")
+TIE = choice("role_tie", "ROLE_TIE", "wait first")
 DISK_KIND = choice("role_disk_kind", "ROLE_DISK", "any hdd ssd nvme")
 GIB = number(1, 2**24)
 PIVOT = choice("role_pivot", "ROLE_PIVOT", "switch-root kexec reboot")
@@ -298,7 +299,13 @@ ROLE = [
     Key("os.install.disk.serial", DISK_ID, "serial", "Serial number of the disk, or its name in /dev/disk/by-id."),
     Key("os.install.disk.byPath", BY_PATH, "by_path", "Where the disk is connected."),
     Key("os.install.disk.pick", PICK.default("only"), "pick", """
-        Which of the disks that fit is taken. Where two fit equally well, the machine names them and waits."""),
+        Which of the disks that fit is taken. Disks that are too small for the image do not fit."""),
+    Key("os.install.disk.onTie", TIE.default("wait"), "on_tie", """
+        What happens when several blank disks fit equally well. With `wait` the machine lists them and waits. With
+        `first` it takes the first one, ordered by `byPath` and then by serial number.""", since=3),
+    Key("os.install.disk.model", TEXT, "model", """
+        The model of the disk, as the machine lists it. Shell wildcards are allowed, and case is ignored. The kernel
+        reports only the first 16 characters for SATA and SAS disks.""", since=3),
     Key("os.install.disk.kind", DISK_KIND.default("any"), "kind", "`hdd` rotates; `ssd` does not, and includes `nvme`. A RAID controller may call all its volumes `hdd`."),
     Key("os.install.disk.minGiB", GIB, "min_gib", "Least size in GiB. A disk that is sold as 480 GB has 447."),
     Key("os.install.disk.maxGiB", GIB, "max_gib", "Largest size in GiB."),

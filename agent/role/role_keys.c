@@ -4,7 +4,7 @@
 #include "role/cluster_keys.h"
 #include "role/role_fields.h"
 
-const unsigned int role_schema = 2;
+const unsigned int role_schema = 3;
 
 static const struct field_section map_match = {.fields = (const struct field[]){
 	{.key = "uuid", .type = FIELD_TEXT, .check = value_uuid, .lower = true, .offset = offsetof(struct role_match, uuid)},
@@ -70,6 +70,8 @@ static const struct field_section map_os_install_disk = {.fields = (const struct
 	{.key = "serial", .type = FIELD_TEXT, .check = value_disk_id, .offset = offsetof(struct role_install, serial)},
 	{.key = "byPath", .type = FIELD_TEXT, .check = value_by_path, .offset = offsetof(struct role_install, by_path)},
 	{.key = "pick", .type = FIELD_CHOICE, .absent = ROLE_PICK_ONLY, .choices = (const struct field_choice[]){{"only", ROLE_PICK_ONLY}, {"smallest", ROLE_PICK_SMALLEST}, {"largest", ROLE_PICK_LARGEST}, {NULL, 0}}, .offset = offsetof(struct role_install, pick)},
+	{.key = "onTie", .type = FIELD_CHOICE, .absent = ROLE_TIE_WAIT, .since = 3, .choices = (const struct field_choice[]){{"wait", ROLE_TIE_WAIT}, {"first", ROLE_TIE_FIRST}, {NULL, 0}}, .offset = offsetof(struct role_install, on_tie)},
+	{.key = "model", .type = FIELD_TEXT, .check = value_text, .since = 3, .offset = offsetof(struct role_install, model)},
 	{.key = "kind", .type = FIELD_CHOICE, .absent = ROLE_DISK_ANY, .choices = (const struct field_choice[]){{"any", ROLE_DISK_ANY}, {"hdd", ROLE_DISK_HDD}, {"ssd", ROLE_DISK_SSD}, {"nvme", ROLE_DISK_NVME}, {NULL, 0}}, .offset = offsetof(struct role_install, kind)},
 	{.key = "minGiB", .type = FIELD_NUMBER, .min = 1, .max = 16777216, .offset = offsetof(struct role_install, min_gib)},
 	{.key = "maxGiB", .type = FIELD_NUMBER, .min = 1, .max = 16777216, .offset = offsetof(struct role_install, max_gib)},

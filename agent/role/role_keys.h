@@ -13,6 +13,7 @@
 
 enum role_nic_policy { ROLE_NIC_REQUIRE_HEALTHY, ROLE_NIC_WARN, ROLE_NIC_IGNORE, ROLE_NIC_BY_MAKE /* no key */ };
 enum role_pick { ROLE_PICK_ONLY, ROLE_PICK_SMALLEST, ROLE_PICK_LARGEST };
+enum role_tie { ROLE_TIE_WAIT, ROLE_TIE_FIRST };
 enum role_disk_kind { ROLE_DISK_ANY, ROLE_DISK_HDD, ROLE_DISK_SSD, ROLE_DISK_NVME };
 enum role_degraded { ROLE_DEGRADED_REFUSE, ROLE_DEGRADED_ALLOW };
 enum role_pivot { ROLE_PIVOT_SWITCH_ROOT, ROLE_PIVOT_KEXEC, ROLE_PIVOT_REBOOT };
@@ -61,6 +62,8 @@ struct role_install {
 	char *serial; /* os.install.disk.serial */
 	char *by_path; /* os.install.disk.byPath */
 	enum role_pick pick; /* os.install.disk.pick */
+	enum role_tie on_tie; /* os.install.disk.onTie */
+	char *model; /* os.install.disk.model */
 	enum role_disk_kind kind; /* os.install.disk.kind */
 	unsigned int min_gib; /* os.install.disk.minGiB */
 	unsigned int max_gib; /* os.install.disk.maxGiB */

@@ -885,6 +885,30 @@ class Boots(Site):
             console = self.boot()
         self.assertRegex(console, r"% writing the image, \d+ of 19456 KiB, 0:\d\d left")
 
+    def test_a_rule_skips_a_disk_that_is_too_small(self):
+        self.use(self.new_disk(16), self.new_disk(32, name="vdb"))
+        self.role(disks.make_image(WORK / "made", 24), "disk: {pick: smallest}")
+        self.assertRegex(self.boot(), "generation 1 onto disk {serial: 'S-vdb'}")
+        self.assertEqual(sha(self.disk.path.read_bytes()), sha(bytes(16 * MIB)))
+
+    def test_a_rule_waits_for_a_controller(self):
+        self.use(self.new_disk(24))
+        self.role(disks.make_image(WORK / "made", 24))
+        state = WORK / "state"
+        with open(self.machine.path("setup"), "a", encoding="ascii") as setup:
+            setup.write(f'at=$1/sys/class/nvme/nvme0; mkdir -p $at; touch $at/state; mount --bind {state} $at/state\n')
+        state.write_text("dead\n")
+        boot = self.machine.boot()
+        self.assertTrue(boot.await_text("nvme0 (dead) has not started"), boot.console)
+        boot.finish(0)
+        state.write_text("connecting\n")
+        boot = self.machine.boot()
+        self.assertTrue(boot.await_text("nvme0 (connecting)"), boot.console)
+        self.assertEqual(sha(self.disk.path.read_bytes()), sha(bytes(24 * MIB)))
+        state.write_text("live\n")
+        self.assertIsNotNone(boot.finish(60).verdict, boot.console)
+        self.assertNotIn("has not started", boot.console)
+
     def test_a_rule_leaves_a_node_on_its_os(self):
         self.use(self.new_disk(24), self.new_disk(24, name="vdb"))
         self.disk.fill(disks.make_image(WORK / "made", 24))

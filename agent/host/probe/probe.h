@@ -44,6 +44,16 @@ int probe_nics(struct env *env, struct facts *facts, struct err *err) MUST_USE;
  * ENOMEM. */
 int probe_unclaimed(struct env *env, struct facts *facts, struct err *err) MUST_USE;
 
+#define PROBE_CONTROLLER_SIZE 96
+
+/* True while the kernel is still initializing an NVMe or SCSI controller. ret describes it. */
+bool probe_starting_controller(
+	const struct env *env, char ret[PROBE_CONTROLLER_SIZE]) MUST_USE;
+
+/* True if the kernel has given up on a storage controller. ret describes it. The storage drivers must be loaded. */
+bool probe_failed_controller(
+	const struct env *env, char ret[PROBE_CONTROLLER_SIZE]) MUST_USE;
+
 /* Replaces facts->swaps by what proc/swaps lists now. Errors: errno of reading (ENOENT is
  * a kernel without swap and success), ENOMEM. */
 int probe_swaps(struct env *env, struct facts *facts, struct err *err) MUST_USE;

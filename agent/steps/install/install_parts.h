@@ -60,6 +60,11 @@ void install_disk_done(struct install_disk *disk);
 int install_stream(struct step_context *context, struct install_disk *disk,
 	struct err *err) MUST_USE;
 
+/* Fetches the beginning of the image, and reports how much disk space its partition table needs. Those
+ * bytes are not verified. Blocks. Errors: as install_stream(). */
+int install_measure(struct step_context *context, const struct role_install *role,
+	uint64_t *ret_bytes, struct err *err) MUST_USE;
+
 /* For the steps that are done once on each OS that was installed. This is their check: it asks for
  * apply until install_record() has been called. Reads only, and does not fail. */
 int install_check_once(struct step_context *context, const struct step *step,

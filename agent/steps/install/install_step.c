@@ -20,6 +20,7 @@ static int choose_again(struct step_context *context, struct facts *ret_facts,
 {
 	memcpy(ret_facts->uuid, context->facts->uuid, sizeof(ret_facts->uuid));
 	memcpy(ret_facts->serial, context->facts->serial, sizeof(ret_facts->serial));
+	ret_facts->image_bytes = context->facts->image_bytes;
 	TRY(block_probe(context->env, ret_facts, err));
 	return install_choose(ret_facts, context->role, ret, err);
 }

@@ -9,6 +9,8 @@
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "crypto/verify.h"
@@ -36,7 +38,20 @@ struct flow {
 	_Atomic uint64_t done_bytes, total_bytes;
 	atomic_bool has_ended;
 	struct err failure;
+	uint64_t *ret_bytes; /* not NULL: only the size of the image is wanted */
 };
+
+/* Ends the download with ECANCELED. */
+static int measure_head(struct flow *flow, const unsigned char *chunk, struct err *err)
+{
+	char *head CLEANUP(str_free) = malloc(GPT_HEAD_BYTES);
+	struct gpt gpt;
+
+	TRY(OOM_IF(!head, err));
+	TRY(gpt_parse(memcpy(head, chunk, GPT_HEAD_BYTES), &gpt, err));
+	*flow->ret_bytes = gpt_least_bytes(&gpt);
+	return err_set(err, ECANCELED, "the size of the image is known");
+}
 
 static int write_chunks(struct flow *flow, struct err *err)
 {
@@ -46,6 +61,8 @@ static int write_chunks(struct flow *flow, struct err *err)
 
 	if (len < 0)
 		return len;
+	if (flow->ret_bytes)
+		return measure_head(flow, chunk, err);
 	TRY(install_disk_begin(disk, chunk, err));
 	flow->total_bytes = disk->gpt.end_bytes;
 	flow->done_bytes = (uint64_t)len;
@@ -210,11 +227,12 @@ static int finish(void *context, struct err *err)
 	return check_writer(flow, true, err);
 }
 
-int install_stream(
-	struct step_context *context, struct install_disk *disk, struct err *err)
+static int run_flow(struct step_context *context, struct install_disk *disk,
+	uint64_t *ret_bytes, struct err *err)
 {
 	struct flow flow CLEANUP(end_pass) = {.context = context,
 		.disk = disk,
+		.ret_bytes = ret_bytes,
 		.stream = {.urls = disk->role->image.url,
 			.name = "the image",
 			.limit = disk->size_bytes + SLACK_BYTES,
@@ -224,4 +242,23 @@ int install_stream(
 	const struct fetch_progress progress = {show, &flow};
 
 	return fetch_streams(context->fetch, &flow.stream, 1, &progress, err);
+}
+
+int install_stream(
+	struct step_context *context, struct install_disk *disk, struct err *err)
+{
+	return run_flow(context, disk, NULL, err);
+}
+
+int install_measure(struct step_context *context, const struct role_install *role,
+	uint64_t *ret_bytes, struct err *err)
+{
+	const struct install_choice choice = {.name = "the image's partition table"};
+	struct install_disk disk = {.role = role,
+		.choice = &choice,
+		.is_rehearsal = true,
+		.size_bytes = 1ULL << 40};
+	const int rc = run_flow(context, &disk, ret_bytes, err);
+
+	return rc == -ECANCELED ? 0 : rc;
 }
