@@ -19,6 +19,7 @@
 struct fact_partition {
 	char path[FACT_PATH_SIZE]; /* /dev/vda1 */
 	unsigned int number;       /* 0: the disk as a whole, first of its partitions */
+	uint64_t start_bytes;      /* not in the text of facts */
 	uint64_t size_bytes;
 	char type[32]; /* libblkid TYPE: ext4, xfs, swap, LVM2_member, ... */
 	char label[128];

@@ -21,11 +21,13 @@ static const char *const common_uuids[] = {"03000200-0400-", "00020003-0004-",
 	"03020100-0504-", "00010203-0405-", "12345678-1234-", "78563412-3412-",
 	"4c4c4544-0000-", "44454c4c-0000-"};
 
-/* Other machines may be using these at this moment. They are types of libblkid, and the types of
- * partitions of GPFS, VMFS and vSAN (util-linux, include/pt-gpt-partnames.h). */
-static const char *const shared_types[] = {"gfs", "gfs2", "ocfs", "ocfs2", "VMFS",
-	"VMFS_volume_member", "oracleasm", "37affc90-ef7d-4e96-91c3-2d7ae055b174",
-	"aa31e02a-400f-11db-9590-000c2911d1b8", "381cfccc-7288-11e0-92ee-000c2911d0b2"};
+/* Other machines may be using these at this moment. They are types of libblkid, and the type of
+ * partitions of GPFS (util-linux, include/pt-gpt-partnames.h). */
+static const char *const shared_types[] = {"gfs", "gfs2", "ocfs", "ocfs2", "oracleasm",
+	"37affc90-ef7d-4e96-91c3-2d7ae055b174"};
+/* VMFS and vSAN. ESXi also puts these on its local disks, so they count as shared only on external storage. */
+static const char *const esxi_types[] = {"VMFS", "aa31e02a-400f-11db-9590-000c2911d1b8",
+	"381cfccc-7288-11e0-92ee-000c2911d0b2"};
 
 /* What the GUID of a disk says. */
 struct mark {
@@ -38,6 +40,7 @@ struct mark {
 struct contents {
 	struct strlist lines;
 	char summary[160];
+	bool is_external;   /* other machines can reach the disk */
 	const char *shared; /* the path of what other machines may be using */
 	char hash[INSTALL_HASH_SIZE];
 };
@@ -142,9 +145,22 @@ static void add_line(struct buf *line, struct contents *ret)
 	buf_done(line);
 }
 
-static bool has_shared(const char *types)
+/* A storage array has several paths or a wide SAS port, which udev names by its address. */
+static bool is_external(const struct facts *facts, const struct fact_disk *disk)
 {
-	return str_contains_any(types, shared_types, ARRAY_LEN(shared_types));
+	size_t paths = 0;
+
+	for (size_t d = 0; d < facts->disk_count; d++)
+		paths += install_is_path(disk, &facts->disks[d]);
+	return paths > 1 || strcmp(disk->kind, "san") == 0 ||
+	       strstr(disk->by_path, "-sas-0x");
+}
+
+static bool has_shared(const struct contents *contents, const char *types)
+{
+	return str_contains_any(types, shared_types, ARRAY_LEN(shared_types)) ||
+	       (contents->is_external &&
+		       str_contains_any(types, esxi_types, ARRAY_LEN(esxi_types)));
 }
 
 static void add_partition(const struct fact_disk *disk, const struct fact_partition *part,
@@ -173,7 +189,7 @@ static void add_partition(const struct fact_disk *disk, const struct fact_partit
 	else if (part->type[0])
 		str_add_item(ret->summary, sizeof(ret->summary),
 			part->label[0] ? "%s '%s'" : "%s%s", part->type, part->label);
-	if (has_shared(part->type) || has_shared(part->part_type) ||
+	if (has_shared(ret, part->type) || has_shared(ret, part->part_type) ||
 		strstr(part->group, FACT_GROUP_SHARED))
 		ret->shared = part->path;
 }
@@ -207,7 +223,8 @@ static int read_contents(const struct facts *facts, const struct fact_disk *disk
 	add_word(&line, "signatures", disk->signatures);
 	add_line(&line, ret);
 	(void)str_copy(ret->summary, sizeof(ret->summary), disk->signatures);
-	if (has_shared(disk->signatures))
+	ret->is_external = is_external(facts, disk);
+	if (has_shared(ret, disk->signatures))
 		ret->shared = disk->path;
 	add_partitions(facts, disk, 0, ret);
 	if (!ret->summary[0])
@@ -620,6 +637,15 @@ int install_choose(const struct facts *facts, const struct role *role,
 	return 0;
 }
 
+static const char *find_firmware_raid(const struct fact_disk *disk)
+{
+	const char *type = disk->partition_count ? disk->partitions->type : "";
+
+	if (strcmp(type, "isw_raid_member") == 0)
+		return "an Intel VROC or RST";
+	return strcmp(type, "ddf_raid_member") == 0 ? "a DDF" : NULL;
+}
+
 static void list_disk(
 	const struct facts *facts, const struct fact_disk *disk, struct strlist *ret)
 {
@@ -640,6 +666,10 @@ static void list_disk(
 			name, contents.hash);
 	for (size_t i = 0; i < contents.lines.count; i++)
 		strlist_printf(ret, "  %s", contents.lines.items[i]);
+	if (find_firmware_raid(disk))
+		strlist_printf(ret,
+			"  warning: this disk is part of %s array, such as half of a mirror. The OS will not be mirrored: delete the array in the firmware setup first",
+			find_firmware_raid(disk));
 }
 
 void install_list(const struct facts *facts, const struct role_install *install,

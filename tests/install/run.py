@@ -553,9 +553,29 @@ class Step(Site):
         self.assertEqual(sha(data), before)
 
     def test_shared_storage_is_wiped_by_hand(self):
-        self.disk.fill(bytes(MIB) + b"\x0d\xd0\x01\xc0")  # the signature of VMFS
+        self.disk.fill(bytes(32) + b"ORCLDISK")
         self.check_refused("has shared storage on")
         self.install_after_wipefs(self.disk, self.disk.loop)
+
+    def test_a_local_vmfs_can_be_given_up(self):
+        self.disk.fill(bytes(MIB) + b"\x0d\xd0\x01\xc0")
+        self.role(self.image, self.advice(self.check_refused("VMFS")))
+        self.install()
+        self.check_whole()
+
+    def test_no_old_signature_stays(self):
+        """Ceph's labels on a partition, and those of an earlier OSD on the whole disk."""
+        label = b"bluestore block device\n"
+        places = [mib * MIB for start in (0, 300) for mib in (start + 1024, start + 10240)] + [300 * MIB, 11299 * MIB]
+        self.use(self.new_disk(12000, name="large"))
+        run("sfdisk", "-q", "--no-reread", "--label=gpt", self.disk.loop, input="300MiB,11000MiB\n")
+        with open(self.disk.path, "r+b") as file:
+            for place in places:
+                os.pwrite(file.fileno(), label, place)
+            self.disk.reread()
+            self.role(self.image, self.advice(self.install("look")))
+            self.install()
+            self.assertEqual([place for place in places if any(os.pread(file.fileno(), len(label), place))], [])
 
     def test_only_the_disk_that_was_backed_up_is_destroyed(self):
         other = self.new_disk(24, name="vdb")
@@ -876,6 +896,11 @@ class Boots(Site):
         self.boot()
         with self.disk.mounted() as root:
             self.assertGreater(os.statvfs(root).f_blocks * os.statvfs(root).f_frsize, 650 * MIB)
+
+    def test_an_xfs_with_too_many_groups(self):
+        self.role(zstd(disks.make_image(WORK / "made", 304, "xfs")), self.NAMED)
+        self.use(self.new_disk(32 << 10))
+        self.assertRegex(self.boot(), r"4\d\d allocation groups.*growToGiB: 29")
 
     def test_the_time_that_is_left(self):
         self.use(self.new_disk(24))

@@ -230,6 +230,9 @@ static uint64_t probe_table(int fd, struct fact_disk *disk)
 			(void)str_copy(part->partlabel, sizeof(part->partlabel), name);
 		if (type)
 			(void)str_copy(part->part_type, sizeof(part->part_type), type);
+		if (entry)
+			part->start_bytes =
+				SYSFS_SECTOR * (uint64_t)blkid_partition_get_start(entry);
 		lower(part->part_type);
 	}
 	return list ? table_end(fd, probe, list) : 0;

@@ -17,7 +17,7 @@
 
 /* fs/xfs/libxfs/xfs_fs.h, which the kernel does not export: xfs_fsop_geom_v1, xfs_growfs_data. */
 struct xfs_geometry {
-	uint32_t before[7], imaxpct;
+	uint32_t before[2], agblocks, between[4], imaxpct;
 	uint64_t behind[10];
 };
 struct xfs_growth {
@@ -27,6 +27,21 @@ struct xfs_growth {
 #define XFS_IOC_FSGEOMETRY_V1 _IOR('X', 100, struct xfs_geometry)
 #define XFS_IOC_FSGROWFSDATA _IOW('X', 110, struct xfs_growth)
 #define EXT4_IOC_RESIZE_FS _IOW('f', 16, uint64_t) /* linux/ext4.h, since 6.4 */
+
+/* Fedora CoreOS recreates an xfs that would grow beyond this many allocation groups. */
+#define XFS_GROUPS_MAX 400ULL
+
+/* An xfs keeps the size of its allocation groups and of its log when it grows. */
+static void warn_of_groups(const struct fact_partition *part, uint64_t group_bytes)
+{
+	if (!group_bytes || part->size_bytes <= XFS_GROUPS_MAX * group_bytes)
+		return;
+	log_event(LOG_LEVEL_WARN, "grow", "warn",
+		"the xfs on '%s' grows to %llu allocation groups, which slows down mounting and allocation; to avoid that, install with os.install.growToGiB: %llu, or use an image with a larger root or with ext4",
+		part->path,
+		(unsigned long long)((part->size_bytes - 1) / group_bytes + 1),
+		XFS_GROUPS_MAX * group_bytes >> 30);
+}
 
 /* Returns what ioctl(2) does. */
 static int resize(const struct sys_ops *sys, int fd, const struct fact_partition *part)
@@ -49,6 +64,7 @@ static int resize(const struct sys_ops *sys, int fd, const struct fact_partition
 	if (strcmp(part->type, "xfs") != 0)
 		return sys->ioctl(fd, EXT4_IOC_RESIZE_FS, &blocks);
 	TRY(sys->ioctl(fd, XFS_IOC_FSGEOMETRY_V1, &geometry));
+	warn_of_groups(part, geometry.agblocks * (uint64_t)st.f_bsize);
 	return sys->ioctl(
 		fd, XFS_IOC_FSGROWFSDATA, &(struct xfs_growth){blocks, geometry.imaxpct});
 }

@@ -25,9 +25,6 @@
 #include "model/storage.h"
 #include "steps/install/install_parts.h"
 
-/* So much is cleared at each end. It has the second header of LUKS2, at up to 4 MiB, and what md
- * and ZFS have left at the end of an old partition that ended where the grown one will. */
-#define CLEAR_BYTES (8U << 20)
 /* The superblocks of all that can be a root lie within so much of a partition; that of btrfs is last.
  * Those of md 0.90 and 1.0 lie within so much of its end. */
 #define SAMPLE_BYTES (128U << 10)
@@ -36,7 +33,7 @@
 
 /* What is in install_disk.memory. Zeros that are only read take no memory. */
 enum { HEAD = 0, SPARE = GPT_HEAD_BYTES, ZEROS = 2 * GPT_HEAD_BYTES };
-#define MEMORY_BYTES (ZEROS + CLEAR_BYTES)
+#define MEMORY_BYTES (ZEROS + INSTALL_CLEAR_BYTES)
 
 /* The Discoverable Partitions Specification: the root of arm64, which is not supported. */
 #define TYPE_OF_ARM_ROOT "b921b045-1df0-41c3-af44-4c6f280d3fae"
@@ -108,8 +105,8 @@ static int fail(const struct install_disk *disk, int code, struct err *err)
 		disk->choice->name, strerror(code));
 }
 
-static int write_at(struct install_disk *disk, const unsigned char *bytes, size_t len,
-	uint64_t offset, struct err *err)
+int install_disk_put(const struct install_disk *disk, const unsigned char *bytes,
+	size_t len, uint64_t offset, struct err *err)
 {
 	int rc = lseek(disk->fd, (off_t)offset, SEEK_SET) < 0
 			 ? -errno
@@ -202,7 +199,7 @@ static int write_note(struct install_disk *disk, const char *hash, struct err *e
 	(void)snprintf(note, BLOCK_NOTE_BYTES, BLOCK_BEGUN "%s", hash);
 	for (size_t i = 0; i < old->partition_count && hash[0]; i++)
 		str_add_item(note, BLOCK_NOTE_BYTES, "%.8s", old->partitions[i].uuid);
-	TRY(write_at(disk, disk->memory + SPARE, disk->gpt.sector_bytes, 0, err));
+	TRY(install_disk_put(disk, disk->memory + SPARE, disk->gpt.sector_bytes, 0, err));
 	return flush(disk, err);
 }
 
@@ -211,7 +208,7 @@ static int write_note(struct install_disk *disk, const char *hash, struct err *e
 static int make_blank(struct install_disk *disk, struct err *err)
 {
 	size_t sector = disk->gpt.sector_bytes;
-	size_t len = least(CLEAR_BYTES, disk->size_bytes - sector);
+	size_t len = least(INSTALL_CLEAR_BYTES, disk->size_bytes - sector);
 	const char *hash = disk->choice->action == INSTALL_DESTROY && disk->role->destroy
 				   ? disk->role->destroy
 				   : "";
@@ -219,9 +216,12 @@ static int make_blank(struct install_disk *disk, struct err *err)
 	TRY(write_note(disk, hash, err));
 	tell_kernel(disk, NULL);
 	/* The end goes last: a mirror's superblock there hides the file system at the front. */
-	TRY(write_at(disk, disk->memory + ZEROS, len, sector, err));
-	TRY(write_at(disk, disk->memory + ZEROS, len, disk->size_bytes - len, err));
+	TRY(install_disk_put(disk, disk->memory + ZEROS, len, sector, err));
+	TRY(install_disk_put(
+		disk, disk->memory + ZEROS, len, disk->size_bytes - len, err));
+	TRY(install_wipe(disk, disk->memory + SPARE, false, err));
 	TRY(flush(disk, err));
+	TRY(install_wipe(disk, disk->memory + SPARE, true, err));
 	return hash[0] ? write_note(disk, "", err) : 0;
 }
 
@@ -290,10 +290,11 @@ int install_disk_write(struct install_disk *disk, const unsigned char *bytes, si
 		if (!is_run_of_zeros(bytes + at))
 			continue;
 		if (at > from)
-			TRY(write_at(disk, bytes + from, at - from, offset + from, err));
+			TRY(install_disk_put(
+				disk, bytes + from, at - from, offset + from, err));
 		from = at + RUN_BYTES;
 	}
-	return write_at(disk, bytes + from, len - from, offset + from, err);
+	return install_disk_put(disk, bytes + from, len - from, offset + from, err);
 }
 
 /* What the partitions turn out to hold. */
@@ -478,7 +479,7 @@ static int clear_grown_end(struct install_disk *disk, struct err *err)
 		return 0;
 	end = last.start_bytes + last.size_bytes;
 	len = least(2 * GPT_HEAD_BYTES, end - disk->gpt.end_bytes);
-	return write_at(disk, disk->memory + ZEROS, len, end - len, err);
+	return install_disk_put(disk, disk->memory + ZEROS, len, end - len, err);
 }
 
 /* A partition may begin within the head, so that is on the disk before they are looked at. */
@@ -492,7 +493,7 @@ int install_disk_finish(struct install_disk *disk, struct err *err)
 	/* libblkid cannot read with O_DIRECT. */
 	int fd CLEANUP(fd_close) = fs_open(disk->env->run_fd, disk->path, O_RDONLY);
 
-	TRY(write_at(
+	TRY(install_disk_put(
 		disk, head + 2 * sector, GPT_HEAD_BYTES - 2 * sector, 2 * sector, err));
 	if (read_layout(disk, fd, &layout, err) < 0) {
 		/* The head of an ISO has a signature, with which the disk is not blank. */
@@ -513,10 +514,11 @@ int install_disk_finish(struct install_disk *disk, struct err *err)
 	TRY(clear_grown_end(disk, err));
 	/* The image is durable before any header of a table is written. */
 	TRY(flush(disk, err));
-	TRY(write_at(disk, disk->memory + SPARE, len, disk->size_bytes - len, err));
-	TRY(write_at(disk, head + sector, GPT_HEAD_BYTES - sector, sector, err));
+	TRY(install_disk_put(
+		disk, disk->memory + SPARE, len, disk->size_bytes - len, err));
+	TRY(install_disk_put(disk, head + sector, GPT_HEAD_BYTES - sector, sector, err));
 	TRY(flush(disk, err));
-	TRY(write_at(disk, head, sector, 0, err));
+	TRY(install_disk_put(disk, head, sector, 0, err));
 	TRY(flush(disk, err));
 	tell_kernel(disk, &disk->gpt);
 	return 0;

@@ -11,6 +11,10 @@
 #include "model/install.h"
 #include "steps/step.h"
 
+/* So much is cleared at each end. It has the second header of LUKS2, at up to 4 MiB, and what md
+ * and ZFS have left at the end of an old partition that ended where the grown one will. */
+#define INSTALL_CLEAR_BYTES (8U << 20)
+
 /* The disk that an image goes to. The first block is the caller's, and borrowed. */
 struct install_disk {
 	struct env *env;
@@ -42,6 +46,15 @@ int install_disk_begin(
  * behind the last partition is left out. Blocks. Errors: errno. */
 int install_disk_write(struct install_disk *disk, const unsigned char *bytes, size_t len,
 	uint64_t offset, struct err *err) MUST_USE;
+
+/* Writes whole sectors from page-aligned memory. Blocks. Errors: errno. */
+int install_disk_put(const struct install_disk *disk, const unsigned char *bytes,
+	size_t len, uint64_t offset, struct err *err) MUST_USE;
+
+/* Zeroes every place where the disk or one of its old partitions can have a signature. With is_read_back it
+ * only verifies that. buffer is page-aligned and has GPT_HEAD_BYTES. Blocks. Errors: errno. */
+int install_wipe(const struct install_disk *disk, unsigned char *buffer,
+	bool is_read_back, struct err *err) MUST_USE;
 
 /* Ends a rehearsal. Errors: E_INSTALL when nothing in the image can be the role's root; errno. */
 int install_disk_judge(const struct install_disk *disk, const struct role_root *root,
