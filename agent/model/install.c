@@ -109,6 +109,11 @@ static struct mark read_mark(const struct facts *facts, const struct fact_disk *
 	return mark;
 }
 
+bool install_is_own(const struct facts *facts, const struct fact_disk *disk)
+{
+	return read_mark(facts, disk).is_own;
+}
+
 static bool is_path_of_map(const struct fact_disk *disk)
 {
 	return disk->partition_count &&

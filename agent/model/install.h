@@ -63,6 +63,9 @@ void install_list(const struct facts *facts, const struct role_install *install,
 const struct fact_disk *install_find_own(const struct facts *facts,
 	const struct role_install *install, unsigned int *ret_root) MUST_USE;
 
+/* True when this machine has installed the disk. */
+bool install_is_own(const struct facts *facts, const struct fact_disk *disk) MUST_USE;
+
 /* True when other is the disk itself, or another path to it. */
 bool install_is_path(
 	const struct fact_disk *disk, const struct fact_disk *other) MUST_USE;

@@ -374,6 +374,23 @@ const struct fact_partition *storage_find_twin(
 	return NULL;
 }
 
+bool storage_shares_label(
+	const struct facts *facts, const struct fact_partition *partition)
+{
+	const struct fact_partition *other;
+
+	FOR_EACH_PARTITION (other, facts)
+		if (other != partition &&
+			((other->label[0] &&
+				 strcmp(other->label, partition->label) == 0) ||
+				(other->partlabel[0] &&
+					strcmp(other->partlabel, partition->partlabel) ==
+						0)) &&
+			!storage_is_same(facts, other, partition))
+			return true;
+	return false;
+}
+
 bool storage_is_repeated(
 	const struct facts *facts, const struct fact_partition *partition)
 {

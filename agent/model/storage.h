@@ -84,6 +84,10 @@ const struct fact_disk *storage_other_path(
 const struct fact_partition *storage_find_twin(
 	const struct facts *facts, const struct fact_partition *partition) MUST_USE;
 
+/* True when another file system has the partition's label or GPT name. */
+bool storage_shares_label(
+	const struct facts *facts, const struct fact_partition *partition) MUST_USE;
+
 /* True when an earlier partition of facts is the same file system. */
 bool storage_is_repeated(
 	const struct facts *facts, const struct fact_partition *partition) MUST_USE;

@@ -51,7 +51,8 @@ NODE = [
     Row("INSTANCE", f"{ETC}/instance", PUBLIC, "one value", "", "On a cloud VM: the instance that was prepared."),
     Row("LEFT_KERNEL", f"{ETC}/left-kernel", PUBLIC, "one value", "", "On a cloud VM: the kernel that a reboot was meant to replace."),
     Row("INSTALL", f"{ETC}/install/", PUBLIC, "one value each", "",
-        "The steps that have run once [after the OS was installed](install.md#what-is-written), with the disk's GUID."),
+        "The steps that have run once [after the OS was installed](install.md#what-is-written), with the disk's GUID, "
+        "and the digest of the installed image."),
     Row("MADE", f"{ETC}/made", PRIVATE, "lines", "",
         "The files that roles have created or changed, with their digests. The `leftovers` step reverts only these."),
     Row("MADE_COPY", f"{ETC}/made.v2", PRIVATE, "lines", "",

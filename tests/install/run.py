@@ -791,6 +791,25 @@ class Boots(Site):
         self.assertIn("/dev/vda1 is a copy of the root /dev/vdb1", self.boot())
         self.assertEqual(sha(other.path.read_bytes()), sha(image))
 
+    def test_beside_a_disk_with_the_same_labels(self):
+        other = self.new_disk(24)
+        old = disks.make_image(WORK / "made", 24)
+        other.fill(old)
+        self.use(other, self.new_disk(24, name="vdb"))
+        self.disk = self.machine.disks[1]
+        fstab = "# LABEL=root\n{}\t/ ext4 defaults 0 1\nLABEL=rootless /srv ext4 noauto 0 0\n"
+        menu = "linux /vmlinuz root={} ro\n"
+        self.role(disks.make_image(WORK / "made", 24, files={
+            "etc/fstab": fstab.format("LABEL=root").encode(), "boot/grub/grub.cfg": menu.format("LABEL=root").encode()}),
+            "disk: {serial: S-vdb}")
+        self.assertNotIn("image has changed", self.boot())
+        spec = "UUID=" + run("blkid", "-p", "-s", "UUID", "-o", "value", self.disk.loop + "p1").strip()
+        self.assertEqual((self.read("etc/fstab"), self.read("boot/grub/grub.cfg")), (fstab.format(spec), menu.format(spec)))
+        self.role(old, "disk: {serial: S-vdb}")
+        self.assertRegex(self.boot(), "image has changed.*generation to 2")
+        self.assertEqual(self.read("etc/fstab"), fstab.format(spec))
+        self.assertEqual(sha(other.path.read_bytes()), sha(old))
+
     def test_an_image_of_an_installed_disk(self):
         """It has the records of a machine that nothing tells from this one."""
         image, seen = disks.make_image(WORK / "made", 24, files=SHARED), set()

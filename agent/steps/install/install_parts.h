@@ -92,6 +92,11 @@ bool install_is_recorded(
 int install_record(struct step_context *context, const struct step *step,
 	const struct err *failure, struct err *err) MUST_USE;
 
+/* Adds edits that make the OS mount its file systems by ID. An OS that is not new is changed only if another
+ * disk has one of its labels. */
+void install_pin_labels(
+	const struct step_context *context, bool is_new, struct edits *ret);
+
 /* Reads the table that a disk has now. Caller frees ret->head. Errors: errno, and those of
  * gpt_parse(). */
 int install_read_table(const struct env *env, const struct fact_disk *disk,

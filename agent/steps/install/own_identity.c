@@ -11,11 +11,13 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "host/probe/probe.h"
 #include "record/format.h"
 #include "steps/edit/own_units.h"
 #include "steps/install/install_parts.h"
 #include "steps/ops.h"
 
+#define IMAGE_RECORD RECORD_INSTALL "/image"
 #define SEED_DIR "/var/lib/cloud/seed/nocloud"
 #define AUTHORIZED_KEYS "/root/.ssh/authorized_keys"
 #define NO_LOGIN "os.install.sshKeys lets nobody in, because "
@@ -167,11 +169,32 @@ static void add_seed(const struct step_context *context, struct edits *ret)
 			"cloud-init leaves the network to step network");
 }
 
+/* The record is "GUID DIGEST". A disk that an earlier release installed has none. */
+static void compare_image(const struct step_context *context, struct edits *ret)
+{
+	const struct install_choice *choice = &context->plan->install;
+	const char *digest = context->role->os.install.image.sha256;
+	char line[128];
+
+	if (fs_read_line(context->env->target_fd, IMAGE_RECORD, line, sizeof(line)) ==
+			0 &&
+		str_has_prefix(line, choice->disk->table) &&
+		!str_has_suffix(line, digest))
+		strlist_printf(&ret->warnings,
+			"the OS image has changed, but this machine keeps the one that it has installed; to install the new image, which erases this OS, set os.install.generation to %u",
+			choice->generation + 1);
+}
+
 static int identity_compute(
 	struct step_context *context, struct edits *ret, struct err *err)
 {
 	/* These belong to the OS: a role without os.install does not take them back. */
 	ret->step = NULL;
+	install_pin_labels(context,
+		!probe_is_recorded(context->env->target_fd, "identity",
+			context->plan->install.disk->table),
+		ret);
+	compare_image(context, ret);
 	if (fs_exists(context->env->target_fd, "/etc/ssh/sshd_config") ||
 		fs_exists(context->env->target_fd, "/usr/sbin/sshd"))
 		edits_add_unit(ret, "promenade-host-keys.service", NULL);
@@ -234,6 +257,7 @@ static int identity_apply(
 {
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 	const struct env *env = context->env;
+	char image[128];
 	/* As a node may, whose operator has removed the record of this step. */
 	const bool uses_kept_role =
 		context->ran_before || context->role->cluster.keeps_version ||
@@ -255,6 +279,9 @@ static int identity_apply(
 		i < ARRAY_LEN(seed_blockers) && context->role->os.install.user_data; i++)
 		TRY(env_remove(env, seed_blockers[i], err));
 	TRY(write_ids(env, err));
+	(void)snprintf(image, sizeof(image), "%s %s", context->plan->install.disk->table,
+		context->role->os.install.image.sha256);
+	TRY(env_write_record(env, IMAGE_RECORD, BUF_OF(image), err));
 	return install_record(context, step, NULL, err);
 }
 

@@ -263,15 +263,19 @@ static void add_words(const char *words, struct buf *ret)
 	}
 }
 
-/* The next kernel may find the disks in another order. The last root= counts. */
-static void name_by_uuid(const struct fact_partition *root, struct buf *ret)
+/* The next kernel may find the disks in another order, and takes the first one with the label. The last
+ * root= counts. */
+static void name_by_uuid(
+	const struct facts *facts, const struct fact_partition *root, struct buf *ret)
 {
-	char name[FACT_PATH_SIZE + 8];
+	static const char *const by_label[] = {"root=LABEL=", "root=PARTLABEL=",
+		"root=/dev/disk/by-label/", "root=/dev/disk/by-partlabel/"};
 
 	if (!root || !root->uuid[0] || str_has_prefix(root->path, "/dev/mapper/"))
 		return;
-	(void)snprintf(name, sizeof(name), "root=%s", root->path);
-	if (strstr(buf_text(ret), name))
+	if (strstr(buf_text(ret), PATH("root=%s", root->path)) ||
+		(str_contains_any(buf_text(ret), by_label, ARRAY_LEN(by_label)) &&
+			storage_shares_label(facts, root)))
 		buf_printf(ret, " root=UUID=%s", root->uuid);
 }
 
@@ -292,7 +296,7 @@ void kexec_find_installed(const struct step_context *context,
 	if (!found || !is_good)
 		ret->kernel[0] = ret->initrd[0] = '\0';
 	if (is_good && (!found || ret->initrd[0]))
-		name_by_uuid(root, ret_words);
+		name_by_uuid(context->facts, root, ret_words);
 	if (is_good)
 		return;
 	if (ret_words->len && root)

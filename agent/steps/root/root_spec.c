@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "model/install.h"
 #include "model/storage.h"
 #include "steps/root/root_parts.h"
 
@@ -113,6 +114,21 @@ static bool has_array_link(
 	return false;
 }
 
+/* Every build of an image has the same labels, so a disk that this machine has installed takes precedence. */
+static void add_match(const struct facts *facts, const struct fact_partition *part,
+	const struct fact_partition *found[2])
+{
+	const int order =
+		found[0] ? install_is_own(facts, storage_disk_of(facts, part)) -
+				   install_is_own(facts, storage_disk_of(facts, found[0]))
+			 : 1;
+
+	if (order > 0)
+		found[0] = part;
+	if (order >= 0)
+		found[1] = order ? NULL : part;
+}
+
 int root_resolve_spec(const struct facts *facts, const char *spec,
 	const struct fact_partition **ret, struct err *err)
 {
@@ -145,7 +161,7 @@ int root_resolve_spec(const struct facts *facts, const char *spec,
 					storage_has_link(disk, part, spec) ||
 					has_array_link(facts, spec, part)) &&
 				!(found[0] && storage_is_same(facts, found[0], part)))
-				found[found[0] != NULL] = part;
+				add_match(facts, part, found);
 		}
 	TRY(found[0] ? check_found(facts, found[0], found[1], err)
 		     : check_absent(facts, spec, err));
