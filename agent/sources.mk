@@ -78,8 +78,9 @@ SRC_steps/network := \
 	network network_ifupdown network_map network_map_adopt network_map_aside network_map_write network_os \
 	network_os_address network_os_ifupdown network_os_link network_os_netplan network_watch node_ip uplink
 SRC_steps/root := \
-	kexec kexec_installed kexec_note pivot proof root root_devices root_entry root_fsck root_gpt root_mounts \
-	root_prepared root_rival root_spec root_target root_units root_visible root_visit selinux
+	kexec kexec_drivers kexec_installed kexec_note pivot proof root root_devices root_entry root_fsck \
+	root_gpt root_mounts root_prepared root_rival root_spec root_target root_units root_visible root_visit \
+	selinux
 SRC_steps/swap := \
 	swap swap_commands swap_fstab swap_sources
 SRC_member/bootstrap := \

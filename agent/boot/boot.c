@@ -512,6 +512,8 @@ static int exit_for(enum role_pivot pivot)
 		return INIT_EXIT_KEXEC;
 	case ROLE_PIVOT_REBOOT:
 		return INIT_EXIT_REBOOT;
+	case ROLE_PIVOT_AUTOMATIC: /* the plan has resolved it */
+		break;
 	}
 	return err_exit_status(E_BUG);
 }

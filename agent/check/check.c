@@ -102,8 +102,7 @@ static int look_at_functions(struct source *source, const struct check_rules *ru
 						 rules->facts->target.newest_kernel[0]
 					 ? rules->facts->target.newest_kernel
 					 : NULL,
-		.target_is_next =
-			rules->role && rules->role->os.pivot != ROLE_PIVOT_SWITCH_ROOT};
+		.target_is_next = role_pivot_of(rules->role) != ROLE_PIVOT_SWITCH_ROOT};
 
 	look.log_code = read_log(source, &log);
 	if (look.log_code == -ENOMEM)

@@ -206,7 +206,7 @@ static void say_next(const struct check_rules *rules, const struct inventory *in
 	const struct check_result *result = check_find(ret, CHECK_KERNEL_TOO_OLD);
 	/* True when the role says so, or when the running kernel is too old to stay. */
 	bool runs_next =
-		rules->role && (rules->role->os.pivot != ROLE_PIVOT_SWITCH_ROOT ||
+		rules->role && (role_pivot_of(rules->role) != ROLE_PIVOT_SWITCH_ROOT ||
 				       (result && result->level == CHECK_FAIL));
 	struct kernel next = {.claimed = true}; /* as far as is known */
 	struct rule rule;

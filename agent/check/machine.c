@@ -40,8 +40,7 @@ static bool look_at_next_overlay(
 	const struct check_rules *rules, struct check_subject *ret)
 {
 	const struct fact_target *target = &rules->facts->target;
-	enum role_pivot pivot =
-		rules->role ? rules->role->os.pivot : ROLE_PIVOT_SWITCH_ROOT;
+	enum role_pivot pivot = role_pivot_of(rules->role);
 
 	if (!target->known || !target->newest_kernel[0] ||
 		pivot == ROLE_PIVOT_SWITCH_ROOT ||

@@ -155,13 +155,28 @@ static enum role_pivot pivot_from_here(const struct role *role)
 {
 	if (role->os.pivot == ROLE_PIVOT_REBOOT)
 		return role->os.cmdline ? ROLE_PIVOT_KEXEC : ROLE_PIVOT_SWITCH_ROOT;
-	return role->os.pivot;
+	return role_pivot_of(role);
+}
+
+/* os.init, and an os.cmdline that only adds parameters, have no meaning for kexec. */
+static bool follows_newer_kernel(const struct facts *facts, const struct role *role)
+{
+	const char *cmdline = role->os.cmdline;
+	struct version running, installed;
+
+	return role->os.pivot == ROLE_PIVOT_AUTOMATIC &&
+	       strcmp(role->os.init, "/sbin/init") == 0 &&
+	       (!cmdline || strcmp(cmdline, "installed") == 0 ||
+		       strstr(cmdline, "root=")) &&
+	       version_parse(facts->kernel, &running) == 0 &&
+	       version_parse(facts->target.newest_kernel, &installed) == 0 &&
+	       version_compare(&installed, &running) > 0;
 }
 
 static enum role_pivot pivot_now(const struct facts *facts, const struct role *role)
 {
 	/* switch_root would keep a kernel that the checks refuse. */
-	if (facts->kernel_refused && role->os.pivot == ROLE_PIVOT_SWITCH_ROOT)
+	if (facts->kernel_refused && role_pivot_of(role) == ROLE_PIVOT_SWITCH_ROOT)
 		return ROLE_PIVOT_KEXEC;
 	if (role->os.pivot == ROLE_PIVOT_REBOOT && !came_back(facts, role))
 		return ROLE_PIVOT_REBOOT;
@@ -170,7 +185,8 @@ static enum role_pivot pivot_now(const struct facts *facts, const struct role *r
 	/* After switch_root no module could be loaded; the OS's own kernel has its own. */
 	if (!facts->target.has_modules && !role->os.modules.url)
 		return ROLE_PIVOT_KEXEC;
-	return pivot_from_here(role);
+	return follows_newer_kernel(facts, role) ? ROLE_PIVOT_KEXEC
+						 : pivot_from_here(role);
 }
 
 /* Before a reboot too: the machine may come back. */
@@ -303,8 +319,9 @@ static void add_pivot(
 		add_step(plan, STEP_KIND_PIVOT, "kexec into %s%s%s",
 			facts->target.newest_kernel,
 			facts->kernel_refused ? ", because the running one is too old"
-			: role->os.pivot == ROLE_PIVOT_KEXEC || role->os.cmdline
-				? ""
+			: role->os.pivot == ROLE_PIVOT_KEXEC || role->os.cmdline ? ""
+			: facts->target.has_modules || role->os.modules.url
+				? ", because it is newer than the running one"
 				: ", because the OS has no modules for the running one",
 			back);
 	else

@@ -34,7 +34,7 @@ PICK = choice("role_pick", "ROLE_PICK", "only smallest largest")
 TIE = choice("role_tie", "ROLE_TIE", "wait first")
 DISK_KIND = choice("role_disk_kind", "ROLE_DISK", "any hdd ssd nvme")
 GIB = number(1, 2**24)
-PIVOT = choice("role_pivot", "ROLE_PIVOT", "switch-root kexec reboot")
+PIVOT = choice("role_pivot", "ROLE_PIVOT", "switch-root kexec reboot", absent="AUTOMATIC")
 SWAP = choice("role_swap", "ROLE_SWAP", "disabled keep")
 ENGINE = choice("role_engine", "ROLE_ENGINE", "none containerd docker")
 CLUSTER_ACTION = choice("role_cluster_action", "ROLE_CLUSTER", "none join bootstrap")
@@ -327,7 +327,8 @@ ROLE = [
         How the installed OS is entered: `switch-root` keeps the running kernel, `kexec` starts the installed
         one, `reboot` leaves that to firmware and boot loader. A machine is rebooted once for a serial: when
         it comes back from the network, prepared, it enters the OS from there, by kexec where `cmdline` is
-        given, else as by `switch-root`."""),
+        given, else as by `switch-root`. If the key is omitted and the OS has a newer kernel than the netboot image,
+        the machine starts that kernel by kexec, unless `init` or a `cmdline` without `root=` needs `switch-root`."""),
     Key("os.cmdline", CMDLINE, "cmdline", """
         Command line of the installed kernel, `root=` included, for kexec. `installed`, the default, takes
         kernel, initramfs and words from the default entry of the OS's own boot loader, and adds the

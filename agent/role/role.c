@@ -76,6 +76,12 @@ void role_done(struct role *role)
 	*role = (struct role){0};
 }
 
+enum role_pivot role_pivot_of(const struct role *role)
+{
+	return !role || role->os.pivot == ROLE_PIVOT_AUTOMATIC ? ROLE_PIVOT_SWITCH_ROOT
+							       : role->os.pivot;
+}
+
 bool role_root_is_named(const struct role_root *root)
 {
 	return root->label || root->uuid || root->partuuid || root->lv ||

@@ -96,4 +96,7 @@ int role_check_signed(const struct role *role, struct err *err) MUST_USE;
 /* Frees everything and zeroes; takes a zeroed one. */
 void role_done(struct role *role);
 
+/* os.pivot, or its default if the key is omitted or role is NULL. */
+enum role_pivot role_pivot_of(const struct role *role) MUST_USE;
+
 #endif

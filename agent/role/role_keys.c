@@ -96,7 +96,7 @@ static const struct field_section map_os = {.fields = (const struct field[]){
 	{.key = "root", .type = FIELD_SECTION, .section = &map_os_root, .offset = offsetof(struct role_os, root)},
 	{.key = "install", .type = FIELD_SECTION, .section = &map_os_install, .offset = offsetof(struct role_os, install)},
 	{.key = "degraded", .type = FIELD_CHOICE, .absent = ROLE_DEGRADED_REFUSE, .choices = (const struct field_choice[]){{"refuse", ROLE_DEGRADED_REFUSE}, {"allow", ROLE_DEGRADED_ALLOW}, {NULL, 0}}, .offset = offsetof(struct role_os, degraded)},
-	{.key = "pivot", .type = FIELD_CHOICE, .absent = ROLE_PIVOT_SWITCH_ROOT, .choices = (const struct field_choice[]){{"switch-root", ROLE_PIVOT_SWITCH_ROOT}, {"kexec", ROLE_PIVOT_KEXEC}, {"reboot", ROLE_PIVOT_REBOOT}, {NULL, 0}}, .offset = offsetof(struct role_os, pivot)},
+	{.key = "pivot", .type = FIELD_CHOICE, .absent = ROLE_PIVOT_AUTOMATIC, .choices = (const struct field_choice[]){{"switch-root", ROLE_PIVOT_SWITCH_ROOT}, {"kexec", ROLE_PIVOT_KEXEC}, {"reboot", ROLE_PIVOT_REBOOT}, {NULL, 0}}, .offset = offsetof(struct role_os, pivot)},
 	{.key = "cmdline", .type = FIELD_TEXT, .check = value_cmdline, .scope = ROLE_SLIP_LINE, .offset = offsetof(struct role_os, cmdline)},
 	{.key = "init", .type = FIELD_TEXT, .check = value_path, .absent_text = "/sbin/init", .offset = offsetof(struct role_os, init)},
 	{.key = "modules", .type = FIELD_SECTION, .section = &map_os_modules},

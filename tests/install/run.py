@@ -929,6 +929,28 @@ class Boots(Site):
             console = self.boot()
         self.assertRegex(console, r"% writing the image, \d+ of 19456 KiB, 0:\d\d left")
 
+    def test_a_kernel_that_cannot_be_started(self):
+        """No kernel can be loaded in a namespace, and there is no firmware to fall back on."""
+        image = self.new_disk(24, name="image")
+        image.fill(disks.make_image(WORK / "made", 24, files={"boot/vmlinuz-5.4.0": b"x", "boot/initrd.img-5.4.0": b"x"}))
+        with image.mounted() as root:
+            modules = (root / "lib/modules" / os.uname().release).rename(root / "lib/modules/5.4.0")
+            (modules / "modules.builtin").write_text("kernel/drivers/ata/ahci.ko\n")
+            (modules / "modules.alias").write_text("alias pci:v00001000d0000005Dsv*sd*bc*sc*i* megaraid_sas\n")
+        self.role(image.path.read_bytes(), self.NAMED)
+        self.use(self.new_disk(32))
+        setup = pathlib.Path(self.machine.path("setup"))
+        common = setup.read_text("ascii")
+        for device, driver, cause in (("0079", "megaraid_sas", "no driver for the root disk's controller.*megaraid_sas"),
+                                      ("005D", "megaraid_sas", "kexec: "), ("0001", "ahci", "kexec: ")):
+            setup.write_text(common + f"""at=$1/sys/devices/platform; mount -t tmpfs none $at; mkdir $at/driver
+                echo pci:v00001000d0000{device}sv0sd0bc01sc04i00 >$at/modalias; ln -s ../{driver} $at/driver/module
+                mv $1/sys/block/vda $at; ln -s ../devices/platform/vda $1/sys/block\n""", "ascii")
+            boot = self.machine.boot()
+            self.assertTrue(boot.await_text("what to do"), boot.console)
+            self.assertIsNone(boot.finish(0).verdict)
+            self.assertRegex(boot.console, "what happened: .*" + cause)
+
     def test_a_rule_skips_a_disk_that_is_too_small(self):
         self.use(self.new_disk(16), self.new_disk(32, name="vdb"))
         self.role(disks.make_image(WORK / "made", 24), "disk: {pick: smallest}")

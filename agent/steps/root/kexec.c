@@ -331,9 +331,10 @@ int kexec_load(const struct step_context *context, const struct kexec_plan *plan
 		return err_wrap(err, "kexec");
 	if (env->sys->kexec_file_load(kernel, initrd, plan->cmdline, flags) == 0)
 		return 0;
-	if (errno == EPERM)
+	if (errno == EPERM || errno == ENOKEY || errno == EKEYREJECTED ||
+		errno == ENODATA)
 		return err_set(err, E_KERNEL,
-			"kexec: the kernel refuses '%s' (lockdown or a missing signature); %s",
+			"kexec: the kernel refuses '%s' (lockdown or Secure Boot: its signature is missing or not trusted); %s",
 			plan->kernel, other_way(context));
 	return err_errno(err, errno, "kexec: load '%s'", plan->kernel);
 }

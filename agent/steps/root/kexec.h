@@ -66,7 +66,12 @@ bool kexec_find_section(int fd, const char *name, struct boot_section *ret) MUST
 int kexec_load(const struct step_context *context, const struct kexec_plan *plan,
 	struct err *err) MUST_USE;
 
-/* Finds and loads what is to be started. Where this did not come up in an earlier boot, the
+/* Checks that the kernel has drivers for the root's disk and for the network. With an explicit `os.pivot: kexec`
+ * it only warns. Reads only. Errors: E_KERNEL. */
+int kexec_check_drivers(const struct step_context *context, const struct kexec_plan *plan,
+	struct err *err) MUST_USE;
+
+/* Finds and loads what is to be started. If that is refused, or did not come up in an earlier boot, the
  * firmware is told to start the OS, and *ret becomes ROLE_PIVOT_REBOOT; if it cannot, the kernel is
  * loaded again where there is no other way (must), else that is an error. Errors: those of
  * kexec_find() and kexec_load(); E_UNSUPPORTED, E_KERNEL. */

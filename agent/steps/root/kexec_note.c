@@ -65,7 +65,10 @@ static void write_note(
 	const char *root = "";
 	char text[800];
 
-	if (context->boot_is_half || !is_answered(context))
+	/* Without the note "firmware", a disk that does not boot would cause a reboot loop. */
+	if (context->boot_is_half ||
+		!(is_answered(context) ||
+			(!context->plan->as_is && strcmp(word, "firmware") == 0)))
 		return;
 	for (size_t i = 0; !context->behind && i < context->plan->count; i++)
 		if (context->plan->steps[i].root)
@@ -98,41 +101,72 @@ static void say_way(
 				: "the firmware starts the OS from its disk; ");
 }
 
+/* A firmware that has just failed to start the OS is not asked again. */
+static int leave_by_firmware(const struct step_context *context, const char *note,
+	const char *kernels, struct err *err)
+{
+	if (str_has_prefix(note, "firmware") && is_back_at_once(context->env->target_fd))
+		return err_set(err, E_KERNEL, "the firmware did not start the OS");
+	TRY(firmware_boot_disk_next(
+		context->env, context->role->os.install.present, err));
+	write_note(context, "firmware", kernels);
+	return 0;
+}
+
+/* err has the reason why kexec is impossible. The role for an OS behind its own initramfs travels with the kexec,
+ * so the firmware is no substitute there. */
+static int replace_kexec(const struct step_context *context, const char *note,
+	const char *kernels, enum role_pivot *ret, struct err *err)
+{
+	struct err why = ERR_INIT;
+
+	if (context->behind)
+		return err->code;
+	if (leave_by_firmware(context, note, kernels, &why) < 0) {
+		log_event(LOG_LEVEL_WARN, "pivot", "warn",
+			"a boot from the disk cannot replace kexec: %s", why.text);
+		return err->code;
+	}
+	log_event(LOG_LEVEL_WARN, "pivot", "warn",
+		"the firmware starts the OS from its disk instead of %s", err->text);
+	*ret = ROLE_PIVOT_REBOOT;
+	return 0;
+}
+
 int kexec_prepare(const struct step_context *context, bool must, enum role_pivot *ret,
 	struct err *err)
 {
 	struct kexec_plan plan;
-	char line[512], same[512];
+	char note[512], same[512];
 	int fd = context->env->target_fd;
 	struct stat st = {.st_size = 0};
-	const char *rest;
-	int rc;
+	int rc = kexec_find(context, &plan, err);
 
-	TRY(kexec_find(context, &plan, err));
 	IGNORE_RESULT(
 		fs_stat(fd, plan.kernel, true, &st)); /* kexec_load() says why not */
 	(void)snprintf(same, sizeof(same), " %s %s %lld", context->facts->kernel,
 		plan.kernel, (long long)st.st_size);
-	rc = fs_read_line(fd, RECORD_KEXEC, line, sizeof(line));
-	rest = rc < 0 ? NULL : strchr(line, ' ');
-	if (rest && strcmp(rest, same) == 0) {
+	if (fs_read_line(fd, RECORD_KEXEC, note, sizeof(note)) < 0 ||
+		strcmp(note + strcspn(note, " "), same) != 0)
+		note[0] = '\0';
+	if (rc < 0)
+		return must ? replace_kexec(context, note, same, ret, err) : rc;
+	TRY(kexec_check_drivers(context, &plan, err));
+	if (note[0]) {
 		log_event(LOG_LEVEL_WARN, "pivot", "warn",
-			"the kexec into '%s' did not come up in an earlier boot",
+			"the kexec into '%s' was refused or did not come up in an earlier boot",
 			plan.kernel);
-		/* A firmware that did not start the OS either is not asked twice. */
-		rc = str_has_prefix(line, "firmware") && is_back_at_once(fd)
-			     ? err_set(err, E_KERNEL, "the firmware did not start the OS")
-			     : firmware_boot_disk_next(context->env,
-				       context->role->os.install.present, err);
-		if (rc == 0 || !str_has_prefix(line, "avoid"))
-			write_note(context, rc < 0 ? "avoid" : "firmware", same);
+		rc = leave_by_firmware(context, note, same, err);
+		if (rc < 0 && !must && !str_has_prefix(note, "avoid"))
+			write_note(context, "avoid", same);
 		say_way(context, must, rc < 0 ? err : NULL);
 		if (rc == 0)
 			*ret = ROLE_PIVOT_REBOOT;
 		if (rc == 0 || !must)
 			return rc;
 	}
-	TRY(kexec_load(context, &plan, err));
+	if (kexec_load(context, &plan, err) < 0)
+		return replace_kexec(context, note, same, ret, err);
 	write_note(context, "kexec", same);
 	return 0;
 }

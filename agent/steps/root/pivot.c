@@ -289,11 +289,19 @@ static int request_switch_root(const struct step_context *context, struct err *e
 	return fs_replace(env->sys, env->run_fd, PIVOT_FILE, &content, err);
 }
 
+/* The facts date from before the step that installs os.modules. */
+static bool has_modules(const struct step_context *context)
+{
+	return context->facts->target.has_modules ||
+	       fs_exists(context->env->target_fd,
+		       PATH("lib/modules/%s/modules.dep", context->facts->kernel));
+}
+
 static int pivot_apply(
 	struct step_context *context, const struct step *step, struct err *err)
 {
 	enum role_pivot pivot = context->plan->pivot;
-	bool must = context->behind || !may_keep_kernel(context);
+	bool must = context->behind || !may_keep_kernel(context) || !has_modules(context);
 	struct strlist known CLEANUP(strlist_done) = STRLIST_INIT;
 	struct err why = ERR_INIT;
 

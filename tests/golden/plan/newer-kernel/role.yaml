@@ -1,0 +1,4 @@
+apiVersion: promenade/v1
+kind: Role
+name: worker-07
+os: {root: {label: root}}
