@@ -108,7 +108,7 @@ SRC_member/upgrade := \
 SRC_member/worker := \
 	join node_csr node_object
 SRC_pid1 := \
-	console init rescue switch_root
+	console init rescue spcr switch_root
 SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network boot_options \
 	boot_role

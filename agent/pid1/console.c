@@ -8,6 +8,7 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "pid1/spcr.h"
 
 #define PORT_NAME "org.promenade.agent"
 
@@ -57,16 +58,32 @@ static int open_device(int run_fd, const char *name)
 	return fs_open(run_fd, PATH("dev/%s", name), O_WRONLY);
 }
 
+/* The kernel prints nothing on this port, so it gets every line. */
+static void add_firmware_port(int run_fd, const struct spcr_port *port)
+{
+	const int fd = open_device(run_fd, port->name);
+	const struct log_sink plain = log_sink_fd(fd, false);
+	struct termios settings = {.c_oflag = OPOST | ONLCR, .c_cflag = CS8 | CLOCAL};
+
+	(void)cfsetspeed(&settings, port->speed);
+	(void)tcsetattr(fd, TCSANOW, &settings);
+	add_sink(fd, &plain);
+}
+
 /* /sys/class/tty/console/active: "tty0 ttyS0" (Documentation/ABI/testing/sysfs-tty). */
 static void add_active_consoles(int run_fd)
 {
 	char active[256], *rest = NULL;
+	struct spcr_port port;
 
 	if (fs_read_line(run_fd, "sys/class/tty/console/active", active, sizeof(active)) <
 		0) {
 		add_console(open_device(run_fd, "console"));
 		return;
 	}
+	if (spcr_find_port(run_fd, &port) &&
+		!strstr(PATH("%s ", active), PATH("%s ", port.name)))
+		add_firmware_port(run_fd, &port);
 	for (char *name = strtok_r(active, " ", &rest); name;
 		name = strtok_r(NULL, " ", &rest))
 		add_console(open_device(run_fd, name));

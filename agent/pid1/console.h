@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Where the log of PID 1 and its worker goes: /dev/kmsg, every console that the kernel
- * has active, and the virtio-serial port org.promenade.agent where a test rig provides
+ * has active, the firmware's serial port,
+ * and the virtio-serial port org.promenade.agent where a test rig provides
  * one. Opened before the worker is forked, and again when its drivers are loaded.
  */
 #ifndef PROMENADE_PID1_CONSOLE_H
