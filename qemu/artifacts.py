@@ -58,13 +58,8 @@ def package_tree(package):
 
 
 def ipxe_efi():
-    """ipxe.efi of Debian 13: younger than what QEMU's ROMs or an older Debian have."""
-    tree = package_tree("ipxe")
-    for name in ("ipxe-amd64.efi", "ipxe.efi"):
-        path = os.path.join(tree, "usr/lib/ipxe", name)
-        if os.path.exists(path):
-            return path
-    raise SystemExit(f"no ipxe.efi in {tree}")
+    """snponly.efi of Debian 13: younger than what QEMU's ROMs or an older Debian have."""
+    return os.path.join(package_tree("ipxe"), "usr/lib/ipxe/snponly.efi")
 
 
 def kernel_folder():

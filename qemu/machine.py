@@ -38,7 +38,7 @@ class Spec:
     disk_serial: str = "PROMENADE-DISK-1"
     firmware: str = "bios"  # bios, uefi, none (kernel and initrd given directly)
     secure_boot: str = ""  # with uefi, whose keys it has: ms (Microsoft), snakeoil (/usr/share/ovmf has that key)
-    tftp: str | None = None  # folder of boot.ipxe, ipxe.efi, autoexec.ipxe
+    tftp: str | None = None  # folder of boot.ipxe, snponly.efi, autoexec.ipxe
     hostname: str = ""  # that DHCP gives, with tftp
     kernel: str | None = None  # firmware none
     initrd: str | None = None
@@ -115,12 +115,12 @@ def _network_arguments(spec):
     elif spec.network:
         netdev = f"stream,id=n0,server=off,addr.type=unix,addr.path={spec.network}"
     elif spec.tftp:
-        boot_file = "ipxe.efi" if spec.firmware == "uefi" else "boot.ipxe"
+        boot_file = "snponly.efi" if spec.firmware == "uefi" else "boot.ipxe"
         netdev += f",tftp={spec.tftp},bootfile={boot_file},hostname={spec.hostname}"
     if spec.ssh_port:
         netdev += f",hostfwd=tcp:127.0.0.1:{spec.ssh_port}-:22"
     # OVMF brings its own virtio driver; newer QEMU ROMs for UEFI are drivers only and older ones
-    # a whole iPXE, so neither is used: ipxe.efi is chained from TFTP.
+    # a whole iPXE, so neither is used: snponly.efi is chained from TFTP.
     rom = ",romfile=" if spec.firmware != "bios" else ""
     order = ",bootindex=1" if spec.sets_boot_order else ""
     args = ["-netdev", netdev,

@@ -240,7 +240,7 @@ class Rig(Site):
             "chain --autofree --replace ${base}/boot.ipxe",
         ]) + "\n")
         shutil.copy(os.path.join(IPXE, "autoexec.ipxe"), self.tftp_root)
-        artifacts.link(artifacts.ipxe_efi(), os.path.join(self.tftp_root, "ipxe.efi"))
+        artifacts.link(artifacts.ipxe_efi(), os.path.join(self.tftp_root, "snponly.efi"))
 
     def use_script(self, name):
         """The script of ipxe/ that every machine gets: host-default.ipxe or inject.ipxe."""

@@ -33,7 +33,7 @@ def prepare_folder(folder):
     """What an operator may put into the folder: words for the policy, and Debian 13's iPXE on any host."""
     (folder / "policy").mkdir(parents=True, exist_ok=True)
     (folder / "policy/policy.conf").write_text(rig.OS_CMDLINE)
-    for name, path in (("ipxe.efi", efi := artifacts.ipxe_efi()),
+    for name, path in (("snponly.efi", efi := artifacts.ipxe_efi()),
                        ("undionly.kpxe", os.path.join(os.path.dirname(efi), "undionly.kpxe"))):
         artifacts.link(os.path.realpath(path), folder / "loaders" / name)
 

@@ -23,6 +23,7 @@ struct cluster_serve {
 	struct strlist relayed; /* serve.dhcp.relayed */
 	char *cmdline; /* serve.cmdline */
 	bool secure_boot; /* serve.secureBoot */
+	bool ipxe_drivers; /* serve.ipxeDrivers */
 	char *kernel; /* serve.kernel */
 	char *initramfs; /* serve.initramfs */
 	char *image; /* serve.image */

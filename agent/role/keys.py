@@ -635,6 +635,9 @@ SERVE = [
         Further words for the netboot kernel."""),
     Key("serve.secureBoot", BOOL, "secure_boot", """
         UEFI machines get Debian's signed shim and GRUB in the place of iPXE, so that they boot with Secure Boot on."""),
+    Key("serve.ipxeDrivers", BOOL, "ipxe_drivers", """
+        UEFI machines get `ipxe.efi`, which has iPXE's own NIC drivers, instead of `snponly.efi`, which uses the
+        firmware's. Try it if a machine hangs or is slow in iPXE."""),
     Key("serve.kernel", TEXT, "kernel", "The *file* of the netboot kernel. Default: the one that came with the program."),
     Key("serve.initramfs", TEXT, "initramfs", "The *file* of its initramfs, from `make initramfs`. Default: likewise."),
     Key("serve.image", TEXT, "image", """

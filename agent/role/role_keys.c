@@ -456,6 +456,7 @@ static const struct field_section map_serve = {.fields = (const struct field[]){
 	{.key = "dhcp", .type = FIELD_SECTION, .section = &map_serve_dhcp},
 	{.key = "cmdline", .type = FIELD_TEXT, .check = value_boot_words, .absent_text = "console=tty0 console=ttyS0,115200", .offset = offsetof(struct cluster_serve, cmdline)},
 	{.key = "secureBoot", .type = FIELD_BOOL, .offset = offsetof(struct cluster_serve, secure_boot)},
+	{.key = "ipxeDrivers", .type = FIELD_BOOL, .offset = offsetof(struct cluster_serve, ipxe_drivers)},
 	{.key = "kernel", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_serve, kernel)},
 	{.key = "initramfs", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_serve, initramfs)},
 	{.key = "image", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_serve, image)},

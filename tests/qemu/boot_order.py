@@ -95,7 +95,7 @@ def make_netboot(folder, images):
     newc, image = rig.newc, read(images.initramfs)
     more = [newc.regular("init", 0o755, read(f"{TOP}/build/promenade")), newc.regular("promenade/role.yaml", 0o600, ROLE),
             newc.regular("promenade/policy/policy.conf", 0o644, b"unsigned-injected yes\n")]
-    tree(folder, {"ipxe.efi": read(artifacts.ipxe_efi()), "vmlinuz": read(images.kernel),
+    tree(folder, {"snponly.efi": read(artifacts.ipxe_efi()), "vmlinuz": read(images.kernel),
                   "image": image + b"\0" * (-len(image) % 4) + newc.archive(more, 0),
                   "autoexec.ipxe": script.encode()})
     return folder

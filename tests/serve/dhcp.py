@@ -21,8 +21,8 @@ from cases import case, expect, need, run_all  # noqa: E402
 
 PROGRAM = os.path.abspath(sys.argv[1])
 MAC = "52:54:00:00:00:01"
-FILES = {("bios",): "10.0.0.1:undionly.kpxe", ("uefi",): "10.0.0.1:ipxe.efi", ("uefi9",): "10.0.0.1:ipxe.efi",
-         ("http",): "http://10.0.0.1:8480/ipxe.efi",
+FILES = {("bios",): "10.0.0.1:undionly.kpxe", ("uefi",): "10.0.0.1:snponly.efi", ("uefi9",): "10.0.0.1:snponly.efi",
+         ("http",): "http://10.0.0.1:8480/snponly.efi",
          **{(kind, "ipxe"): "http://10.0.0.1:8480/boot.ipxe" for kind in ("bios", "uefi", "uefi9")}}
 
 
@@ -77,7 +77,7 @@ class Network(lab.Lab):
 
     def document(self, name="lab", machines=(), top=(), **serve):
         path = f"{self.folder}/{name}.yaml"
-        for file in ("stock", f"{name}/loaders/undionly.kpxe", f"{name}/loaders/ipxe.efi"):
+        for file in ("stock", f"{name}/loaders/undionly.kpxe", f"{name}/loaders/snponly.efi"):
             self.write(file, "x" * 2000)
         return self.write(path, json.dumps({
             "serve": {"kernel": "stock", "initramfs": "stock", **serve}, **dict(top),
@@ -153,6 +153,22 @@ def proxy_beside_a_server():
         net.boots(own)
         net.boots(net.host("10.0.0.3"), document=[net.folder + "/lab.yaml"])
         need(not re.search("warning.*(DHCP|eth0|addresses)", process.text()), process.text())
+
+
+@case
+def loaders():
+    """VirtualBox's ROM calls itself iPXE, but cannot load a kernel."""
+    for keys, removed in (({"ipxeDrivers": True}, "none"), ({"dhcp": {"range": "10.0.0.50-10.0.0.99"}}, "snponly.efi")):
+        with Network() as net:
+            if "dhcp" not in keys:
+                net.site_server()
+            document = net.document(**keys)
+            net.write("lab/loaders/ipxe.efi", "the site's own")
+            lab.run("rm", "-f", f"{net.folder}/lab/loaders/{removed}")
+            net.start(net.host("10.0.0.1"), [PROGRAM, "serve", document], "serve").await_text("serving")
+            host = net.host()
+            files = [firmware(host, MAC, *words)["file"] for words in (["uefi"], ["bios", "virtualbox"])]
+            need(files == ["10.0.0.1:ipxe.efi", "10.0.0.1:undionly.kpxe"], files)
 
 
 def relay(net, *servers):

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Gets a lease and a boot file's name as firmware does, and prints them as JSON. It shares no code with the agent.
 
-    firmware.py LINK MAC bios|uefi|uefi9|http [ipxe|plain]      plain: no file is awaited
+    firmware.py LINK MAC bios|uefi|uefi9|http [ipxe|virtualbox|plain]      plain: no file is awaited
 
 LINK has no address, and has the leased one afterwards."""
 import json
@@ -13,6 +13,9 @@ import subprocess
 import sys
 import time
 
+# Option 175 has iPXE's features: HTTP is 19, and bzImage 24.
+IPXE = {name: {77: b"iPXE", 175: b"".join(bytes([feature, 1, 1]) for feature in features)}
+        for name, features in (("ipxe", (19, 21, 24, 33)), ("virtualbox", (19, 21, 33)))}
 ARCHITECTURES = {"bios": 0, "uefi": 7, "uefi9": 9, "http": 16}
 DISCOVER, OFFER, REQUEST, ACK = 1, 2, 3, 5
 
@@ -43,7 +46,7 @@ class Answer:
 def main(link, mac, kind, more=""):
     vendor = b"HTTPClient" if kind == "http" else b"PXEClient"
     always = {55: bytes([1, 3, 6, 43, 60, 67]), 60: vendor + b":Arch:%05d:UNDI:003001" % ARCHITECTURES[kind],
-              93: struct.pack(">H", ARCHITECTURES[kind]), **({77: b"iPXE"} if more == "ipxe" else {})}
+              93: struct.pack(">H", ARCHITECTURES[kind]), **IPXE.get(more, {})}
     asker = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     asker.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
     asker.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, link.encode())

@@ -70,7 +70,7 @@ def case_nothing_secret_is_served():
         files = [path for path in LAB.rglob("*") if path.is_file()]
         marks = [b"PRIVATE KEY-----", b"client-key-data", b'"ca.key"', first.key.encode()]
         secrets = [path for path in files if any(mark in path.read_bytes() for mark in marks)
-                   and path.name not in ("ipxe.efi", "undionly.kpxe") and "review" not in path.parts]
+                   and path.name not in ("ipxe.efi", "snponly.efi", "undionly.kpxe") and "review" not in path.parts]
         assert len(secrets) >= 11, secrets
         assert sh("; ".join(f"[ ! -r {path} ] || echo {path}" for path in secrets), **NOBODY) == ""
         assert sh(f"find {LAB} -perm /022 ! -type l") == ""

@@ -29,7 +29,7 @@ static const char *const remedies[FAULTS] = {
 	[FAULT_NO_NEXT] =
 		"a DHCP server names a file, but not the host that has it. Set its next-server to the boot server's address",
 	[FAULT_URL] =
-		"PXE firmware gets a URL, which it cannot load. Give it undionly.kpxe or ipxe.efi, and the URL to the user class iPXE alone",
+		"PXE firmware gets a URL, which it cannot load. Give it undionly.kpxe or snponly.efi, and the URL to the user class iPXE alone",
 	[FAULT_UNMARKED] =
 		"HTTP Boot ignores an answer without option 60. Have the DHCP server send it as HTTPClient",
 	[FAULT_LOOP] =

@@ -53,9 +53,10 @@ static uint8_t *put_firmware(uint8_t *at, enum pxe_client client, uint16_t item)
 		at = put(at, DHCP_OPTION_VENDOR, chosen, sizeof(chosen));
 	if (!clients[client].is_ipxe)
 		return at;
-	/* Servers know iPXE by either. 19 is its feature "HTTP". */
+	/* Servers know iPXE by either. Its features are HTTP (19), and bzImage (24) or EFI (36). */
 	at = put(at, DHCP_OPTION_USER_CLASS, "iPXE", 4);
-	return put(at, DHCP_OPTION_IPXE, (uint8_t[]){19, 1, 1}, 3);
+	return put(at, DHCP_OPTION_IPXE,
+		(uint8_t[]){19, 1, 1, client == PXE_BIOS_IPXE ? 24 : 36, 1, 1}, 6);
 }
 
 size_t pxe_build(const struct dhcp_request *request, enum pxe_client client,

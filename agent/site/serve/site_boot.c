@@ -26,6 +26,10 @@ static const struct loader {
 } loaders[] = {
 	{"undionly.kpxe", "ipxe",
 		{"/usr/lib/ipxe/undionly.kpxe", "/usr/share/ipxe/undionly.kpxe"}, false},
+	{"snponly.efi", "ipxe",
+		{"/usr/lib/ipxe/snponly.efi",
+			"/usr/share/ipxe/ipxe-snponly-" ARCH_MACHINE ".efi"},
+		false},
 	{"ipxe.efi", "ipxe",
 		{"/usr/lib/ipxe/ipxe.efi", "/usr/share/ipxe/ipxe-" ARCH_MACHINE ".efi"},
 		false},
@@ -113,6 +117,17 @@ static void warn_of_old_grub(const struct site *site, const struct buf *loader)
 			site->folder);
 }
 
+/* iPXE's own drivers hang on common Broadcom and HPE cards (ipxe issues 635 and 972). */
+static const char *choose_uefi_loader(const struct site *site)
+{
+	const bool has_own = fs_has_entry(site->fd, "loaders/ipxe.efi") &&
+			     !fs_has_entry(site->fd, "loaders/snponly.efi");
+
+	if (site->document.serve.secure_boot)
+		return "shim" ARCH_EFI ".efi";
+	return site->document.serve.ipxe_drivers || has_own ? "ipxe.efi" : "snponly.efi";
+}
+
 /* One in the site's folder "loaders" comes first. A machine whose network card has iPXE needs none. */
 static int write_loader(
 	const struct site *site, const struct loader *loader, struct err *err)
@@ -126,6 +141,10 @@ static int write_loader(
 			   access(path, R_OK) < 0;
 		i++)
 		path = loader->paths[i];
+	if (access(path, R_OK) < 0 && str_has_suffix(loader->name, ".efi") &&
+		!loader->for_secure_boot &&
+		strcmp(loader->name, choose_uefi_loader(site)) != 0)
+		return 0;
 	if (access(path, R_OK) < 0) {
 		screen_say_once(site->screen,
 			"warning: machines that need %s do not boot: apt install %s, or put that file into '%s/loaders'",
@@ -338,7 +357,7 @@ static int write_cmdline(
 static int write_texts(struct site *site, const struct texts *texts, struct err *err)
 {
 	const struct cluster_serve *serve = &site->document.serve;
-	const char *uefi = serve->secure_boot ? "shim" ARCH_EFI ".efi" : "ipxe.efi";
+	const char *uefi = choose_uefi_loader(site);
 	const struct hole holes[] = {{"folder", site->served_folder},
 		{"link", site->link.name}, {"host", site->host},
 		{"listen", serve->listen ? serve->listen : site->host},
@@ -371,6 +390,9 @@ int site_write_boot(struct site *site, struct err *err)
 {
 	struct texts texts CLEANUP(texts_done) = {.range = ""};
 
+	if (site->document.serve.secure_boot && site->document.serve.ipxe_drivers)
+		return err_set(err, E_ROLE,
+			"serve.secureBoot replaces iPXE with GRUB: remove serve.ipxeDrivers");
 	TRY(make_texts(site, &texts, err));
 	TRY(write_image(site, err));
 	for (size_t i = 0; i < ARRAY_LEN(loaders); i++)
