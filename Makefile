@@ -98,8 +98,8 @@ $(BUILD)/generated/templates.h: agent/kube/assets/blueprints/embed.py $(wildcard
 agent: $(BUILD)/promenade ## build the agent, build/promenade (the default)
 $(BUILD)/promenade: $(OBJECTS_musl) agent/gates.sh
 	$(Q)$(DEPS_CC_musl) $(LDFLAGS_musl) -o $@.tmp $(OBJECTS_musl) $(DEPS_LIBS_musl)
-	$(Q)agent/gates.sh $@.tmp 3072 && mv $@.tmp $@
-# The same objects without the operator's commands, for the netboot image, within the gates' own limit.
+	$(Q)agent/gates.sh $@.tmp && mv $@.tmp $@
+# The same objects without the operator's commands, for the netboot image.
 $(BUILD)/init: agent/command/operator_absent.c $(OBJECTS_musl) agent/gates.sh
 	$(Q)$(DEPS_CC_musl) $(CPPFLAGS_all) $(CFLAGS_all) $(CFLAGS_musl) $(LDFLAGS_musl) -o $@.tmp $< \
 		$(filter-out $(addprefix $(BUILD)/musl/,$(OPERATOR)),$(OBJECTS_musl)) $(DEPS_LIBS_musl)

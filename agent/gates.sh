@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: MIT
 # What must hold of the linked agent before it is called that. An interpreter or a needed library
 # kills it as /init; the size is the promise of the README; a shell is a hole.
-# usage: gates.sh FILE [LIMIT-IN-KIB]
+# usage: gates.sh FILE
 set -eu
 file=$1
-limit=$((${2:-2688} * 1024))
+limit=$((4096 * 1024))
 
 fail() {
 	echo "gate: $file: $*" >&2

@@ -30,12 +30,16 @@ VERBS = {
     "module?": (1, None),
     "without-firmware": (1, None),
     "keep-compressed": (1, 1),
-    "compress-closer": (2, None),
+    "drivers": (1, None),
+    "except": (1, None),
+    "defer": (2, None),
+    "with-firmware": (1, None),
     "never-compressed": (1, None),
     "limit": (1, 2),
     "include": (1, 1),
 }
 
+DEFERRED_GROUPS = ("storage", "usb")  # agent/host/module/module.c
 UNITS = {"KiB": 1 << 10, "MiB": 1 << 20}
 
 
@@ -67,6 +71,8 @@ def _item(line, where):
         )
     if verb in ("dir", "node", "file", "link", "policy") and not words[0].startswith("/"):
         raise Error(f"{where}: '{words[0]}' must be an absolute path")
+    if verb == "defer" and words[0] not in DEFERRED_GROUPS:
+        raise Error(f"{where}: unknown group '{words[0]}'; one of: {', '.join(DEFERRED_GROUPS)}")
     return Item(verb, words, where)
 
 

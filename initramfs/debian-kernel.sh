@@ -10,7 +10,8 @@ set -eu
 
 suite=trixie
 kernel=${KERNEL_PACKAGE:-linux-image-$("$(dirname "$0")/architectures.py" debian)}
-firmware="firmware-bnx2 firmware-bnx2x firmware-qlogic firmware-misc-nonfree"
+firmware="firmware-bnx2 firmware-bnx2x firmware-qlogic firmware-misc-nonfree firmware-cavium firmware-intel-misc
+firmware-linux-free firmware-myricom firmware-netronome firmware-netxen firmware-realtek"
 shell="busybox-static"
 apt=$(dirname "$0")/../agent/deps/apt.sh
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/promenade/kernel

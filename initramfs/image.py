@@ -5,6 +5,7 @@ The result names, per entry, where it came from, so that the report can group by
 
 import concurrent.futures
 import fnmatch
+import lzma
 import os
 import shutil
 import sys
@@ -75,13 +76,10 @@ def wanted_modules(items, tree):
 def stored_form(tree, name, sizes):
     """(path, bytes, unpacked bytes) as the archive holds the module. Unpacked, the archive's own
     compression sees all small modules together; large ones stay as shipped, in xz where they
-    come without compression, or in a form that is smaller. sizes: see _sizes()."""
+    come without compression. sizes: see _sizes()."""
     path, shipped, raw = tree.read(name)
     plain = path.split(".ko", 1)[0] + ".ko"
-    keep_from, closer_from = sizes(name, path)
-    if len(raw) >= closer_from:
-        return f"{plain}.xz", kernel_modules.packed_apart(raw), raw
-    if len(raw) < keep_from:
+    if len(raw) < sizes(name):
         return plain, raw, raw
     if path == plain:
         return f"{path}.xz", kernel_modules.packed_xz(raw), raw
@@ -198,30 +196,57 @@ def plain_entries(items, sources, set_name):
     return packed
 
 
-def _sizes(items):
-    """A function of a module's name and path: from which size on it stays compressed for itself, and from
-    which on in the smaller form."""
+def _words(items, verb):
+    return [word for item in items if item.verb == verb for word in item.words]
+
+
+def _sizes(items, rare=()):
+    """A function of a module's name: from which size on it stays compressed for itself."""
     never = float("inf")
-    plain = {name for i in items if i.verb == "never-compressed" for name in i.words}
-
-    def least(verb, path):
-        found = [never]
-        for item in (item for item in items if item.verb == verb):
-            size, *globs = item.words
-            if not globs or any(kernel_modules.path_matches(path, glob) for glob in globs):
-                found.append(contents.size_bytes(size, item.where))
-        return min(found)
-
-    def sizes(name, path):
-        if name in plain:
-            return never, never
-        return least("keep-compressed", path), least("compress-closer", path)
-
-    return sizes
+    least = min((contents.size_bytes(i.words[0], i.where) for i in items if i.verb == "keep-compressed"), default=never)
+    plain = _words(items, "never-compressed")
+    return lambda name: never if name in plain else 0 if name in rare else least
 
 
 def _left_out(items):
-    return [pattern for i in items if i.verb == "without-firmware" for pattern in i.words]
+    return _words(items, "without-firmware")
+
+
+def _matching(tree, patterns):
+    return {name for pattern in patterns for name in tree.match(pattern)[0]}
+
+
+def rare_modules(items, tree):
+    """Names that the `drivers` lines ask for, with their dependencies."""
+    return tree.closure(_matching(tree, _words(items, "drivers")) - set(_words(items, "except")))
+
+
+def deferred_entries(items, tree, rare):
+    """For each group, the list that the agent reads."""
+    groups = {}
+    for group, *patterns in (item.words for item in items if item.verb == "defer"):
+        groups.setdefault(group, set()).update(_matching(tree, patterns) & rare)
+    return [Packed("index", newc.regular(f"etc/deferred-modules/{group}", 0o644, "".join(f"{name}\n" for name in sorted(names)).encode()))
+            for group, names in groups.items()]
+
+
+def rare_firmware(items, asked, packed, folders):
+    """Entries of the blobs that are not packed yet, in xz. Several names often have the same contents."""
+    def matches(blob, verb):
+        return any(fnmatch.fnmatchcase(blob, pattern) for pattern in _words(items, verb))
+
+    entries, first, paths = [], {}, {one.entry.path for one in packed}
+    for blob in sorted(asked):
+        path = f"{FIRMWARE}/{blob}"
+        if path in paths or (matches(blob, "without-firmware") and not matches(blob, "with-firmware")):
+            continue
+        data = find_firmware(blob, folders)
+        if data in first:
+            entries.append(Packed("firmware", newc.symlink(f"{path}.xz", f"/{first[data]}.xz")))
+        elif data:
+            first[data] = path
+            entries.append(Packed("firmware", newc.regular(f"{path}.xz", 0o644, lzma.compress(data, check=lzma.CHECK_CRC32, preset=2)), len(data)))
+    return entries
 
 
 def tell_added(items, tree, added):
@@ -239,12 +264,18 @@ def build(sections, set_name, sources):
     listed = [item for item in items if item.verb != "added"]
     added = names - sources.tree.closure(wanted_modules(listed, sources.tree))
     tell_added(items, sources.tree, added)
+    rare = rare_modules(items, sources.tree) - names
     modules, asked = module_entries(sources.tree, names, _sizes(items))
+    more, asked_rarely = module_entries(sources.tree, rare, _sizes(items, rare))
+    firmware = firmware_entries(asked, _left_out(items), sources.firmware, added)
     return (
         plain_entries(items, sources, set_name)
         + modules
-        + index_entries(sources.tree, modules)
-        + firmware_entries(asked, _left_out(items), sources.firmware, added)
+        + more
+        + index_entries(sources.tree, modules + more)
+        + deferred_entries(items, sources.tree, rare)
+        + firmware
+        + rare_firmware(items, asked | asked_rarely, firmware, sources.firmware)
     )
 
 
@@ -255,9 +286,11 @@ def build_rescue(sections, set_name, sources, applets):
     extra = contents.select(sections, "rescue")
     tree = sources.tree
     base = tree.closure(wanted_modules(items, tree))
-    more = tree.closure(wanted_modules(extra, tree)) - base
-    sizes = _sizes(items)
-    both, _ = module_entries(tree, base | more, sizes)
+    rare = rare_modules(items, tree) - base
+    keyboard = tree.closure(wanted_modules(extra, tree))
+    more = keyboard - base - rare
+    sizes = _sizes(items, rare)
+    both, _ = module_entries(tree, base | rare | more, sizes)
     added, asked = module_entries(tree, more, sizes)
     links = [
         Packed("file", newc.symlink(f"bin/{name}", "busybox"))
@@ -269,5 +302,6 @@ def build_rescue(sections, set_name, sources, applets):
         + links
         + added
         + index_entries(tree, both)
+        + deferred_entries(items, tree, rare - keyboard)
         + firmware_entries(asked, _left_out(items + extra), sources.firmware)
     )

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # The initramfs, its rescue supplement and the module artifact. What goes in: initramfs/contents.
-#   SET=full|broadcom  KERNEL=vmlinuz MODULES=lib/modules/RELEASE (default: Debian 13's, from the
+#   SET=full|small|broadcom  KERNEL=vmlinuz MODULES=lib/modules/RELEASE (default: Debian 13's, from the
 #   cache)  FIRMWARE_DIR=dir (searched before Debian's packages)  POLICY=dir (CAs and role-signing keys)
 #   ADD=9005:028f,NAME (further modules, by the PCI card or by name; the set's limit is not for them)
 #   AGENT=file (default: build/init)  KERNEL_PACKAGE=linux-image-...  (another of Debian's)

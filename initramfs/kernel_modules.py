@@ -4,10 +4,8 @@
 Reads what depmod wrote (modules.dep and its companions); where a tree has no such index, depmod
 writes one into a folder of the caller, so that the tree itself may be read-only."""
 
-import array
 import fnmatch
 import gzip
-import itertools
 import lzma
 import os
 import re
@@ -29,7 +27,7 @@ def name_of(path):
 def unpacked(path, data):
     """The module itself, whatever its file is compressed with."""
     if path.endswith(".xz"):
-        return lzma.decompress(data) if data[12] else with_relocations(lzma.decompress(data))
+        return lzma.decompress(data)
     if path.endswith(".gz"):
         return gzip.decompress(data)
     if path.endswith(".zst"):
@@ -43,45 +41,6 @@ def packed_xz(data):
     """The form that the kernel's own decompressor takes: CRC32 is the only check that it knows
     (Documentation/staging/xz.rst)."""
     return lzma.compress(data, check=lzma.CHECK_CRC32, preset=9 | lzma.PRESET_EXTREME)
-
-
-def packed_apart(data):
-    """An .xz file that is up to an eighth smaller, for the agent alone (agent/host/module/module_insert.c). The
-    relocations, records of three 64-bit numbers, are a stream of their own: first number by number, each less
-    the one before it. The last 16 bytes say where they are. The empty stream in front marks such a file."""
-    relocations = [
-        (offset, offset + length) for _, kind, offset, length in sections(data) if kind == SHT_RELA
-    ]
-    if not relocations:
-        return packed_xz(data)
-    start, end = min(relocations)[0], max(relocations)[1]
-    numbers = array.array("Q", data[start:end])
-    columns = array.array("Q")
-    for column in (numbers[0::3], numbers[1::3], numbers[2::3]):
-        columns.extend((new - old) % 2**64 for old, new in zip(array.array("Q", [0]) + column, column))
-    records = [{"id": lzma.FILTER_LZMA2, "preset": 6, "lc": 0, "lp": 3, "pb": 3}]
-    return b"".join(
-        (
-            lzma.compress(b"", check=lzma.CHECK_CRC32),
-            lzma.compress(data[:start], check=lzma.CHECK_CRC32),
-            lzma.compress(columns.tobytes(), check=lzma.CHECK_CRC32, filters=records),
-            lzma.compress(data[end:] + struct.pack("<QQ", start, end), check=lzma.CHECK_CRC32),
-        )
-    )
-
-
-def with_relocations(data):
-    """Undoes what packed_apart() did to them."""
-    start, end = struct.unpack("<QQ", data[-16:])
-    columns = array.array("Q", data[start:end])
-    numbers, third = array.array("Q", bytes(end - start)), len(columns) // 3
-    for i in range(3):
-        column = itertools.accumulate(columns[i * third : (i + 1) * third])
-        numbers[i::3] = array.array("Q", (number % 2**64 for number in column))
-    return data[:start] + numbers.tobytes() + data[end:-16]
-
-
-SHT_RELA = 4
 
 
 def sections(elf):

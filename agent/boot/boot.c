@@ -233,6 +233,8 @@ static int wait_for_root(struct boot *boot, struct err *err)
 			rc = err_set(err, E_ROOT, "an array lacks a disk");
 		if (rc != -E_ROOT || boot->env.now_ms() >= wait.end_ms)
 			break;
+		if (boot->env.now_ms() - since >= BOOT_LOCAL_DISKS_MS)
+			boot_widen_search(&boot->machine);
 		wait.next_ms = boot->env.now_ms() + DISK_LOOK_MS;
 		boot_wait(&boot->network, wait.next_ms, &wait);
 		boot->machine.disks_known = false; /* a person may give one the label */

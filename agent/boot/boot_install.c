@@ -53,7 +53,8 @@ static int await_disks(
 	size_t most = 0;
 
 	for (;;) {
-		const uint64_t now_ms = machine->env->now_ms();
+		const uint64_t now_ms = machine->env->now_ms(),
+			       waited_ms = now_ms - changed_ms;
 		const bool is_starting =
 			probe_starting_controller(machine->env, controller);
 		int rc;
@@ -62,8 +63,12 @@ static int await_disks(
 		rc = install_choose(&machine->facts, &asked->role, ret, err);
 		if ((rc == 0 && ret->generation) || !patience_ms(asked, rc))
 			return rc;
-		if (is_starting || machine->facts.disk_count > most)
-			changed_ms = now_ms;
+		/* A rule takes no SAN volume or SD card, but the machine's own disk may be one. */
+		if (is_starting || machine->facts.disk_count > most ||
+			((waited_ms >= patience_ms(asked, rc) ||
+				 waited_ms >= BOOT_LOCAL_DISKS_MS) &&
+				boot_load_deferred(machine, MODULE_GROUP_STORAGE)))
+			changed_ms = machine->env->now_ms();
 		if (machine->facts.disk_count > most)
 			most = machine->facts.disk_count;
 		wait.what = is_starting ? controller : "more disks to appear";

@@ -76,6 +76,28 @@ int boot_load_storage(struct boot_machine *machine, struct err *err)
 	return rc < 0 || !held ? rc : boot_look(machine, err);
 }
 
+bool boot_load_deferred(struct boot_machine *machine, enum module_group group)
+{
+	struct strlist loaded CLEANUP(strlist_done) = STRLIST_INIT;
+	struct strlist failed CLEANUP(strlist_done) = STRLIST_INIT;
+	struct err err = ERR_INIT;
+
+	if (module_load_deferred(machine->modules, group, &loaded, &failed, &err) < 0)
+		strlist_add(&failed, err.text);
+	say_modules(&loaded, &failed);
+	return loaded.count > 0;
+}
+
+void boot_widen_search(struct boot_machine *machine)
+{
+	char controller[PROBE_CONTROLLER_SIZE];
+
+	if (probe_starting_controller(machine->env, controller))
+		return;
+	(void)boot_load_deferred(machine, MODULE_GROUP_STORAGE);
+	(void)boot_load_deferred(machine, MODULE_GROUP_USB);
+}
+
 /* As root_find_prepared(), again on the multipath maps that the OS turns out to use. */
 static int find_prepared(struct boot_machine *machine, const struct role_os *named,
 	struct root_prepared *ret, struct err *err)
@@ -137,6 +159,8 @@ int boot_search(struct boot_machine *machine, struct err *err)
 	}
 	TRY(boot_load_storage(machine, err));
 	TRY(boot_look(machine, err));
+	if (machine->searched && env->now_ms() > DISKS_LATE_MS)
+		boot_widen_search(machine);
 	if (machine->searched)
 		return 0;
 	machine->searched = true;

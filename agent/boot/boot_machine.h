@@ -33,6 +33,15 @@ int boot_load_modules(struct boot_machine *machine, struct err *err) MUST_USE;
  */
 int boot_load_storage(struct boot_machine *machine, struct err *err) MUST_USE;
 
+/* How long local disks have to appear before a missing one is looked for on a SAN, an SD card or USB. */
+#define BOOT_LOCAL_DISKS_MS 15000U
+
+/* Loads a group of deferred drivers. Returns true if this call found a device for one of them. */
+bool boot_load_deferred(struct boot_machine *machine, enum module_group group);
+
+/* Loads all deferred drivers, unless a local controller is still starting. */
+void boot_widen_search(struct boot_machine *machine);
+
 /* Loads modules for devices that appeared meanwhile. Does not block. */
 void boot_load_arrived(struct boot_machine *machine);
 

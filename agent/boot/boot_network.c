@@ -3,6 +3,7 @@
 
 #include <poll.h>
 
+#include "base/fs.h"
 #include "base/log.h"
 #include "steps/blobs.h"
 
@@ -15,6 +16,8 @@
 /* A machine that was never prepared waits so long before it asks for its role without a
  * network, which goes on coming up. */
 #define NETWORK_MS 60000U
+/* Other NICs get this head start over USB NICs, one of which may be a BMC that answers DHCP. */
+#define USB_AFTER_MS 15000U
 
 /* A NIC that misses a firmware file is tried every ten seconds, and disks may take half a
  * minute to appear; after that they have been looked at often enough. */
@@ -76,12 +79,30 @@ void boot_wake_links(const struct boot_network *network)
 		log_event(LOG_LEVEL_DEBUG, "network", "wake", "%s", err.text);
 }
 
+static bool has_boot_nic(const struct boot_network *network)
+{
+	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+	const char *mac = network->options->network.boot_mac;
+	const int fd = network->machine->env->run_fd;
+
+	IGNORE_RESULT(fs_glob(fd, "/sys/class/net/*/address", &paths));
+	for (size_t i = 0; i < paths.count && mac[0]; i++)
+		if (fs_line_is(fd, paths.items[i], mac))
+			return true;
+	return false;
+}
+
 /* While net_up() waits, which keeps the network itself. */
 static void load_arrived(void *context)
 {
 	struct boot_network *network = context;
 
 	boot_load_arrived(network->machine);
+	if (!network->usb_due_ms || network->machine->env->now_ms() < network->usb_due_ms)
+		return;
+	network->usb_due_ms = 0;
+	if (!has_boot_nic(network))
+		(void)boot_load_deferred(network->machine, MODULE_GROUP_USB);
 }
 
 /* The image lacks a file that a NIC's driver asks for; the installed OS may have it. */
@@ -133,6 +154,7 @@ int boot_open_network(struct boot_network *network, uint64_t deadline_ms, struct
 	request->idle_fd = module_uevent_fd(machine->modules);
 	request->find_firmware = find_firmware;
 	request->facts = &machine->facts;
+	network->usb_due_ms = machine->env->now_ms() + USB_AFTER_MS;
 	rc = net_new(machine->env, request, &network->net, err);
 	if (rc == 0)
 		rc = net_up(network->net, &lease, err);
@@ -156,7 +178,7 @@ void boot_turn(void *context)
 	struct fact_lease lease;
 	struct err err = ERR_INIT;
 
-	boot_load_arrived(network->machine);
+	load_arrived(network);
 	if (network->net)
 		note_lease(network, net_keep(network->net, &lease, &err), &lease, &err);
 }
@@ -166,6 +188,7 @@ void boot_settle_network(struct boot_network *network, const char *local)
 	struct fact_lease lease;
 	struct err err = ERR_INIT;
 
+	network->usb_due_ms = 0;
 	if (network->net)
 		note_lease(network, net_settle(network->net, local, &lease, &err), &lease,
 			&err);

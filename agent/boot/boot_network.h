@@ -20,6 +20,7 @@ struct boot_network {
 	struct journal *journal;
 	struct net *net;
 	struct net_request request;
+	uint64_t usb_due_ms;         /* when USB NICs are tried; 0: they are not needed */
 	unsigned int firmware_looks; /* on the disks, in vain */
 	unsigned int changes;        /* of the lease in the facts */
 	/* Of a network that came or changed in the middle of something, and what net.h returned

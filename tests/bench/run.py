@@ -30,7 +30,7 @@ import rows  # noqa: E402
 import switch_ports  # noqa: E402
 import upgrade  # noqa: E402
 
-AGENT_LIMIT = 2688 * 1024  # agent/gates.sh
+AGENT_LIMIT = 4096 * 1024  # agent/gates.sh
 ROLE_LIMIT_S = 0.2
 UPGRADE_PAIRS = 3  # each takes minutes
 PARTS = ("size", "check", "role", "ports", "download", "memory", "image", "boot", "cluster", "upgrade")

@@ -17,7 +17,7 @@ from testrig import x509
 HERE = os.path.dirname(os.path.abspath(__file__))
 QEMU = "qemu-system-x86_64"
 DEADLINE_SECONDS = 180
-# In dependency order. What the agent unpacks (compress-closer) is proven by tests/unit/test_module.c.
+# In dependency order.
 PROBE = (
     "kernel/net/core/failover.ko kernel/drivers/net/net_failover.ko "
     "kernel/drivers/net/virtio_net.ko kernel/crypto/crc32c_generic.ko kernel/lib/libcrc32c.ko"
@@ -75,7 +75,7 @@ class BootTest(unittest.TestCase):
 
     def built(self, name, *more):
         out = os.path.join(self.folder, name)
-        result = test_builder.build([*test_debian.words("full", out, self.init), *more])
+        result = test_builder.build([*test_debian.words("small", out, self.init), *more])
         self.assertEqual(result.returncode, 0, result.stderr)
         return out
 

@@ -164,7 +164,9 @@ class SetTest:
         for path, entry in self.entries.items():
             if stat.S_ISREG(entry.mode) and entry.mode & 0o111:
                 self.assertEqual(path, "init")
-            self.assertFalse(stat.S_ISLNK(entry.mode), path)
+            if stat.S_ISLNK(entry.mode):
+                self.assertRegex(path, "^lib/firmware/")
+                self.assertIn(entry.data.decode()[1:], self.entries)
         names = {os.path.basename(path) for path in self.entries}
         self.assertFalse(names & {"busybox", "sh", "bash", "dash", "udevd", "systemd-udevd", "bin"})
         top = {path.split("/")[0] for path in self.entries}
@@ -219,7 +221,21 @@ class FullTest(SetTest, unittest.TestCase):
                 self.assertIn(f"lib/firmware/{blob}", self.entries)
 
     def test_size_with_everything(self):
-        self.assertLessEqual(os.path.getsize(self.out), 10496 << 10)
+        self.assertLessEqual(os.path.getsize(self.out), 32 << 20)
+
+    def test_every_network_and_storage_card(self):
+        full, packed = (kernel_modules.Tree(os.path.join(base, "lib/modules", self.release), self.folder.name)
+                        for base in (PLACE["kernel"], self.base))
+        with open(os.path.join(full.index, "modules.alias"), encoding="ascii") as lines:
+            drivers = {line.split()[2] for line in lines if line.startswith("alias pci:")}
+        kinds = tuple(f"kernel/drivers/{kind}/" for kind in ("net/ethernet", "scsi", "ata", "nvme", "block", "mmc", "message"))
+        self.assertEqual({name for name in drivers if full.paths[name].startswith(kinds)} - set(packed.paths), set())
+        for blob in ("ql2500_fw.bin", "intel/ice/ddp/ice.pkg", "bnx2x/bnx2x-e1h-7.13.21.0.fw", "phanfw.bin"):
+            self.assertIn(f"lib/firmware/{blob}.xz", self.entries.keys())
+        deferred = self.entries["etc/deferred-modules/storage"].data.decode().split()
+        for name in drivers & set(packed.paths):
+            if {"scsi_transport_fc", "scsi_transport_iscsi", "mmc_core"} & set(packed.depends[name]):
+                self.assertIn(name, deferred)
 
 
 class ArtifactTest(unittest.TestCase):

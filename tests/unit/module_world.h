@@ -225,16 +225,10 @@ static int record_finit_module(int fd, const char *params, int flags)
 	return 0;
 }
 
-/* An image is "elf", or "whole" when all of it is as in lib/wanted. */
 static int record_init_module(const void *image, size_t len, const char *params)
 {
-	struct buf wanted CLEANUP(buf_done) = BUF_INIT;
 	const char *what = len > 64 && memcmp(image, "\177ELF", 4) == 0 ? "elf" : "?";
 
-	if (fs_read(world.top_fd, "lib/wanted", 1U << 20, &wanted, NULL) == 0)
-		what = wanted.len == len && memcmp(wanted.bytes, image, len) == 0
-			       ? "whole"
-			       : "?";
 	assert_int_equal(strlist_printf(&world.calls, "image=%s%s", what, params), 0);
 	return 0;
 }

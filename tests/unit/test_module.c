@@ -103,24 +103,28 @@ static void test_compressed_for_an_old_kernel(void **state)
 	load_present(WANT("image=elf"), WANT("big"), NOTHING);
 }
 
-/* Packed by the builder's own function, in several streams that the kernel does not read. */
-static void test_compressed_with_a_delta(void **state)
+static void test_deferred_modules(void **state)
 {
-	static const char pack[] =
-		"import glob, sys; sys.path.insert(0, sys.argv[1]); import kernel_modules\n"
-		"raw = open('/bin/true', 'rb').read(); open('lib/wanted', 'wb').write(raw)\n"
-		"packed = kernel_modules.packed_apart(raw)\n"
-		"assert packed != kernel_modules.packed_xz(raw)\n"
-		"open(glob.glob('lib/modules/*/kernel/big.ko.xz')[0], 'wb').write(packed)";
-	char *builder = realpath("initramfs", NULL);
+	struct strlist loaded CLEANUP(strlist_done) = STRLIST_INIT,
+			      failed CLEANUP(strlist_done) = STRLIST_INIT;
+	struct module_loader *loader CLEANUP(module_loader_free) = NULL;
+	struct err err = ERR_INIT;
 
 	(void)state;
-	assert_non_null(builder);
-	run((const char *const[]){"python3", "-Bc", pack, builder, NULL});
-	free(builder);
-	put_device("pci", "1", "pci:v00008086d00000001sv0\n");
-	put_text("sys/module/compression", "xz\n");
-	load_present(WANT("image=whole"), WANT("big"), NOTHING);
+	put_text("etc/deferred-modules/storage", "nvme_tcp\nraid\n");
+	put_device("pci", "1", "pci:v00001000d0000005Dsv0000sd0000bc01sc04i00\n");
+	put_device("pci", "2", "pci:v0000144Dd0000A80Asv0000sd0000bc01sc08i02\n");
+	assert_int_equal(module_loader_new(&world.env, &loader, &err), 0);
+	assert_int_equal(module_load_present(loader, &loaded, &failed, &err), 0);
+	assert_int_equal(
+		module_load_deferred(loader, MODULE_GROUP_USB, &loaded, &failed, &err),
+		0);
+	assert_list(&loaded, WANT("nvme"));
+	assert_int_equal(module_load_deferred(
+				 loader, MODULE_GROUP_STORAGE, &loaded, &failed, &err),
+		0);
+	assert_list(&loaded, WANT("nvme", "raid"));
+	put_text("etc/deferred-modules/storage", "");
 }
 
 static void test_failure_is_named_and_passed_over(void **state)
@@ -449,8 +453,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_compressed, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(
 			test_compressed_for_an_old_kernel, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(
-			test_compressed_with_a_delta, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_deferred_modules, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(
 			test_failure_is_named_and_passed_over, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(

@@ -40,10 +40,11 @@ struct module_loader {
 	struct env *env;
 	struct kmod_ctx *kmod;
 	int uevent_fd;
-	struct strlist seen;     /* modaliases that were looked up */
-	struct strlist tried;    /* modules that a modalias asked for */
-	struct strlist inserted; /* modules that this loader has put in */
-	struct strlist held;     /* modaliases of controllers that wait */
+	struct strlist seen;                     /* modaliases that were looked up */
+	struct strlist tried;                    /* modules that a modalias asked for */
+	struct strlist inserted;                 /* modules that this loader has put in */
+	struct strlist held;                     /* modaliases of controllers that wait */
+	struct buf deferred[MODULE_GROUP_COUNT]; /* a name on each line */
 	bool hold;
 	bool disks_changed;
 };
@@ -65,6 +66,9 @@ static const struct {
 	{"mlx4_core", {"mlx4_en", NULL}},
 	{"vfat", {"nls_cp437", "nls_ascii", "nls_utf8", "nls_iso8859-1", NULL}},
 };
+
+static const char *const group_names[] = {
+	[MODULE_GROUP_STORAGE] = "storage", [MODULE_GROUP_USB] = "usb"};
 
 static void list_unref(struct kmod_list **list)
 {
@@ -127,6 +131,11 @@ int module_loader_new(struct env *env, struct module_loader **ret, struct err *e
 	loader->uevent_fd = uevent_open();
 	loader->kmod = open_running_tree(env);
 	TRY(OOM_IF(!loader->kmod, err));
+	for (size_t i = 0; i < MODULE_GROUP_COUNT; i++)
+		TRY(OOM_IF(fs_read(env->run_fd,
+				   PATH("etc/deferred-modules/%s", group_names[i]),
+				   FS_TEXT_MAX, &loader->deferred[i], NULL) == -ENOMEM,
+			err));
 	*ret = loader;
 	loader = NULL;
 	return 0;
@@ -144,6 +153,8 @@ void module_loader_free(struct module_loader **loader)
 	strlist_done(&mine->tried);
 	strlist_done(&mine->inserted);
 	strlist_done(&mine->held);
+	for (size_t i = 0; i < MODULE_GROUP_COUNT; i++)
+		buf_done(&mine->deferred[i]);
 	free(mine);
 	*loader = NULL;
 }
@@ -270,6 +281,16 @@ static int load_with_needs(const struct pass *pass, struct kmod_module *module,
 
 static void load_companions(struct module_loader *loader, const char *name);
 
+static bool is_deferred(const struct module_loader *loader, const char *name)
+{
+	for (size_t i = 0; i < MODULE_GROUP_COUNT; i++)
+		for (const char *line = buf_text(&loader->deferred[i]); *line;
+			line = str_next_line(line))
+			if (str_has_prefix(line, name) && line[strlen(name)] == '\n')
+				return true;
+	return false;
+}
+
 /* One module that a device asks for: a failure is noted and passed over. */
 static int try_module(const struct pass *pass, struct kmod_module *module)
 {
@@ -277,7 +298,7 @@ static int try_module(const struct pass *pass, struct kmod_module *module)
 	const char *name = kmod_module_get_name(module);
 	struct err err = ERR_INIT;
 
-	if (strlist_has(&loader->tried, name))
+	if (strlist_has(&loader->tried, name) || is_deferred(loader, name))
 		return 0;
 	TRY(strlist_add(&loader->tried, name));
 	if (load_with_needs(pass, module, 0, &err) == 0) {
@@ -393,6 +414,16 @@ int module_load_held(struct module_loader *loader, struct strlist *ret_loaded,
 	if (!loader->held.count)
 		return 0;
 	strlist_done(&loader->held);
+	return module_load_present(loader, ret_loaded, ret_failed, err);
+}
+
+int module_load_deferred(struct module_loader *loader, enum module_group group,
+	struct strlist *ret_loaded, struct strlist *ret_failed, struct err *err)
+{
+	if (!loader->deferred[group].len)
+		return 0;
+	buf_done(&loader->deferred[group]);
+	strlist_done(&loader->seen);
 	return module_load_present(loader, ret_loaded, ret_failed, err);
 }
 

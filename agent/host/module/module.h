@@ -43,6 +43,13 @@ bool module_storage_held(const struct module_loader *loader) MUST_USE;
 int module_load_held(struct module_loader *loader, struct strlist *ret_loaded,
 	struct strlist *ret_failed, struct err *err) MUST_USE;
 
+/* Drivers that the image lists in /etc/deferred-modules: see "defer" in initramfs/contents. */
+enum module_group { MODULE_GROUP_STORAGE, MODULE_GROUP_USB, MODULE_GROUP_COUNT };
+
+/* Loads the group's drivers for present and future devices, as module_load_present(). */
+int module_load_deferred(struct module_loader *loader, enum module_group group,
+	struct strlist *ret_loaded, struct strlist *ret_failed, struct err *err) MUST_USE;
+
 /* The fd that is readable when devices have appeared; owned by the loader. -1: none. */
 int module_uevent_fd(const struct module_loader *loader) MUST_USE;
 

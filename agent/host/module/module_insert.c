@@ -39,52 +39,12 @@ static const char *compression_of(const char *path)
 	return NULL;
 }
 
-/* True for an .xz file whose first stream has no block, so that an index follows its header of
- * 12 bytes: packed_apart() of initramfs/kernel_modules.py made it. */
-static bool is_packed_apart(int fd, const char *compression)
-{
-	char next;
-
-	return strcmp(compression, "xz") == 0 && pread(fd, &next, 1, 12) == 1 && !next;
-}
-
-static bool kernel_takes(const struct env *env, int fd, const char *compression)
+static bool kernel_takes(const struct env *env, const char *compression)
 {
 	char line[16];
 
 	return sysfs_read(env, line, sizeof(line), "sys/module/compression") &&
-	       strcmp(line, compression) == 0 && !is_packed_apart(fd, compression);
-}
-
-/* Undoes what packed_apart() did to the relocations, and takes off their place at the end. */
-static int restore_relocations(struct buf *image)
-{
-	uint64_t place[2], number, *columns;
-	size_t count;
-	char *at;
-
-	if (image->len < sizeof(place))
-		return -EBADMSG;
-	image->len -= sizeof(place);
-	memcpy(place, image->bytes + image->len, sizeof(place));
-	if (place[0] > place[1] || place[1] > image->len)
-		return -EBADMSG;
-	at = image->bytes + place[0];
-	count = (place[1] - place[0]) / sizeof(number);
-	columns = malloc(count * sizeof(number));
-	if (!columns)
-		return -ENOMEM;
-	memcpy(columns, at, count * sizeof(number));
-	for (size_t column = 0; column < 3; column++) {
-		number = 0;
-		for (size_t i = 0; i < count / 3; i++) {
-			number += columns[column * (count / 3) + i];
-			memcpy(at + (3 * i + column) * sizeof(number), &number,
-				sizeof(number));
-		}
-	}
-	free(columns);
-	return 0;
+	       strcmp(line, compression) == 0;
 }
 
 /* What to do about an errno of the insertion. */
@@ -115,13 +75,8 @@ static int insert_unpacked(const struct env *env, int fd, const char *path,
 {
 	struct buf image CLEANUP(buf_done) = BUF_INIT;
 	const char *shown = module_insert_shown(path);
-	bool apart = is_packed_apart(fd, compression_of(path));
-	int rc;
 
 	TRY(unpack_image(fd, shown, IMAGE_BYTES_MAX, &image, err));
-	rc = apart ? restore_relocations(&image) : 0;
-	if (rc < 0)
-		return err_errno(err, -rc, "unpack '%s'", shown);
 	return env->sys->init_module(image.bytes, image.len, options) < 0 ? errno : 0;
 }
 
@@ -142,7 +97,7 @@ int module_insert(
 		return err_errno(err, errno, "open '%s'", module_insert_shown(path));
 	if (!compression)
 		code = insert_file(env, fd, options, 0);
-	else if (kernel_takes(env, fd, compression))
+	else if (kernel_takes(env, compression))
 		code = insert_file(env, fd, options, INIT_COMPRESSED_FILE);
 	else
 		code = insert_unpacked(env, fd, path, options, err);
