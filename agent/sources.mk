@@ -4,8 +4,8 @@
 SRC_base := \
 	confine err fs fs_copy log proc str str_show sys sys_default wait
 SRC_formats := \
-	boot_menu compression cpio daemon_json fstab gpt holes host_replace json json_text line_undo timeline \
-	toml toml_scan url version
+	boot_menu compression cpio daemon_json fstab gpt holes host_replace image_name json json_text line_undo \
+	timeline toml toml_scan url version
 SRC_crypto := \
 	base64 certificate certificate_issuer certificate_read der hmac hpke jws key key_sign password pem \
 	pem_bundle secret sha256_x86 verify
@@ -123,8 +123,8 @@ SRC_site/render := \
 SRC_site/seal := \
 	seal seal_follow
 SRC_site/serve := \
-	certificates nodes page screen servers site site_artifacts site_boot site_link site_roles site_trust \
-	watch
+	certificates nodes page screen servers site site_artifacts site_boot site_link site_retry site_roles \
+	site_trust site_versions watch
 SRC_command := \
 	command_certificates command_check command_etcd command_first_boot command_leases command_network \
 	command_node command_parts command_promote command_render command_role command_seal command_self_host \

@@ -79,6 +79,8 @@ class Cluster:
         """cluster.yaml.in with this run's addresses, images and digests."""
         site = self.site
         artifacts.link(str(self.programs / "kubelet"), site.artifact("kubelet"))
+        plugins = subprocess.check_output([HERE.parent / "tests/cluster/kube/build.sh", "cni"], text=True).strip()
+        subprocess.run(["tar", "-C", plugins, "-czf", site.artifact("cni-default.tgz"), "."], check=True)
         lines = {}
         for name, archive in self.archives.items():
             artifacts.link(archive["path"], site.artifact(f"{name}.tar"))
@@ -95,7 +97,7 @@ class Cluster:
                 "CONTROL_PLANE": CONTROL_PLANE.name, "CONTROL_PLANE_UUID": CONTROL_PLANE.uuid,
                 "WORKER": WORKER.name, "WORKER_UUID": WORKER.uuid,
                 "KUBELET_SHA256": artifacts.sha256(site.artifact("kubelet")),
-                "CNI_SHA256": artifacts.sha256(site.artifact("cni-plugins.tgz"))}.items():
+                "CNI_SHA256": artifacts.sha256(site.artifact("cni-default.tgz"))}.items():
             text = text.replace(f"@{word}@", value)
         return text
 

@@ -145,6 +145,7 @@ int command_validate(const struct options *options, struct err *err)
 			"%s: warning: keys in 'network' that are not checked: %s; only an OS with netplan gets them, and has no network if its netplan refuses them\n",
 			options->role, node.role.network.ignored);
 	params_list_gaps(&node.role, &gaps);
+	params_check_support(node.role.cluster.version, time(NULL), &gaps);
 	for (size_t i = 0; i < gaps.count; i++)
 		(void)printf("%s: warning: %s\n", options->role, gaps.items[i]);
 	return command_flush(err);

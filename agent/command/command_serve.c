@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/fs.h"
@@ -12,6 +13,7 @@
 #include "command/command_parts.h"
 #include "command/command_role.h"
 #include "crypto/secret.h"
+#include "kube/assets/params.h"
 #include "record/record.h"
 #include "role/cluster_review.h"
 #include "site/serve/page.h"
@@ -55,6 +57,7 @@ static int warn(const struct site *site, bool is_dry, struct err *err)
 	(void)snprintf(
 		subnet, sizeof(subnet), "%s/%u", address, site->link.address.prefix_len);
 	TRY(review_cluster(&site->document, is_dry ? NULL : subnet, &warnings, err));
+	params_check_support(site->document.version, time(NULL), &warnings);
 	for (size_t i = 0; i < warnings.count; i++)
 		screen_say(site->screen, "warning: %s", warnings.items[i]);
 	return 0;

@@ -20,11 +20,13 @@ must be valid without it. For the same reason, a new value needs a new key.
 
 What more than one key decides is in role_check.c for the agent and in rules.py for editors."""
 import pathlib
+import re
 import runpy
 
 from values import *  # pylint: disable=wildcard-import,unused-wildcard-import
 
 ARCH = runpy.run_path(str(pathlib.Path(__file__).resolve().parents[2] / "initramfs/architectures.py"))["DEFAULT"]
+CNI_VERSION = re.search('VERSION_CNI_PLUGINS "(.*)"', (pathlib.Path(__file__).resolve().parents[1] / "kube/assets/versions.h").read_text())[1]
 SERIAL = number(1, 2**53 - 1)  # what every reader of JSON holds exactly
 
 # BY_MAKE: the key is left out. It gives the same as the default, but for machines that ran before.
@@ -504,9 +506,12 @@ ROLE = [
     Key("cluster.images", map_with("role_images"), "images", """
         Container images of the control plane and the add-ons.
 
-        Full names, but for `repository`. Defaults are those of the version."""),
+        Full names, but for `repository` and `mirror`. Defaults are those of the version."""),
     Key("cluster.images.repository", IMAGE.default("registry.k8s.io"), "repository", """
-        Where the images of Kubernetes are, unless they are named here."""),
+        Where the images of Kubernetes are, unless they are named here. It does not apply to flannel."""),
+    Key("cluster.images.mirror", IMAGE, "mirror", """
+        Replaces the registry host of every default image, including flannel's: *MIRROR*`/kube-proxy`,
+        *MIRROR*`/flannel-io/flannel`. A `repository` other than the default takes precedence for its images.""", since=3),
     Key("cluster.images.etcd", IMAGE, "etcd", "Image of etcd. Its tag must name the version. Another one upgrades the etcd of a member."),
     Key("cluster.images.pause", IMAGE, "pause", "Image of the pod sandbox."),
     Key("cluster.images.coreDNS", IMAGE, "core_dns", "Image of CoreDNS."),
@@ -648,8 +653,8 @@ SERVE = [
     Key("serve.sources.kubernetes", URL_HTTPS.default("https://dl.k8s.io/release"), "kubernetes_url", f"""
         Has `v`*VERSION*`/bin/linux/{ARCH.go}/kubelet`."""),
     Key("serve.sources.cni", URL_HTTPS.default(
-        f"https://github.com/containernetworking/plugins/releases/download/v1.8.0/cni-plugins-linux-{ARCH.go}-v1.8.0.tgz"),
-        "cni_url", "The archive of the CNI plugins."),
+        f"https://github.com/containernetworking/plugins/releases/download/{CNI_VERSION}/cni-plugins-linux-{ARCH.go}-{CNI_VERSION}.tgz"),
+        "cni_url", "The archive of the CNI plugins. Without this key, a site keeps the version that it has fetched."),
 ]
 
 CLUSTER = [

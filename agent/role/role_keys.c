@@ -300,6 +300,7 @@ static const struct field_section map_cluster_networking = {.fields = (const str
 
 static const struct field_section map_cluster_images = {.fields = (const struct field[]){
 	{.key = "repository", .type = FIELD_TEXT, .check = value_image, .absent_text = "registry.k8s.io", .offset = offsetof(struct role_images, repository)},
+	{.key = "mirror", .type = FIELD_TEXT, .check = value_image, .since = 3, .offset = offsetof(struct role_images, mirror)},
 	{.key = "etcd", .type = FIELD_TEXT, .check = value_image, .offset = offsetof(struct role_images, etcd)},
 	{.key = "pause", .type = FIELD_TEXT, .check = value_image, .offset = offsetof(struct role_images, pause)},
 	{.key = "coreDNS", .type = FIELD_TEXT, .check = value_image, .offset = offsetof(struct role_images, core_dns)},
@@ -444,7 +445,7 @@ static const struct field_section map_serve_dhcp = {.fields = (const struct fiel
 
 static const struct field_section map_serve_sources = {.fields = (const struct field[]){
 	{.key = "kubernetes", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://dl.k8s.io/release", .offset = offsetof(struct cluster_serve, kubernetes_url)},
-	{.key = "cni", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://github.com/containernetworking/plugins/releases/download/v1.8.0/cni-plugins-linux-amd64-v1.8.0.tgz", .offset = offsetof(struct cluster_serve, cni_url)},
+	{.key = "cni", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://github.com/containernetworking/plugins/releases/download/v1.9.1/cni-plugins-linux-amd64-v1.9.1.tgz", .offset = offsetof(struct cluster_serve, cni_url)},
 	{.key = NULL}}};
 
 static const struct field_section map_serve = {.fields = (const struct field[]){

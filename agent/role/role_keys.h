@@ -164,6 +164,7 @@ struct role_networking {
 
 struct role_images {
 	char *repository; /* cluster.images.repository */
+	char *mirror; /* cluster.images.mirror */
 	char *etcd; /* cluster.images.etcd */
 	char *pause; /* cluster.images.pause */
 	char *core_dns; /* cluster.images.coreDNS */

@@ -20,7 +20,7 @@ from testrig.wait import until
 AGENT = os.path.abspath(sys.argv[1])
 CASES = pathlib.Path(__file__).resolve().with_suffix(".txt")
 # Warnings about the OS and the artifacts, which these files leave out.
-UNRELATED = re.compile(r"(?m)^(not fetched|(lab.yaml: )?warning: (no |the roles lack|with a new|\S+ cannot make)).*\n")
+UNRELATED = re.compile(r"(?m)^(not fetched|(lab.yaml: )?warning: (no |with a new|Kubernetes \S+ is past)).*\n")
 LAB = """version: "1.34.2"
 endpoint: https://10.7.0.11:6443
 archives: []

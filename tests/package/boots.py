@@ -13,7 +13,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from testrig import commands, dnsmasq, namespace, tally, wait
+from testrig import commands, dnsmasq, namespace, tally, upstream, wait
 
 TOP = Path(__file__).resolve().parents[2]
 sys.path.append(str(TOP / "qemu"))
@@ -32,6 +32,8 @@ machines:
 """
 DOCUMENT = """version: 1.34.2
 serve: {{cmdline: console=ttyS0 no_timer_check, {serve}}}
+archives: []
+defaults: {{cni: {{plugins: []}}, node: {{kubelet: {{binary: /usr/bin/kubelet}}}}}}
 machines:
   - {{name: cp-01, role: control-plane, advertiseAddress: {fixed}, match: {{{match}}}}}
 """
@@ -119,6 +121,7 @@ def promise(lab, tree):
     (lab.logs / "apt.log").write_text(run(*shell, commands[0]))
     run(*shell, "/etc/init.d/nginx start >/dev/null 2>&1")
     times.append(time.monotonic())
+    upstream.start("/srv", root)
     before = set(os.listdir(root / "root"))
     (root / "root/lab.yaml").write_text(PROMISE)
     files = set(os.listdir(root / "root")) - before

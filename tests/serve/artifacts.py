@@ -75,8 +75,8 @@ def is_served(source):
 def case_lock():
     server = upstream()
     wants_programs()
-    has(promenade("serve", "--write", DOCUMENT), "name its CA by --ca", "the roles lack 2 file")
-    assert "warning: the roles" not in fetch()
+    has(promenade("serve", "--write", DOCUMENT, status=1), "name its CA by --ca")
+    fetch()
     sh("cd lab/artifacts; sha256sum -c SHA256SUMS")
     assert sorted(os.listdir(ARTIFACTS)) == ["SHA256SUMS", CNI, "kubelet-v1.34.2"]
     publish("v1.34.2/bin/linux/amd64/kubelet", b"another")
@@ -136,18 +136,18 @@ def case_plugins_of_the_same_name():
 def case_upstream_that_is_not_believed():
     upstream()
     wants_programs({"kubernetes": "https://127.0.0.1/plain"})
-    has(fetch(), "warning: .*http://", "the roles lack 1 file")
+    has(fetch(1), "http://")
     wants_programs()
     (UP / "v1.34.2/bin/linux/amd64/kubelet").write_bytes(b"cut")
     has(fetch(1), "has not the digest that is published")
-    assert sorted(os.listdir(ARTIFACTS)) == ["SHA256SUMS", CNI]
+    assert not os.listdir(ARTIFACTS)
     with socket.create_server(("127.0.0.1", 3128)) as proxy:
         serve = Serve("--write", first=None, env={**os.environ, "https_proxy": "http://127.0.0.1:3128"})
         client = proxy.accept()[0]
         has(client.recv(4096).decode(), "^CONNECT 127.0.0.1:443")
         client.sendall(b"HTTP/1.1 407 No\r\nContent-Length: 0\r\n\r\n")
         serve.says("does https_proxy need a user .* into no_proxy")
-        serve.ends(0)
+        serve.ends(1)
 
 
 def case_killed_in_a_download():
@@ -156,6 +156,7 @@ def case_killed_in_a_download():
     wants_programs({"kubernetes": "https://127.0.0.1/slow"})
     serve = Serve("--ca", "ca.crt", first="fetching")
     until(lambda: any(path.is_file() and path.stat().st_size for path in ARTIFACTS.rglob("*")))
+    serve.says(r"\d MiB written after 3 s")
     serve.process.kill()
     serve.ends(-9)
     wants_programs()
@@ -217,12 +218,12 @@ def case_images():
     images = {"repository": "127.0.0.1:5000", "pause": "127.0.0.1:5000/pause:1", "kubeProxy": "127.0.0.1:1/proxy:1",
               "coreDNS": "127.0.0.1:1/dns:1", "flannel": "127.0.0.1:1/flannel:1", "flannelCNI": "127.0.0.1:5000/pause:1"}
     write(*pair(), archives=None, images=images)
-    said = fetch()
-    has(said, "warning: skopeo: .*kube-apiserver", "cp cannot make the cluster", "the roles lack 4 file")
-    assert said.count("fetching 127.0.0.1:1/") == 1, said
-    assert "archives" not in role_of("cp")["cluster"], "it would write its disk, and then fail"
+    has(fetch(1), "skopeo: .*kube-apiserver")
     push("kube-apiserver:v1.34.2")
-    assert fetch().count("fetching 127.0.0.1:5000/") == 1
+    has(fetch(3), "trying again in 2 s", "no '.*proxy_1.tar'")
+    assert not (LAB / "roles").exists()
+    write(*pair(), archives=None, images={**images, **dict.fromkeys(("kubeProxy", "coreDNS", "flannel"), images["pause"])})
+    assert "fetching" not in fetch()
     with Serve():
         node = WORK / "node"
         sh("mkdir -p node/etc/containerd node/usr/bin; echo ID=debian >node/etc/os-release")

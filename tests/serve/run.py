@@ -13,6 +13,7 @@ import tempfile
 
 import artifacts
 import bootstrap
+import downloads
 import expiry
 import folder
 import machines
@@ -26,7 +27,7 @@ import terminal
 from testrig import namespace, tally
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
-         for module in (artifacts, bootstrap, expiry, folder, machines, page, policy_files, process, releases, safekeeping, terminal)
+         for module in (artifacts, bootstrap, downloads, expiry, folder, machines, page, policy_files, process, releases, safekeeping, terminal)
          for name, function in vars(module).items() if name.startswith("case_")}
 
 

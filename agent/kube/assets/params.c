@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/str.h"
+#include "kube/assets/versions.h"
 
 /* Those of the newest patch release of each minor
  * (cmd/kubeadm/app/constants/constants.go: DefaultEtcdVersion, CoreDNSVersion,
@@ -36,9 +37,6 @@ static const struct {
 	[38] = {"3.7.3-0", "v1.15.0", "3.10.2"},
 };
 _Static_assert(ARRAY_LEN(defaults) == PARAMS_MINOR_MAX + 1, "a row for each minor");
-
-#define FLANNEL_IMAGE "ghcr.io/flannel-io/flannel:v0.28.4"
-#define FLANNEL_CNI_IMAGE "ghcr.io/flannel-io/flannel-cni-plugin:v1.9.1-flannel1"
 
 /* Features by the minor of Kubernetes: from the first to the last that has it (0: it
  * still does). Taken from kubeadm's source of each minor (phases/, util/staticpod,
@@ -132,6 +130,7 @@ static const struct {
 	TEXT("serviceCIDR", service_cidr),
 	TEXT("dnsDomain", dns_domain),
 	TEXT("repository", repository),
+	TEXT("dnsRepository", dns_repository),
 	TEXT("keyAlgorithm", key_algorithm),
 	TEXT("nodeName", node_name),
 	TEXT("advertiseAddress", advertise_address),
@@ -203,7 +202,9 @@ int params_init(struct cluster_params *params, const char *version, struct err *
 	(void)str_copy(made.pod_cidr, sizeof(made.pod_cidr), "10.244.0.0/16");
 	(void)str_copy(made.service_cidr, sizeof(made.service_cidr), "10.96.0.0/12");
 	(void)str_copy(made.dns_domain, sizeof(made.dns_domain), "cluster.local");
-	(void)str_copy(made.repository, sizeof(made.repository), "registry.k8s.io");
+	(void)str_copy(made.repository, sizeof(made.repository), PARAMS_REPOSITORY);
+	(void)str_copy(
+		made.flannel_registry, sizeof(made.flannel_registry), FLANNEL_REGISTRY);
 	(void)str_copy(made.key_algorithm, sizeof(made.key_algorithm), "ECDSA-P256");
 	*params = made;
 	return 0;
@@ -291,6 +292,21 @@ static bool image_default(
 	       PARAMS_IMAGE_SIZE;
 }
 
+/* kubeadm expects REPOSITORY/coredns, and registry.k8s.io/coredns/coredns only in the default repository. */
+static void derive_dns_repository(struct cluster_params *params)
+{
+	const char *image = params->images.core_dns, *name = str_base_name(image);
+	char *own = params->dns_repository;
+
+	own[0] = '\0';
+	if (name != image && str_has_prefix(name, "coredns:"))
+		str_copy_bytes(own, PARAMS_IMAGE_SIZE, image, (size_t)(name - image) - 1);
+	if (strcmp(own, params->repository) == 0 ||
+		(strcmp(params->repository, PARAMS_REPOSITORY) == 0 &&
+			strcmp(own, PARAMS_REPOSITORY "/coredns") == 0))
+		own[0] = '\0';
+}
+
 static int derive_images(struct cluster_params *params, struct err *err)
 {
 	struct cluster_images *images = &params->images;
@@ -312,17 +328,20 @@ static int derive_images(struct cluster_params *params, struct err *err)
 			defaults[params->minor].core_dns))
 		return err_set(err, E_ROLE, "images.repository '%.64s...' is too long",
 			params->repository);
-	if (!*images->flannel)
-		(void)str_copy(images->flannel, PARAMS_IMAGE_SIZE, FLANNEL_IMAGE);
-	if (!*images->flannel_cni)
-		(void)str_copy(images->flannel_cni, PARAMS_IMAGE_SIZE, FLANNEL_CNI_IMAGE);
+	if (!image_default(images->flannel, params->flannel_registry, FLANNEL_NAME,
+		    VERSION_FLANNEL) ||
+		!image_default(images->flannel_cni, params->flannel_registry,
+			FLANNEL_CNI_NAME, VERSION_FLANNEL_CNI))
+		return err_set(err, E_ROLE, "images.mirror '%.64s...' is too long",
+			params->flannel_registry);
+	derive_dns_repository(params);
 	return 0;
 }
 
 /* By the tag of the image; where that is no version, the minor of the default etcd. */
 static unsigned int etcd_minor_of(const char *image, unsigned int minor)
 {
-	const char *tag = strrchr(image, ':');
+	const char *tag = strchr(str_base_name(image), ':');
 	unsigned int found;
 
 	if (tag && tag[1] == 'v')
@@ -411,6 +430,8 @@ bool params_has(const struct cluster_params *params, const char *feature, bool *
 		return params->etcd_minor >= 6;
 	if (strcmp(feature, "etcd35") == 0)
 		return params->etcd_minor < 6;
+	if (strcmp(feature, "dnsRepository") == 0)
+		return params->dns_repository[0];
 	if (strcmp(feature, "leases") == 0)
 		return params->lease_duration != 0;
 	*ret_known = false;

@@ -18,6 +18,7 @@
 #define PARAMS_MINOR_MIN 20U
 #define PARAMS_MINOR_MAX 38U
 
+#define PARAMS_REPOSITORY "registry.k8s.io"
 #define PARAMS_IMAGE_SIZE 256
 #define PARAMS_ADDRESS_SIZE 48 /* INET6_ADDRSTRLEN and brackets */
 
@@ -53,7 +54,7 @@ struct cluster_params {
 	char pod_cidr[128];     /* one, or two with a comma */
 	char service_cidr[128]; /* the same */
 	char dns_domain[254];
-	char repository[PARAMS_IMAGE_SIZE];
+	char repository[PARAMS_IMAGE_SIZE], flannel_registry[PARAMS_IMAGE_SIZE];
 	char key_algorithm[16]; /* of kubeadm's v1beta4: ECDSA-P256, RSA-2048 */
 	struct cluster_images
 		images; /* "" before params_finish(): the version's default */
@@ -82,6 +83,7 @@ struct cluster_params {
 	bool pod_ipv4, pod_ipv6;
 	char kubelet_config_map[32], kubelet_config_role[40];
 	char lease_seconds[3][16];
+	char dns_repository[PARAMS_IMAGE_SIZE]; /* "": kubeadm derives the same name */
 };
 
 /* The defaults of a Kubernetes version like "1.34.2" (a leading v is taken).
@@ -118,6 +120,9 @@ int params_check_role(const struct role *role, struct err *err) MUST_USE;
 
 /* Appends what a member of a cluster needs and its role does not bring, a sentence for each, unless ret has it. */
 void params_list_gaps(const struct role *role, struct strlist *ret);
+
+/* Appends a warning if the Kubernetes version, which may be NULL, is past its end of life at that time. */
+void params_check_support(const char *version, int64_t now, struct strlist *ret);
 
 /* Fills the derived fields; to be called again after a change of the others.
  * advertise_address may be "" where no control-plane machine is meant. Errors: E_ROLE

@@ -2,6 +2,7 @@
 /* The params of a role, from its section cluster. */
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/str.h"
 #include "kube/assets/params.h"
@@ -47,6 +48,11 @@ static void copy_cluster(
 		params->dns_domain, sizeof(params->dns_domain), networking->dns_domain);
 	copy_param(params->repository, sizeof(params->repository),
 		cluster->images.repository);
+	if (strcmp(params->repository, PARAMS_REPOSITORY) == 0)
+		copy_param(params->repository, sizeof(params->repository),
+			cluster->images.mirror);
+	copy_param(params->flannel_registry, sizeof(params->flannel_registry),
+		cluster->images.mirror);
 	copy_param(params->advertise_address, sizeof(params->advertise_address),
 		cluster->advertise_address);
 	if (cluster->endpoint && str_has_prefix(cluster->endpoint, "https://"))
@@ -178,4 +184,18 @@ void params_list_gaps(const struct role *role, struct strlist *ret)
 			"no images in 'archives': a cluster cannot be made without those of etcd and kube-apiserver");
 	add_gap(ret, !role->cluster.archive_count,
 		"no images in 'archives': the machine must reach their registries");
+}
+
+/* Support for one minor ends late in each February, June and October (kubernetes.io/releases); for 1.32 it was
+ * February 2026. */
+void params_check_support(const char *version, int64_t now, struct strlist *ret)
+{
+	const int minor = version ? (int)params_minor_of(version) : 0;
+	struct tm end = {
+		.tm_year = 2026 - 1900, .tm_mon = 2 + 4 * (minor - 32), .tm_mday = 1};
+
+	if (minor && now >= timegm(&end))
+		strlist_printf(ret,
+			"Kubernetes 1.%d is past its end of life and gets no security fixes: use a later version, and upgrade a running cluster one minor version at a time",
+			minor);
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "fetch/unpack/unpack_member.h"
+#include "formats/image_name.h"
 #include "formats/json.h"
 
 #define INDEX_BYTES_MAX (1024U * 1024U)
@@ -66,21 +67,11 @@ static void add_index_images(const json_t *index, const char *path, struct strli
 	}
 }
 
-void image_archive_add_tag(const char *tag, struct strlist *ret)
-{
-	size_t head = strcspn(tag, "/");
-	bool has_domain =
-		tag[head] && (memchr(tag, '.', head) || memchr(tag, ':', head) ||
-				     str_has_prefix(tag, "localhost/"));
-
-	strlist_printf(ret, "- %s%s%s", has_domain ? "" : "docker.io/",
-		tag[head] ? "" : "library/", tag);
-}
-
 static void add_docker_images(const json_t *manifest, const char *path,
 	struct strlist *ret, struct strlist *warnings)
 {
 	const json_t *entry, *tag;
+	char name[IMAGE_NAME_SIZE];
 	size_t i, k;
 
 	json_array_foreach(manifest, i, entry)
@@ -94,7 +85,8 @@ static void add_docker_images(const json_t *manifest, const char *path,
 			const char *text = json_string_value(tag);
 
 			if (text && is_word(text))
-				image_archive_add_tag(text, ret);
+				strlist_printf(
+					ret, "- %s", image_name_normalize(text, name));
 			else
 				warn_of_name(path, warnings);
 		}

@@ -24,10 +24,6 @@ int image_archive_parse(const struct buf *index, const struct buf *manifest,
 	const char *path, struct strlist *ret, struct strlist *warnings,
 	struct err *err) MUST_USE;
 
-/* Appends "- NAME" with the full name of a tag: "busybox:1" is docker.io/library/busybox:1
- * (distribution/reference, ParseDockerRef). */
-void image_archive_add_tag(const char *tag, struct strlist *ret);
-
 /* Parses a JSON file of an archive; both names are for messages. Caller json_decref()s.
  * Errors: E_ARCHIVE. */
 int image_archive_json(const struct buf *text, const char *file, const char *archive,

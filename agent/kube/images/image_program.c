@@ -13,6 +13,7 @@
 #include <linux/openat2.h>
 
 #include "base/fs.h"
+#include "formats/image_name.h"
 #include "formats/json.h"
 #include "fetch/unpack/unpack_member.h"
 #include "kube/images/image_archive.h"
@@ -85,11 +86,10 @@ static int blob_name(
 /* "me/kubelet:1" is "docker.io/me/kubelet:1". */
 static bool is_same_image(const char *one, const char *other)
 {
-	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
+	char first[IMAGE_NAME_SIZE], second[IMAGE_NAME_SIZE];
 
-	image_archive_add_tag(one, &names);
-	image_archive_add_tag(other, &names);
-	return names.count == 2 && strcmp(names.items[0], names.items[1]) == 0;
+	return strcmp(image_name_normalize(one, first),
+		       image_name_normalize(other, second)) == 0;
 }
 
 static bool has_name(const json_t *entry, const char *image)
@@ -99,8 +99,8 @@ static bool has_name(const json_t *entry, const char *image)
 
 	return (at && strcmp(at + 1, json_text_at(entry, "digest")) == 0) ||
 	       is_same_image(json_text_at(notes, "io.containerd.image.name"), image) ||
-	       strcmp(json_text_at(notes, "org.opencontainers.image.ref.name"), image) ==
-		       0;
+	       is_same_image(
+		       json_text_at(notes, "org.opencontainers.image.ref.name"), image);
 }
 
 /* The entry of an index that is for this machine, or NULL. */

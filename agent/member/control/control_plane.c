@@ -9,7 +9,9 @@
 #include "crypto/secret.h"
 #include "formats/json.h"
 #include "kube/api/delivery.h"
+#include "kube/assets/versions.h"
 #include "kube/pki/kubeadm_certs.h"
+#include "record/record.h"
 
 #define PKI_DIR "/etc/kubernetes/pki"
 #define CREDENTIAL_BYTES_MAX (256U * 1024U)
@@ -58,6 +60,21 @@ static bool target_has(const struct control_plane_config *config, const char *pa
 	return fs_exists(config->env->target_fd, path);
 }
 
+/* A role's archives may hold an earlier release's default image, and the site may have no internet access. */
+static void prefer_archived(
+	const struct env *env, const char *name, char image[PARAMS_IMAGE_SIZE])
+{
+	struct buf list CLEANUP(buf_done) = BUF_INIT;
+	const char *found;
+
+	if (*image || record_read(env->target_fd, RECORD_IMAGES "/list", &list, NULL) < 0)
+		return;
+	found = strstr(buf_text(&list), PATH(" " FLANNEL_REGISTRY "/%s:", name));
+	if (found)
+		str_copy_bytes(
+			image, PARAMS_IMAGE_SIZE, found + 1, strcspn(found + 1, "\n"));
+}
+
 int control_plane_params(struct control_plane *node, struct err *err)
 {
 	const struct control_plane_config *config = node->config;
@@ -66,6 +83,11 @@ int control_plane_params(struct control_plane *node, struct err *err)
 	TRY(params_from_role(config->role, params, err));
 	(void)str_copy(params->advertise_address, sizeof(params->advertise_address),
 		config->address);
+	if (!config->role->cluster.images.mirror) {
+		prefer_archived(config->env, FLANNEL_NAME, params->images.flannel);
+		prefer_archived(
+			config->env, FLANNEL_CNI_NAME, params->images.flannel_cni);
+	}
 	params->ca_dirs = (struct cluster_ca_dirs){
 		.etc_pki_ca_trust = target_has(config, "/etc/pki/ca-trust"),
 		.etc_pki_tls_certs = target_has(config, "/etc/pki/tls/certs"),

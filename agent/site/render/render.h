@@ -48,7 +48,7 @@ struct render_input {
 	/* Those anew that are of no use, or of which less than half the time is left; signed roles only then. */
 	bool refresh; /* the caller also finds out itself whether the cluster exists */
 	/* Adds to a machine's role, before that is checked. params is NULL without a cluster. May be NULL. */
-	int (*complete)(void *context, const struct cluster_params *params, json_t *role,
+	int (*complete)(void *context, struct cluster_params *params, json_t *role,
 		struct err *err);
 	void *context;
 };

@@ -239,7 +239,6 @@ void site_done(struct site *site)
 {
 	cluster_document_done(&site->document);
 	strlist_done(&site->digests);
-	strlist_done(&site->missing);
-	strlist_done(&site->away);
+
 	fd_close(&site->fd);
 }

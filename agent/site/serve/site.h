@@ -61,8 +61,6 @@ struct site {
 	bool has_probed;  /* site_write() has looked for the cluster */
 	bool must_restart; /* site_write() has changed what a server reads when it starts */
 	struct strlist digests; /* site_artifacts.c: files that were hashed */
-	struct strlist missing; /* likewise: those that could not be fetched */
-	struct strlist away;    /* likewise: registries that did not answer */
 };
 
 /* Names the folder of the document at path, and opens it if it is there. Errors: errno, E_USAGE (the document's name

@@ -6,7 +6,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +17,7 @@
 #include "base/fs.h"
 #include "base/proc.h"
 #include "crypto/verify.h"
+#include "formats/image_name.h"
 #include "formats/json.h"
 #include "site/serve/site_parts.h"
 
@@ -32,14 +32,13 @@ extern char **environ;
 
 struct artifact {
 	struct site *site;
-	const char *machine; /* whose role it is for */
+	enum site_artifact kind;
 	char name[NAME_SIZE];
-	/* What the names of all its versions begin with; "": it must not be missing. */
-	char family[NAME_SIZE];
 	char source[PATH_MAX]; /* a URL, the name of an image, or a file */
 	bool has_digest;       /* at its URL, with .sha256 behind it */
 	/* Makes the file at path. NULL: it is downloaded. */
-	int (*make)(const struct artifact *artifact, const char *path, struct err *err);
+	int (*make)(const struct artifact *artifact, const char *path,
+		struct site_attempt *ret, struct err *err);
 	char path[PATH_MAX], digest[65];
 };
 
@@ -105,15 +104,34 @@ static int write_piece(void *context, const void *bytes, size_t len, struct err 
 	return rc < 0 ? err_errno(err, -rc, "write '%s'", sink->path) : 0;
 }
 
+static int request(const struct artifact *artifact, const struct fetch_request *what,
+	struct buf *ret_body, struct site_attempt *ret, struct err *err)
+{
+	struct fetch_answer answer = {.status = 0};
+	const int rc = fetch_small(artifact->site->fetch, what, &answer, err);
+
+	if (ret_body)
+		*ret_body = answer.body;
+	*ret = (struct site_attempt){answer.retry_after_s, !answer.status};
+	if (answer.status != 404)
+		return rc;
+	if (artifact->kind == SITE_KUBELET)
+		return err_set(err, E_NOT_FOUND,
+			"Kubernetes has no release %s at that source ('%s': HTTP status 404); correct 'version', or serve.sources.kubernetes",
+			artifact->site->document.version, what->url);
+	return err_set(
+		err, E_NOT_FOUND, "'%s' does not exist (HTTP status 404)", what->url);
+}
+
 /* Over HTTPS from a server that this host trusts: no digest is known before. */
-static int download(const struct artifact *artifact, const char *path, struct err *err)
+static int download(const struct artifact *artifact, const char *path,
+	struct site_attempt *ret, struct err *err)
 {
 	struct site *site = artifact->site;
 	struct buf published CLEANUP(buf_done) = BUF_INIT;
 	int fd CLEANUP(fd_close) =
 		open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
 	struct sink sink = {site, path, fd};
-	struct fetch_answer answer = {.status = 0};
 	const int path_len = (int)strcspn(artifact->source, "?#");
 	char url[PATH_MAX + 8], digest[65];
 
@@ -121,19 +139,16 @@ static int download(const struct artifact *artifact, const char *path, struct er
 		return err_errno(err, errno, "make '%s'", path);
 	(void)snprintf(url, sizeof(url), "%.*s.sha256%s", path_len, artifact->source,
 		artifact->source + path_len);
-	if (artifact->has_digest) {
-		TRY(fetch_small(site->fetch,
-			&(struct fetch_request){.url = url, .limit = 4096}, &answer,
-			err));
-		published = answer.body;
-	}
-	TRY(fetch_small(site->fetch,
+	if (artifact->has_digest)
+		TRY(request(artifact, &(struct fetch_request){.url = url, .limit = 4096},
+			&published, ret, err));
+	TRY(request(artifact,
 		&(struct fetch_request){.url = artifact->source,
 			.limit = SIZE_MAX / 2,
 			.max_ms = 12 * HOUR_MS,
 			.write = write_piece,
 			.context = &sink},
-		&answer, err));
+		NULL, ret, err));
 	TRY(hash_file(site, path, digest, err));
 	if (artifact->has_digest && strncasecmp(buf_text(&published), digest, 64) != 0)
 		return err_set(err, E_DIGEST,
@@ -167,32 +182,55 @@ static int run(const struct site *site, const char *const *argv, bool say_output
 			     : 0;
 }
 
+/* skopeo has one exit status for all failures. Registries also answer "denied" for a name that does not exist. */
+static int classify_pull(struct site_attempt *ret, struct err *err)
+{
+	static const char *const absent[] = {"manifest unknown", "name unknown",
+		"not found", "404 Not Found", "404 (Not Found)", "StatusCode: 404",
+		"denied", "unauthorized", "Forbidden"};
+	static const char *const permanent[] = {"x509:", "Invalid ", "no space left",
+		"no image found", "permission denied"};
+
+	ret->is_unreachable = strstr(err->text, "dial ") != NULL;
+	if (err->code == -E_CHILD &&
+		!str_contains_any(err->text, permanent, ARRAY_LEN(permanent)))
+		err->code = str_contains_any(err->text, absent, ARRAY_LEN(absent))
+				    ? -E_NOT_FOUND
+				    : -E_NET;
+	return err->code;
+}
+
 /* skopeo takes what follows a colon in the path for the image's name, and each *.crt of a folder for a CA. */
-static int pull_image(const struct artifact *artifact, const char *path, struct err *err)
+static int pull_image(const struct artifact *artifact, const char *path,
+	struct site_attempt *ret, struct err *err)
 {
 	const char *ca = artifact->site->ca_path;
 	char program[PATH_MAX], folder[PATH_MAX], from[PATH_MAX + 16],
-		to[2 * PATH_MAX + 16];
+		to[2 * PATH_MAX + 16], name[IMAGE_NAME_SIZE];
 
 	TRY(site_find_program("skopeo", "skopeo", program, err));
 	if (strchr(path, ':'))
 		return err_set(err, E_USAGE,
 			"skopeo takes no path with a colon: move the document to another folder");
 	path_of(artifact->site, UNFINISHED "/ca.crt", to);
-	if (ca && (!realpath(ca, from) || symlink(from, to) < 0))
+	if (ca && (!realpath(ca, from) || (symlink(from, to) < 0 && errno != EEXIST)))
 		return err_errno(err, errno, "hand '%s' to skopeo", ca);
 	path_of(artifact->site, UNFINISHED, folder);
-	(void)snprintf(from, sizeof(from), "docker://%s", artifact->source);
-	(void)snprintf(to, sizeof(to), "oci-archive:%s:%s", path, artifact->source);
-	return run(artifact->site,
-		(const char *[]){program, "--override-os=linux",
-			("--override-arch=" ARCH_GO), "--tmpdir", folder, "copy",
-			"--quiet", "--remove-signatures", from, to,
-			ca ? "--src-cert-dir" : NULL, folder, NULL},
-		false, err);
+	(void)snprintf(from, sizeof(from), "docker://%s",
+		image_name_normalize(artifact->source, name));
+	(void)snprintf(to, sizeof(to), "oci-archive:%s:%s", path, name);
+	if (run(artifact->site,
+		    (const char *[]){program, "--override-os=linux",
+			    ("--override-arch=" ARCH_GO), "--tmpdir", folder, "copy",
+			    "--quiet", "--remove-signatures", from, to,
+			    ca ? "--src-cert-dir" : NULL, folder, NULL},
+		    false, err) < 0)
+		return classify_pull(ret, err);
+	return 0;
 }
 
-static int convert_os(const struct artifact *artifact, const char *path, struct err *err)
+static int convert_os(const struct artifact *artifact, const char *path,
+	struct site_attempt *ret UNUSED, struct err *err)
 {
 	char program[PATH_MAX], script[PATH_MAX], folder[PATH_MAX], made[PATH_MAX];
 
@@ -236,17 +274,14 @@ static int check_lock(
 		is_new ? "" : "rename the file to have it fetched again, or ");
 }
 
-/* This may take hours, so SIGINT and SIGTERM do not wait for the main loop: they kill the process. */
-static int create(const struct artifact *artifact, const char *path, struct err *err)
+static int create(const void *context, struct site_attempt *ret, struct err *err)
 {
-	sigset_t none, blocked;
-	int rc;
+	const struct artifact *artifact = context;
+	char path[PATH_MAX];
 
-	(void)sigemptyset(&none);
-	(void)sigprocmask(SIG_SETMASK, &none, &blocked);
-	rc = (artifact->make ? artifact->make : download)(artifact, path, err);
-	(void)sigprocmask(SIG_SETMASK, &blocked, NULL);
-	return rc;
+	path_of(artifact->site, UNFINISHED "/file", path);
+	(void)unlink(path); /* of the previous attempt */
+	return (artifact->make ? artifact->make : download)(artifact, path, ret, err);
 }
 
 /* The file gets its name when it is whole, and durable. */
@@ -268,7 +303,8 @@ static int bring(struct artifact *artifact, const char *locked, struct err *err)
 	screen_say(site->screen, "%s %s",
 		artifact->make == convert_os ? "converting" : "fetching",
 		artifact->source);
-	rc = create(artifact, part, err);
+	rc = site_retry(site, PATH("%s/artifacts/" UNFINISHED, site->folder), create,
+		artifact, err);
 	if (rc == 0)
 		rc = hash_file(site, part, artifact->digest, err);
 	if (rc == 0)
@@ -282,53 +318,21 @@ static int bring(struct artifact *artifact, const char *locked, struct err *err)
 	return rc;
 }
 
-/* True when the machine's last role has some version of it. Without that, the machine would remove its own. */
-static bool was_served(const struct artifact *artifact)
-{
-	struct buf role CLEANUP(buf_done) = BUF_INIT;
-	char path[96], mark[NAME_SIZE + 16];
-
-	(void)snprintf(path, sizeof(path), "roles/%s.yaml", artifact->machine);
-	(void)snprintf(mark, sizeof(mark), "/artifacts/%s", artifact->family);
-	return fs_read(artifact->site->fd, path, FS_TEXT_MAX, &role, NULL) == 0 &&
-	       strstr(buf_text(&role), mark);
-}
-
-/* Returns 1 when the role can do without the artifact. A registry that does not answer is not asked for further images:
- * each would take its time to fail. */
+/* Returns 1 if nothing may be fetched. */
 static int get_missing(struct artifact *artifact, const char *locked, struct err *err)
 {
-	struct site *site = artifact->site;
-	char registry[NAME_SIZE];
-	struct err why = ERR_INIT;
-	bool is_needed;
+	int rc;
 
-	if (!site->fetch) {
-		screen_say_once(site->screen, "not fetched yet: %s", artifact->source);
+	if (!artifact->site->fetch) {
+		screen_say_once(
+			artifact->site->screen, "not fetched yet: %s", artifact->source);
 		return 1;
 	}
-	is_needed = !*artifact->family || was_served(artifact);
-	make_name(
-		registry, "%.*s", (int)strcspn(artifact->source, "/"), artifact->source);
-	if (strlist_has(&site->away, registry) &&
-		!strlist_has(&site->missing, artifact->name))
-		strlist_add(&site->missing, artifact->name);
-	if (!is_needed && strlist_has(&site->missing, artifact->name))
-		return 1;
-	if (bring(artifact, locked, &why) == 0)
-		return 0;
-	if (why.code == -E_DIGEST)
-		return err_set(err, E_DIGEST, "%s", why.text);
-	if (is_needed)
-		return err_set(err, -why.code,
-			"no '%s' (serve.md, \"A site without internet\"): %s",
-			artifact->path, why.text);
-	screen_say_once(site->screen, "warning: %s", why.text);
-	strlist_add(&site->missing, artifact->name);
-	if (artifact->make == pull_image &&
-		(why.code != -E_CHILD || strstr(why.text, "pinging")))
-		strlist_add(&site->away, registry);
-	return 1;
+	rc = bring(artifact, locked, err);
+	if (rc == 0 || rc == -E_DIGEST || rc == -E_NOT_FOUND)
+		return rc;
+	return err_wrap(
+		err, "no '%s' (serve.md, \"A site without internet\")", artifact->path);
 }
 
 /* What came on a disk has the modes of that disk. Only root can ask in another user's name. */
@@ -351,6 +355,16 @@ static void check_readable(const struct artifact *artifact)
 			site->folder);
 }
 
+int site_read_lock(const struct site *site, struct buf *ret, struct err *err)
+{
+	int folder CLEANUP(fd_close) = open(
+		PATH("%s/artifacts", site->folder), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	return folder >= 0 && fs_exists(folder, LOCK)
+		       ? fs_read(folder, LOCK, FS_TEXT_MAX, ret, err)
+		       : 0;
+}
+
 /* Fills in path and digest. Returns 1 when it is missing. */
 static int get(struct artifact *artifact, struct err *err)
 {
@@ -360,9 +374,7 @@ static int get(struct artifact *artifact, struct err *err)
 	char path[PATH_MAX], locked[65];
 
 	path_of(site, "", path);
-	folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (folder >= 0 && fs_exists(folder, LOCK))
-		TRY(fs_read(folder, LOCK, FS_TEXT_MAX, &lock, err));
+	TRY(site_read_lock(site, &lock, err));
 	look_up(artifact, &lock, locked);
 	path_of(site, artifact->name, artifact->path);
 	if (access(artifact->path, F_OK) < 0 &&
@@ -371,8 +383,7 @@ static int get(struct artifact *artifact, struct err *err)
 	TRY(hash_file(site, artifact->path, artifact->digest, err));
 	if (*locked || !site->fetch)
 		return check_lock(artifact, locked, false, err);
-	if (folder < 0)
-		folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	TRY(OOM_IF(buf_printf(&lock, "%s%s  %s\n",
 			   lock.len && lock.bytes[lock.len - 1] != '\n' ? "\n" : "",
 			   artifact->digest, artifact->name) < 0,
@@ -391,7 +402,7 @@ static int get(struct artifact *artifact, struct err *err)
 static int describe_os(struct artifact *artifact, struct err *err)
 {
 	const char *given = artifact->site->document.serve.image;
-	struct artifact original = {.site = artifact->site};
+	struct artifact original = {.site = artifact->site, .kind = SITE_OS};
 	int rc;
 
 	if (strstr(given, "://")) {
@@ -411,37 +422,32 @@ static int describe_os(struct artifact *artifact, struct err *err)
 	return 0;
 }
 
-static int describe(struct artifact *artifact, enum site_artifact kind, const char *image,
-	struct err *err)
+static int describe(struct artifact *artifact, enum site_artifact kind,
+	const char *source, struct err *err)
 {
 	const struct cluster_document *document = &artifact->site->document;
-	const char *base = document->serve.kubernetes_url, *cni = document->serve.cni_url,
-		   *tag;
+	const char *base = document->serve.kubernetes_url, *tag;
 
+	artifact->kind = kind;
 	artifact->has_digest = kind == SITE_KUBELET || kind == SITE_CNI;
 	switch (kind) {
 	case SITE_KUBELET:
-		make_name(artifact->family, "kubelet-");
 		make_name(artifact->name, "kubelet-v%s", document->version);
 		(void)snprintf(artifact->source, PATH_MAX,
 			"%s%sv%s/bin/linux/" ARCH_GO "/kubelet", base,
 			str_has_suffix(base, "/") ? "" : "/", document->version);
 		break;
 	case SITE_CNI:
-		make_name(artifact->family, "cni-");
 		/* Many URLs end in the same name, and a query may hold a token. */
-		TRY(verify_sha256_of(cni, strlen(cni), artifact->digest, err));
-		tag = (const char *)memrchr(cni, '/', strcspn(cni, "?#")) + 1;
+		TRY(verify_sha256_of(source, strlen(source), artifact->digest, err));
+		tag = (const char *)memrchr(source, '/', strcspn(source, "?#")) + 1;
 		make_name(artifact->name, "cni-%.8s-%.*s", artifact->digest,
 			(int)strcspn(tag, "?#"), tag);
-		(void)str_copy(artifact->source, PATH_MAX, cni);
+		(void)str_copy(artifact->source, PATH_MAX, source);
 		break;
 	case SITE_IMAGE:
-		tag = strrchr(image, '/') ? strrchr(image, '/') : image;
-		make_name(artifact->family, "image-%.*s_",
-			(int)(tag + strcspn(tag, ":@") - image), image);
-		make_name(artifact->name, "image-%.220s.tar", image);
-		(void)str_copy(artifact->source, PATH_MAX, image);
+		make_name(artifact->name, "image-%.220s.tar", source);
+		(void)str_copy(artifact->source, PATH_MAX, source);
 		artifact->make = pull_image;
 		break;
 	case SITE_OS:
@@ -450,17 +456,30 @@ static int describe(struct artifact *artifact, enum site_artifact kind, const ch
 	return 0;
 }
 
-int site_artifact(struct site *site, const json_t *role, enum site_artifact kind,
-	const char *image, json_t **ret, struct err *err)
+bool site_knows_artifact(struct site *site, enum site_artifact kind, const char *source)
 {
-	struct artifact artifact = {.site = site, .machine = json_text_at(role, "name")};
-	int rc = describe(&artifact, kind, image, err);
+	struct buf lock CLEANUP(buf_done) = BUF_INIT;
+	struct artifact artifact = {.site = site};
+
+	if (describe(&artifact, kind, source, NULL) < 0 ||
+		site_read_lock(site, &lock, NULL) < 0)
+		return false;
+	look_up(&artifact, &lock, artifact.digest);
+	path_of(site, artifact.name, artifact.path);
+	return *artifact.digest || access(artifact.path, F_OK) == 0;
+}
+
+int site_artifact(struct site *site, enum site_artifact kind, const char *source,
+	json_t **ret, struct err *err)
+{
+	struct artifact artifact = {.site = site};
+	int rc = describe(&artifact, kind, source, err);
 
 	*ret = NULL;
 	if (rc == 0)
 		rc = get(&artifact, err);
-	if (rc < 0 || (rc > 0 && site->fetch))
-		return rc < 0 ? rc : 0;
+	if (rc < 0)
+		return rc;
 	if (site->fetch)
 		check_readable(&artifact);
 	if (rc > 0) /* a role is checked as it will be */

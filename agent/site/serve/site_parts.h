@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "formats/holes.h"
+#include "kube/assets/params.h"
 #include "site/render/render.h"
 #include "site/serve/site.h"
 
@@ -51,10 +52,36 @@ int site_put_roles(
 
 enum site_artifact { SITE_KUBELET, SITE_CNI, SITE_IMAGE, SITE_OS };
 
-/* {url, sha256} of an artifact as the role is to have it; caller json_decref()s. image is the name of a container image. What
- * is not in the folder is fetched. *ret is NULL when that has failed, which is said. Blocks. Errors: E_DIGEST; that of
- * the download, for an OS and where that machine's last role has some version of the artifact; errno. */
-int site_artifact(struct site *site, const json_t *role, enum site_artifact kind,
-	const char *image, json_t **ret, struct err *err) MUST_USE;
+/* {url, sha256} of an artifact as the role is to have it; caller json_decref()s. source is the name of a container image, or the URL
+ * of the CNI plugins. What is not in the folder is fetched. Blocks. Errors: E_DIGEST; E_NOT_FOUND; that of the download; errno. */
+int site_artifact(struct site *site, enum site_artifact kind, const char *source,
+	json_t **ret, struct err *err) MUST_USE;
+
+/* Reads artifacts/SHA256SUMS; ret stays empty if there is none. Errors: those of fs_read(). */
+int site_read_lock(const struct site *site, struct buf *ret, struct err *err) MUST_USE;
+
+/* True if the artifact is in the folder or in its lock. */
+bool site_knows_artifact(
+	struct site *site, enum site_artifact kind, const char *source) MUST_USE;
+
+/* The default CNI plugins, in the version that the site has fetched before; or what the document names. Errors: as site_read_lock(). */
+int site_choose_plugins(
+	struct site *site, char ret_url[PATH_MAX], struct err *err) MUST_USE;
+
+/* Adjusts the default images to the versions that the site has fetched before, and to the layout of its mirror.
+ * May fetch CoreDNS. Errors: as site_artifact(). */
+int site_choose_images(
+	struct site *site, struct cluster_params *params, struct err *err) MUST_USE;
+
+struct site_attempt {
+	unsigned int retry_after_s; /* that the server has asked for */
+	bool is_unreachable;
+};
+
+/* Calls fetch() until it succeeds, fails permanently or has failed several times, and shows how much is in the directory
+ * meanwhile. SIGINT and SIGTERM kill the process during that time. Errors: the last one of fetch(). */
+int site_retry(struct site *site, const char *directory,
+	int (*fetch)(const void *context, struct site_attempt *ret, struct err *err),
+	const void *context, struct err *err) MUST_USE;
 
 #endif

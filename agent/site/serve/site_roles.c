@@ -10,6 +10,7 @@
 #include "crypto/secret.h"
 #include "formats/json.h"
 #include "formats/url.h"
+#include "kube/assets/versions.h"
 #include "record/record.h"
 #include "site/rack/rack.h"
 #include "site/render/cluster_record.h"
@@ -145,14 +146,11 @@ static int set_default(json_t *map, const char *key, json_t *value, struct err *
 	return 0;
 }
 
-/* Appends an artifact to the list at a key, if it is there; more has further keys for it, and is taken over. */
+/* Appends an artifact to the list at a key; more has further keys for it, and is taken over. */
 static int append(
 	json_t *map, const char *key, json_t *source, json_t *more, struct err *err)
 {
-	if (!source) {
-		json_decref(more);
-		return 0;
-	}
+
 	return OOM_IF(json_object_update_new(source, more) < 0 ||
 			      set_default(map, key, json_array(), NULL) < 0 ||
 			      json_array_append(json_object_get(map, key), source) < 0,
@@ -168,7 +166,7 @@ static int complete_os(struct site *site, json_t *role, struct err *err)
 		    : json_object_get(os, "root") != NULL)
 		return 0;
 	if (site->document.serve.image) {
-		TRY(site_artifact(site, role, SITE_OS, NULL, &image, err));
+		TRY(site_artifact(site, SITE_OS, NULL, &image, err));
 		return set_default(map_at(os, "install"), "image", image, err);
 	}
 	if (install)
@@ -180,16 +178,13 @@ static int complete_os(struct site *site, json_t *role, struct err *err)
 	return set_default(os, "root", json_pack("{s:s}", "label", "root"), err);
 }
 
-/* The machine that makes the cluster runs etcd and kube-apiserver itself. Without any archive it says so before it
- * writes to a disk (bootstrap_check_role()); with the other images it would find out afterwards. */
-static int complete_images(struct site *site, const struct cluster_params *params,
+static int add_archives(struct site *site, const struct cluster_params *params,
 	json_t *role, struct err *err)
 {
+	const struct cluster_images *names = &params->images;
 	json_t *cluster = json_object_get(role, "cluster");
 	json_t *kubelet = json_object_get(json_object_get(role, "node"), "kubelet");
 	const char *of_kubelet = json_text_at(kubelet, "image");
-	bool is_stuck = false, lacks_kubelet = false;
-	const struct cluster_images *names = &params->images;
 	const bool is_worker = strcmp(json_text_at(cluster, "role"), "worker") == 0;
 	const struct {
 		const char *name;
@@ -203,24 +198,47 @@ static int complete_images(struct site *site, const struct cluster_params *param
 	for (size_t i = 0; i < ARRAY_LEN(images); i++) {
 		json_t *source CLEANUP(json_done) = NULL;
 
-		if (images[i].is_wanted)
-			TRY(site_artifact(
-				site, role, SITE_IMAGE, images[i].name, &source, err));
-		is_stuck |= !source && (images[i].name == names->etcd ||
-					       images[i].name == names->api_server);
-		lacks_kubelet |= !source && images[i].name == of_kubelet;
+		if (!images[i].is_wanted)
+			continue;
+		TRY(site_artifact(site, SITE_IMAGE, images[i].name, &source, err));
 		TRY(append(cluster, "archives", source, json_object(), err));
 	}
-	is_stuck &= strcmp(json_text_at(cluster, "action"), "bootstrap") == 0;
-	if (is_stuck || lacks_kubelet) /* the role would be refused */
-		(void)json_object_del(kubelet, "image");
-	if (!is_stuck)
-		return 0;
-	(void)json_object_del(cluster, "archives");
-	screen_say_once(site->screen,
-		"warning: %s cannot make the cluster before the images of etcd and kube-apiserver are here",
-		site->first.name);
 	return 0;
+}
+
+static int name_image(json_t *role, const char *key, const char *image, bool is_default,
+	struct err *err)
+{
+	return is_default ? 0
+			  : set_default(map_at(map_at(role, "cluster"), "images"), key,
+				    json_string(image), err);
+}
+
+static int complete_images(
+	struct site *site, struct cluster_params *params, json_t *role, struct err *err)
+{
+	const struct cluster_images *names = &params->images;
+
+	TRY(site_choose_images(site, params, err));
+	TRY(name_image(role, "coreDNS", names->core_dns,
+		params->minor < 21 || strstr(names->core_dns, "/coredns/coredns:"), err));
+	TRY(name_image(role, "flannel", names->flannel,
+		str_has_suffix(names->flannel, ":" VERSION_FLANNEL), err));
+	TRY(name_image(role, "flannelCNI", names->flannel_cni,
+		str_has_suffix(names->flannel_cni, ":" VERSION_FLANNEL_CNI), err));
+	return add_archives(site, params, role, err);
+}
+
+static int complete_plugins(struct site *site, json_t *role, struct err *err)
+{
+	json_t *source CLEANUP(json_done) = NULL;
+	char url[PATH_MAX];
+
+	if (json_object_get(json_object_get(role, "cni"), "plugins"))
+		return 0;
+	TRY(site_choose_plugins(site, url, err));
+	TRY(site_artifact(site, SITE_CNI, url, &source, err));
+	return append(map_at(role, "cni"), "plugins", source, json_object(), err);
 }
 
 /* A role that says where its kubelet is, or brings one, gets none. */
@@ -240,11 +258,10 @@ static int complete_kubelet(struct site *site, json_t *role, struct err *err)
 		TRY(set_default(kubelet, "binary", json_string(KUBELET), err));
 	if (json_object_get(kubelet, "binary"))
 		return 0;
-	TRY(site_artifact(site, role, SITE_KUBELET, NULL, &source, err));
+	TRY(site_artifact(site, SITE_KUBELET, NULL, &source, err));
 	TRY(append(role, "artifacts", source,
 		json_pack("{s:s, s:s}", "path", KUBELET, "mode", "0755"), err));
-	return set_default(kubelet, "binary",
-		json_string(source ? KUBELET : "/usr/bin/kubelet"), err);
+	return set_default(kubelet, "binary", json_string(KUBELET), err);
 }
 
 /* With a new disk the first machine gets its keys without a code. Only the other control planes can then tell it that
@@ -279,11 +296,10 @@ static void withhold_keys(struct site *site, json_t *cluster)
 }
 
 static int complete_role(
-	void *context, const struct cluster_params *params, json_t *role, struct err *err)
+	void *context, struct cluster_params *params, json_t *role, struct err *err)
 {
 	struct site *site = context;
-	json_t *cluster = json_object_get(role, "cluster"),
-	       *plugins CLEANUP(json_done) = NULL, *engine;
+	json_t *cluster = json_object_get(role, "cluster"), *engine;
 
 	TRY(set_default(map_at(role, "report"), "url",
 		json_sprintf("%s/events", site->https), err));
@@ -300,10 +316,7 @@ static int complete_role(
 	if (!site->document.endpoint && !site->document.endpoints.count)
 		warn_of_new_disk(site);
 	TRY(complete_kubelet(site, role, err));
-	if (!json_object_get(json_object_get(role, "cni"), "plugins"))
-		TRY(site_artifact(site, role, SITE_CNI, NULL, &plugins, err));
-	if (plugins)
-		TRY(append(map_at(role, "cni"), "plugins", plugins, json_object(), err));
+	TRY(complete_plugins(site, role, err));
 	engine = map_at(map_at(role, "node"), "engine");
 	TRY(set_default(engine, "name", json_string("containerd"), err));
 	if (json_object_get(cluster, "archives") ||
@@ -365,11 +378,7 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 	rc = render_make(&input, ret, err);
 	if (first && site->first.is_learned)
 		first->advertise_address = NULL;
-	if (rc == 0 && site->missing.count)
-		screen_say_once(site->screen,
-			"warning: the roles lack %zu file(s) that could not be fetched. Save the document to try again. Without internet bring them into '%s/artifacts' first (serve.md, \"A site without internet\")",
-			site->missing.count, site->folder);
-	for (size_t i = 0; i < ret->gaps.count && !site->missing.count; i++)
+	for (size_t i = 0; i < ret->gaps.count; i++)
 		screen_say_once(site->screen, "warning: %s", ret->gaps.items[i]);
 	return rc;
 }

@@ -341,7 +341,6 @@ static int take_document(struct watch *watch, struct err *err)
 	int rc;
 
 	spare.document = (struct cluster_document){.tree = {0}};
-	spare.missing = spare.away = (struct strlist)STRLIST_INIT;
 	rc = watch->read_document(&spare, err);
 	if (rc == 0 && watch->keeps_folder)
 		rc = site_write(&spare, err);
@@ -354,8 +353,6 @@ static int take_document(struct watch *watch, struct err *err)
 		spare = old;
 	}
 	cluster_document_done(&spare.document);
-	strlist_done(&spare.missing);
-	strlist_done(&spare.away);
 	if (rc < 0)
 		return rc;
 	if (watch->keeps_folder)

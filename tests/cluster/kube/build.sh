@@ -2,10 +2,11 @@
 # SPDX-License-Identifier: MIT
 # Builds the real Kubernetes that the tests run against, and prints the folder with its programs.
 # `build.sh servers` builds the provisioning servers of agent/doc: Matchbox, and those of Tinkerbell.
-# usage: build.sh [newest|previous|older|patch|servers]
+# usage: build.sh [newest|previous|older|patch|cni|servers]
 #   newest   the newest minor that builds here   older   the oldest that still gets patches
 #   previous the minor before the newest, with the etcd before the newest
 #   patch    three programs of the newest, linked as its next patch release: something to upgrade to in seconds
+#   cni      the CNI plugins that flannel needs
 # The first three bring etcd, CoreDNS and flannel. KUBE_BIN=DIR prints DIR, after a look at what is in it.
 #
 # Every module has its versions in MODULE/go.mod and MODULE/go.sum; what was built is kept by the hash
@@ -30,8 +31,9 @@ newest) modules="etcd kubernetes coredns flannel flannel-cni" link=current ;;
 older) modules="etcd kubernetes-older coredns flannel flannel-cni" link=older ;;
 previous) modules="etcd-previous kubernetes-previous coredns flannel flannel-cni" link=previous ;;
 patch) modules="kubernetes-patch" link=patch ;;
+cni) modules="cni" link=cni ;;
 servers) modules="matchbox tinkerbell" link=servers ;;
-*) sed -n '5,8s/^# //p' "$0" >&2; exit 2 ;;
+*) sed -n '5,10s/^# //p' "$0" >&2; exit 2 ;;
 esac
 
 if [ -n "${KUBE_BIN:-}" ] && { [ "$set" = newest ] || [ "$set" = older ]; }; then

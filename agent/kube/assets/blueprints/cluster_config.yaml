@@ -10,6 +10,7 @@ controlPlaneEndpoint: ${endpoint}
 controllerManager: {}
 dns:
   disabled: {$if: [kubeadmV1beta4, noCoreDNS], $value: true}
+  imageRepository: {$if: dnsRepository, $value: "${dnsRepository}"}
   type: {$if: kubeadmV1beta2, $value: CoreDNS}
 encryptionAlgorithm: {$if: kubeadmV1beta4, $value: "${keyAlgorithm}"}
 etcd:

@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: MIT
+"""A stand-in for the download hosts and registries that `promenade serve` uses by default, with fault injection.
+It needs network and mount namespaces of its own."""
+import gzip
+import hashlib
+import json
+import pathlib
+import re
+import time
+
+from . import versions, web, x509
+from .commands import run
+
+HOSTS = ("dl.k8s.io", "github.com", "registry.k8s.io", versions.FLANNEL.partition("/")[0], "cdn.example", "mirror.example")
+OCI = "application/vnd.oci.image."
+
+
+def digest(data):
+    return "sha256:" + hashlib.sha256(data).hexdigest()
+
+
+def describe(kind, data):
+    return {"mediaType": OCI + kind, "digest": digest(data), "size": len(data)}
+
+
+# Every image is this one, whose layer is an empty tar archive.
+LAYER = gzip.compress(bytes(1024), mtime=0)
+CONFIG = json.dumps({"os": "linux", "architecture": "amd64", "rootfs": {"type": "layers", "diff_ids": [digest(bytes(1024))]}}).encode()
+MANIFEST = json.dumps({"schemaVersion": 2, "mediaType": OCI + "manifest.v1+json", "config": describe("config.v1+json", CONFIG),
+                       "layers": [describe("layer.v1.tar+gzip", LAYER)]}).encode()
+
+
+class Handler(web.Handler):
+    def answer(self, url):
+        if re.search(self.server.absent, url):
+            return 404, {"Content-Type": "application/json"}, b'{"errors": [{"code": "MANIFEST_UNKNOWN", "message": "manifest unknown"}]}'
+        if "/manifests/" in url or self.path == "/v2/":
+            return 200, {"Content-Type": OCI + "manifest.v1+json"}, MANIFEST
+        if not url.startswith("cdn.example"):
+            return 307, {"Location": f"https://cdn.example{self.path}"}, b""
+        data = CONFIG if url.endswith(digest(CONFIG)) else LAYER
+        return 200, {}, digest(data).removeprefix("sha256:").encode() if url.endswith(".sha256") else data
+
+    def do_GET(self):
+        url = self.headers["Host"] + self.path
+        self.server.asked.append((time.monotonic(), url))
+        fault = self.server.faults.pop(next((one for one in list(self.server.faults) if re.search(one, url)), None), None)
+        status, headers, body = (503, {"Retry-After": fault}, b"") if isinstance(fault, int) else self.answer(url)
+        self.send_response(status)
+        for name, value in {**headers, "Content-Length": len(body)}.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body[:-5] if fault == "cut" else body)
+
+
+def start(folder, root="/"):
+    """Makes the system at root resolve and trust the hosts. The server's `absent` is a pattern of URLs that do not
+    exist. `faults` maps a pattern to what its first request gets: "cut", or a 503 with that Retry-After."""
+    certificate = x509.create(f"{folder}/upstream-hosts", names=",".join(f"DNS:{host}" for host in HOSTS))
+    for path, text in (("etc/hosts", f"127.0.0.1 localhost\n127.0.0.2 {' '.join(HOSTS)}\n"),
+                       ("etc/ssl/certs/ca-certificates.crt", certificate.text())):
+        own, target = pathlib.Path(folder, path.replace("/", "-")), pathlib.Path(root, path)
+        own.write_text(text)
+        if not target.exists():
+            target.touch()
+        run("mount", "--bind", own, target)
+    server = web.Server(Handler, "127.0.0.2", 443, pem=certificate.pem)
+    vars(server).update(absent="^$", faults={}, asked=[])
+    return server

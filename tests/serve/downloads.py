@@ -1,0 +1,79 @@
+# SPDX-License-Identifier: MIT
+"""The default download hosts and mirrors of them, when they fail or have another layout."""
+import json
+import tarfile
+
+from artifacts import ARTIFACTS, role_of
+from stage import DOCUMENT, LAB, WORK, has, pair, promenade, write
+from testrig import upstream, versions
+
+
+def fetch(status=0, **keys):
+    write(*pair(), defaults=None, archives=None, **keys)
+    return promenade("serve", "--write", DOCUMENT, status=status)
+
+
+def case_transient_faults():
+    server = upstream.start(WORK)
+    server.faults = {"cdn.*kubelet$": 3, "cdn.*tgz$": "cut", "cdn.*kube-apiserver": "cut", "flannel/manifests": 1}
+    said = fetch()
+    assert not server.faults and "trying again in 3 s" in said, said
+    first, second = (when for when, url in server.asked if url.startswith("cdn") and url.endswith("kubelet"))
+    assert second - first >= 3
+    role = role_of("cp")
+    assert [len(part) for part in (role["artifacts"], role["cni"]["plugins"], role["cluster"]["archives"])] == [1, 1, 9], role
+
+
+def case_no_incomplete_role_is_served():
+    server = upstream.start(WORK)
+    server.absent = r"v1\.34\.22|kube-proxy"
+    has(fetch(1, version="1.34.22"), "Kubernetes has no release 1.34.22", "1.34 is past its end of life")
+    server.faults = {"kubelet": 1200}
+    has(fetch(3), "try again in 20 minutes")
+    said = fetch(1)
+    has(said, "kube-proxy.*manifest unknown")
+    assert "trying again" not in said and not list(LAB.rglob("roles/**/*.yaml"))
+
+
+def case_mirror_for_kubeadm():
+    server = upstream.start(WORK)
+    server.absent = "coredns/coredns"
+    fetch(images={"repository": "mirror.example/k8s"})
+    server.close()
+    assert "fetching" not in fetch(images={"repository": "mirror.example/k8s"})
+    for name in ("cp", "w1"):
+        assert role_of(name)["cluster"]["images"]["coreDNS"] == "mirror.example/k8s/coredns:v1.12.1"
+    assert "coredns/coredns" not in (LAB / "review/objects.yaml").read_text()
+
+
+def case_mirror_of_everything():
+    server = upstream.start(WORK)
+    fetch(images={"mirror": "mirror.example/all"})
+    assert {url.split("/all/")[0] for _, url in server.asked if "/manifests/" in url} == {"mirror.example/v2"}
+    has((LAB / "review/objects.yaml").read_text(), "mirror.example/all/flannel-io/flannel:",
+        "imageRepository: .?mirror.example/all/coredns")
+
+
+def case_references():
+    upstream.start(WORK)
+    pin = "@" + upstream.digest(upstream.MANIFEST)
+    fetch(images={"etcd": f"mirror.example/etcd:3.6.5-0{pin}", "pause": f"mirror.example/pause{pin}", "coreDNS": "mirror.example:443/dns"})
+    names = set()
+    for path in ARTIFACTS.glob("image-mirror*"):
+        with tarfile.open(path) as archive:
+            names.update(json.load(archive.extractfile("index.json"))["manifests"][0]["annotations"].values())
+    assert names == {f"mirror.example/etcd{pin}", f"mirror.example/pause{pin}", "mirror.example:443/dns:latest"}, names
+
+
+def case_a_site_keeps_the_defaults_of_an_earlier_release():
+    plugins = "https://github.com/containernetworking/plugins/releases/download/{0}/cni-plugins-linux-amd64-{0}.tgz"
+    images = {"flannel": versions.FLANNEL.partition(":")[0] + ":v0.28.4",
+              "flannelCNI": versions.FLANNEL_CNI.partition(":")[0] + ":v1.9.1-flannel1"}
+    upstream.start(WORK)
+    fetch(images=images, serve={"sources": {"cni": plugins.format("v1.8.0")}})
+    before = role_of("cp"), role_of("w1")
+    said = fetch()
+    assert "fetching" not in said and (role_of("cp"), role_of("w1")) == before, said
+    has(said, "set serve.sources.cni to " + plugins.format(versions.CNI_PLUGINS))
+    fetch(serve={"sources": {"cni": plugins.format(versions.CNI_PLUGINS)}})
+    assert versions.CNI_PLUGINS in role_of("w1")["cni"]["plugins"][0]["url"]
