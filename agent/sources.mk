@@ -96,7 +96,7 @@ SRC_member/etcd := \
 SRC_member/identity := \
 	leave move reclaim
 SRC_member/kubelet := \
-	kubelet kubelet_unit
+	kubelet kubelet_unit prerequisites
 SRC_member/running := \
 	leases processes restart rotation self_host
 SRC_member/steps := \

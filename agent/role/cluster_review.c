@@ -424,6 +424,10 @@ int review_cluster(const struct cluster_document *document, const char *link,
 	if (has_docker(document))
 		compare_docker(&review);
 	compare_site(&review, document, link);
+	if (document->serve.range && !document->serve.dns.count &&
+		document->shared.addons.core_dns && !document->defaults.network.present)
+		strlist_add(ret,
+			"the nodes get no name server, and CoreDNS crashes without one: set serve.dhcp.dns. On an isolated network, any unused address will do");
 	if (control_planes && first->role == ROLE_NODE_WORKER && is_member(first) &&
 		!tree_child(first_machine(document), "role"))
 		strlist_printf(ret,

@@ -15,6 +15,7 @@
 #include "member/data/aside.h"
 #include "member/etcd/tend.h"
 #include "member/kubelet/kubelet_parts.h"
+#include "member/kubelet/prerequisites.h"
 #include "member/steps/member_address.h"
 #include "member/steps/steps.h"
 #include "record/record.h"
@@ -325,6 +326,7 @@ static int kubelet_check(struct step_context *context, const struct step *step U
 		strlist_printf(&ret->warnings,
 			"the installed OS has no '%s', so kubelet cannot start: install its package, bring it with an artifact, or correct node.kubelet.binary",
 			binary);
+	prerequisites_check(context, &ret->warnings);
 	return 0;
 }
 

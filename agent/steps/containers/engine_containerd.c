@@ -65,7 +65,7 @@ static const char *const packages[] = {"containerd", "containerd.io", NULL};
 struct work {
 	struct step_context *context;
 	struct containerd_files files;
-	unsigned int engine[2]; /* the installed version, {0, 0} when it is not known */
+	unsigned int engine[3]; /* the installed version, zeros when it is not known */
 
 	/* What is being edited. */
 	struct containerd_file *file;

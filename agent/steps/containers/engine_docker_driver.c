@@ -47,7 +47,7 @@ static void list_used(const struct env *env, const char *data_root, struct strli
  * the driver says that it does. */
 static bool is_dead(const struct env *env, const struct strlist *used, const char *driver)
 {
-	unsigned int version[2], since = removed_in(driver);
+	unsigned int version[3], since = removed_in(driver);
 
 	if (!since)
 		return false;

@@ -33,15 +33,16 @@ static void field(
 }
 
 /* "5:29.0.1-1~debian.13~trixie": the epoch is dropped. */
-static bool parse_version(const char *text, unsigned int ret[2])
+static bool parse_version(const char *text, unsigned int ret[3])
 {
 	const char *colon = strchr(text, ':');
 
-	ret[1] = 0;
-	return sscanf(colon ? colon + 1 : text, "%u.%u", &ret[0], &ret[1]) >= 1;
+	ret[1] = ret[2] = 0;
+	return sscanf(colon ? colon + 1 : text, "%u.%u.%u", &ret[0], &ret[1], &ret[2]) >=
+	       1;
 }
 
-static bool find_package(const char *status, const char *package, unsigned int ret[2])
+static bool find_package(const char *status, const char *package, unsigned int ret[3])
 {
 	for (const char *p = status; *p;) {
 		const char *end = strstr(p, "\n\n");
@@ -63,7 +64,7 @@ static bool find_package(const char *status, const char *package, unsigned int r
 }
 
 bool engine_package_version(
-	const struct env *env, const char *const *packages, unsigned int ret[2])
+	const struct env *env, const char *const *packages, unsigned int ret[3])
 {
 	struct buf status CLEANUP(buf_done) = BUF_INIT;
 

@@ -91,6 +91,6 @@ int engine_try_overlay(struct env *env, const char *data_root, struct err *err) 
 /* Version of the first installed of these Debian packages (NULL-terminated), from the
  * target's dpkg status, without epoch: major and minor. False when none is. */
 bool engine_package_version(
-	const struct env *env, const char *const *packages, unsigned int ret[2]) MUST_USE;
+	const struct env *env, const char *const *packages, unsigned int ret[3]) MUST_USE;
 
 #endif
