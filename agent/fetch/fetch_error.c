@@ -113,18 +113,21 @@ static const char *const tls_cut_signs[] = {"(-0x0050)", "(-0x004C)", "(-0x004E)
 /* MBEDTLS_ERR_SSL_FATAL_ALERT_MESSAGE. */
 #define TLS_ALERT_SIGN "(-0x7780)"
 
+#define ALGORITHM_TEXT                                                                   \
+	"a certificate of the server or its CA uses an unsupported algorithm, such as Ed25519; issue it from a CA with a P-256 or RSA key"
 #define CRITICAL_TEXT                                                                    \
 	"a certificate that the server sends has a critical extension that is not known here, such as a policy; issue it without the mark 'critical' there"
 
 /* MBEDTLS_ERR_SSL_HANDSHAKE_FAILURE, _BAD_PROTOCOL_VERSION (deps/mbedtls/alerts.patch),
  * _INVALID_RECORD, _BAD_CERTIFICATE, _BAD_INPUT_DATA (a message beyond its buffer);
- * MBEDTLS_ERR_X509_INVALID_EXTENSIONS with an unexpected tag, _FEATURE_UNAVAILABLE; libcurl's own
+ * MBEDTLS_ERR_X509_INVALID_EXTENSIONS with an unexpected tag, _FEATURE_UNAVAILABLE, _UNKNOWN_SIG_ALG; libcurl's own
  * texts. */
 static const struct {
 	const char *sign, *text;
 } other_causes[] = {
 	{"(-0x6E00)",
-		"the server has no cipher, curve or kind of key in common with this machine (TLS 1.3, or 1.2 with ECDHE and AES-GCM or ChaCha20; P-256 or RSA), or it wants a client certificate"},
+		"the server has no cipher, curve or kind of key in common with this machine (TLS 1.3, or 1.2 with ECDHE and AES-GCM or ChaCha20; P-256 or RSA), or it wants a client certificate; enable one of those on the server, because CBC ciphers and Ed25519 keys are not supported"},
+	{"(-0x262E)", ALGORITHM_TEXT},
 	{"(-0x6E80)", "the server speaks neither TLS 1.2 nor 1.3; switch one of them on"},
 	{"(-0x7200)", "that port does not speak TLS; name the one for HTTPS"},
 	{"(-0x7A00)",
@@ -233,6 +236,15 @@ static void names_text(const struct fetch_exchange *exchange, char *text, size_t
 	str_make_printable(text);
 }
 
+/* With TLS 1.2, Mbed TLS skips a certificate with an unknown signature algorithm, and then finds the empty chain expired. */
+static bool has_empty_chain(const struct fetch_exchange *exchange)
+{
+	const struct curl_certinfo *info = NULL;
+
+	return curl_easy_getinfo(exchange->easy, CURLINFO_CERTINFO, &info) == CURLE_OK &&
+	       info && info->num_of_certs > 0 && !info->certinfo[0];
+}
+
 static int certificate_error(const struct fetch_exchange *exchange, const char *url,
 	const char *sign, struct err *err)
 {
@@ -240,6 +252,8 @@ static int certificate_error(const struct fetch_exchange *exchange, const char *
 	const struct certificate_cause *other = &other_issuer[trust];
 	char clock[80] = "", chain[280] = "";
 
+	if (has_empty_chain(exchange))
+		return err_set(err, E_TLS, "'%s': " ALGORITHM_TEXT, url);
 	for (size_t i = 0; i < ARRAY_LEN(certificate_causes); i++) {
 		const struct certificate_cause *cause = &certificate_causes[i];
 

@@ -28,6 +28,10 @@ static int load(const struct buf *text, json_t **ret, struct err *err)
 	TRY(OOM_IF(!root && !used, err));
 	if (!root) {
 		str_make_printable(why.text);
+		if (json_error_code(&why) == json_error_duplicate_key)
+			return err_set(err, E_FORMAT,
+				"line %d column %d: %s; Docker uses the last value of a key: remove the earlier one; the file was not changed",
+				why.line, why.column, why.text);
 		return err_set(err, E_FORMAT,
 			"line %d column %d: %s; it must be strict JSON, without comments and trailing commas: fix it there, it was not touched",
 			why.line, why.column, why.text);

@@ -53,6 +53,8 @@ static bool is_zero(const uint8_t address[4])
 static size_t put_options(
 	const struct dhcp_request *request, uint8_t bytes[DHCP_REQUEST_MAX])
 {
+	const char *vendor =
+		request->as_pxe ? "PXEClient:Arch:00007:UNDI:003016" : vendor_class;
 	uint8_t type = (uint8_t)request->type;
 	uint8_t client_id[7] = {HARDWARE_ETHERNET};
 	uint16_t max_size = htons(1500); /* IP datagram; ours is read whole */
@@ -67,8 +69,10 @@ static size_t put_options(
 	if (!is_zero(request->server_id))
 		at = put_option(bytes, at, DHCP_OPTION_SERVER_ID, request->server_id, 4);
 	at = put_option(bytes, at, DHCP_OPTION_MAX_SIZE, &max_size, sizeof(max_size));
-	at = put_option(bytes, at, DHCP_OPTION_VENDOR_CLASS, vendor_class,
-		sizeof(vendor_class) - 1);
+	at = put_option(bytes, at, DHCP_OPTION_VENDOR_CLASS, vendor, strlen(vendor));
+	if (request->as_pxe)
+		at = put_option(
+			bytes, at, DHCP_OPTION_ARCHITECTURE, (uint8_t[]){0, 7}, 2);
 	at = put_option(bytes, at, DHCP_OPTION_PARAMETERS, parameters,
 		sizeof(parameters) - !request->ipv6_will_do);
 	bytes[at++] = DHCP_OPTION_END;

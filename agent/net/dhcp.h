@@ -43,6 +43,7 @@ struct dhcp_request {
 	uint8_t current[4];   /* ciaddr: our address when renewing */
 	uint8_t requested[4]; /* option 50 */
 	uint8_t server_id[4]; /* option 54 */
+	bool as_pxe;          /* identifies itself as PXE firmware */
 	bool ipv6_will_do;    /* asks whether it does (option 108) */
 };
 

@@ -25,6 +25,8 @@
 /* After so many DISCOVERs every second one asks for a broadcast answer: some relays and
  * switches lose unicast to an address that does not answer ARP yet. */
 #define BROADCAST_AFTER 2
+/* Some provisioning networks answer only PXE clients, so every fourth DISCOVER poses as one. */
+#define PXE_EVERY 4
 /* So long an IPv6 address may take where a server says that none of IPv4 is needed. */
 #define IPV6_ONLY_MS 5000U
 
@@ -64,7 +66,7 @@ void dhcp_client_start(struct dhcp_client *client, uint64_t now_ms)
 	client->discovers = 0;
 	client->refusals = 0;
 	client->refusal[0] = '\0';
-	client->ipv6_only = false;
+	client->ipv6_only = client->has_pxe_offer = false;
 	select_again(client, now_ms);
 }
 
@@ -161,7 +163,10 @@ static size_t build_frame(
 		request.type = DHCP_DISCOVER;
 		request.ipv6_will_do = !client->ipv6_only;
 		request.broadcast =
-			client->tries >= BROADCAST_AFTER && client->tries % 2 == 0;
+			client->has_pxe_offer ||
+			(client->tries >= BROADCAST_AFTER && client->tries % 2 == 0);
+		client->as_pxe = !client->avoided[0] &&
+				 client->tries % PXE_EVERY == BROADCAST_AFTER;
 	} else if (client->state == DHCP_STATE_REQUESTING) {
 		memcpy(request.requested, client->lease.config.address.bytes, 4);
 		memcpy(request.server_id, client->lease.server_id, 4);
@@ -177,6 +182,7 @@ static size_t build_frame(
 			memcpy(udp.dest_mac, client->server_mac, sizeof(udp.dest_mac));
 		}
 	}
+	request.as_pxe = client->as_pxe;
 	return packet_build(&udp, payload, dhcp_build(&request, payload), frame);
 }
 
@@ -247,6 +253,15 @@ static enum dhcp_event take_offer(
 	}
 	if (!reply->lease.config.address.family)
 		return DHCP_EVENT_NONE;
+	/* The switch port may just have opened. A lease for PXE clients can come from another pool than the OS's,
+ * so an ordinary DISCOVER gets one more chance. */
+	if (client->as_pxe && !client->has_pxe_offer) {
+		client->has_pxe_offer = true;
+		client->xid = dhcp_random(&client->random);
+		client->tries = BROADCAST_AFTER - 1;
+		client->next_ms = now_ms;
+		return DHCP_EVENT_NONE;
+	}
 	client->state = DHCP_STATE_REQUESTING;
 	client->lease = reply->lease;
 	client->tries = 0;
@@ -319,7 +334,7 @@ enum dhcp_event dhcp_client_receive(
 		return DHCP_EVENT_NONE;
 	if (dhcp_parse(payload, len, &reply, &err) < 0) {
 		/* Else the console would ask whether there is a server. */
-		if (!client->refusals && len >= 8 &&
+		if (!client->refusals && !client->as_pxe && len >= 8 &&
 			!memcmp(payload + 4, &xid, sizeof(xid)))
 			(void)str_copy(
 				client->refusal, sizeof(client->refusal), err.text);

@@ -67,6 +67,8 @@ struct dhcp_client {
 	/* Servers that were of no use: their offers are taken only where no other one comes. */
 	uint8_t passed[4][4];
 	size_t passed_count;
+	bool as_pxe; /* the last DISCOVER, and all that follows from it, pose as PXE firmware */
+	bool has_pxe_offer; /* such a DISCOVER was answered */
 	bool ipv6_only; /* a server says that IPv6 will do; it is asked again all the same */
 };
 

@@ -252,6 +252,10 @@ bool net_link_turn(struct net *net, struct net_link *link, uint64_t now_ms)
 		for (size_t i = 0; i < ARRAY_LEN(clients); i++) {
 			event = more ? dhcp_client_receive(clients[i], now_ms, &frame)
 				     : tick(net, link, clients[i], now_ms);
+			if (event == DHCP_EVENT_BOUND && clients[i]->as_pxe)
+				log_event(LOG_LEVEL_WARN, "network", "dhcp",
+					"%s: the DHCP server answers only PXE clients, so the installed OS needs a static address: see the role's key 'network'",
+					link->link.name);
 			/* A further server need not wait for the next round. */
 			if (event == DHCP_EVENT_BOUND && clients[i] == &link->spare &&
 				link->spare.passed_count)

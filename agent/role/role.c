@@ -9,6 +9,16 @@
 #include "role/role_mistake.h"
 #include "role/role_tree.h"
 
+static bool is_web_page(const char *bytes, size_t len)
+{
+	char head[1024];
+
+	str_copy_bytes(head, sizeof(head), bytes, len);
+	return head[strspn(head, "\xef\xbb\xbf \t\r\n")] == '<' &&
+	       (strcasestr(head, "html") || strcasestr(head, "<head") ||
+		       strcasestr(head, "<script"));
+}
+
 static int parse(const char *bytes, size_t len, struct role *ret,
 	struct role_unknown *unknown, struct role_mistakes *mistakes)
 {
@@ -17,6 +27,11 @@ static int parse(const char *bytes, size_t len, struct role *ret,
 	struct tree tree CLEANUP(tree_done) = {NULL, NULL};
 	const struct tree_node *kind;
 
+	if (is_web_page(bytes, len)) {
+		role_mistake_add(mistakes, (struct role_place){.line = 1, .column = 1},
+			"this is a web page, not a role: if it is the login page of a proxy or portal, exempt the role's URL from the login; otherwise use the URL of the raw file");
+		return -E_ROLE;
+	}
 	TRY(tree_read(bytes, len, &format, &tree, mistakes));
 	kind = tree_child(tree.root, "kind");
 	if (kind && kind->kind == TREE_SCALAR && strcmp(kind->text, "Cluster") == 0) {

@@ -75,6 +75,13 @@ def own_subnet_by_the_router(lab):
 
 
 @test
+def server_for_pxe_clients_only(lab):
+    lab.link("eth0", OWN + "/24")
+    lab.dnsmasq("eth0", "--dhcp-vendorclass=set:pxe,PXEClient", "--dhcp-ignore=tag:!pxe")
+    expect(lab.up(), gateway=OWN)
+
+
+@test
 def router_option_alone(lab):
     lab.link("eth0", OWN + "/24")
     lab.dnsmasq("eth0", "--dhcp-option=6")
