@@ -57,15 +57,19 @@ static void look_at_function(const struct nic_look *look, const struct check_rul
 		nic_look_at_load(look);
 }
 
-/* What a driver logs without naming a device is about this one. */
+/* What a driver logs without naming a device is about this one, if it is the driver's only port or the only one that
+ * is down. A dead chip cannot be brought up. */
 static bool is_alone(
 	const struct inventory *inventory, const struct nic_function *function)
 {
-	for (size_t i = 0; i < inventory->count; i++)
-		if (strcmp(inventory->items[i].bdf, function->bdf) != 0 &&
-			strcmp(nic_driver_name(&inventory->items[i]),
-				nic_driver_name(function)) == 0)
+	for (size_t i = 0; i < inventory->count; i++) {
+		const struct nic_function *other = &inventory->items[i];
+
+		if (strcmp(other->bdf, function->bdf) != 0 &&
+			strcmp(nic_driver_name(other), nic_driver_name(function)) == 0 &&
+			(function->is_up || !other->is_up))
 			return false;
+	}
 	return true;
 }
 

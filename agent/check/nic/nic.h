@@ -17,7 +17,7 @@ struct nic_look {
 	const char *later_log;     /* what came since; NULL: it was not read again */
 	const char *target_kernel; /* newest of the installed OS; NULL: not known */
 	bool target_is_next;       /* the role enters that kernel, by kexec or reboot */
-	bool alone;                /* its driver serves no other card */
+	bool alone;                /* see is_alone() in check.c */
 	struct check_subject *subject;
 };
 

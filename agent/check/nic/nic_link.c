@@ -74,6 +74,23 @@ static long days_up(const struct nic_look *look)
 	return strtol(line, NULL, 10) / 86400;
 }
 
+/* bnxt_en and mlx5 count the losses on the cable, which no setting of the host causes. INT32_MAX if there is no such counter. */
+static int64_t count_physical_downs(const struct nic_look *look)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	uint64_t count = INT32_MAX;
+	char value[24];
+
+	if (source_read(look->source, PATH("ethtool/%s/stats", look->function->name),
+		    &text) == 0 &&
+		(ethtool_value(
+			 buf_text(&text), "link_down_events", value, sizeof(value)) ||
+			ethtool_value(buf_text(&text), "link_down_events_phy", value,
+				sizeof(value))))
+		IGNORE_RESULT(str_to_u64(value, INT32_MAX, &count));
+	return (int64_t)count;
+}
+
 /* How many of the losses somebody's setting made (MTU, rings, XDP, `ip link set down`).
  * The drivers log each other loss. Where the log still tells of the card from its start,
  * all that it has no line for were asked for; else, one for each "up" that follows "up".
@@ -83,7 +100,7 @@ static int64_t count_asked(const struct nic_look *look, int64_t downs)
 	const char *rest = look->log && look->function->wanted ? look->log : "";
 	struct kmsg_record record;
 	bool found = false, whole = false, was_up = false, announced = false;
-	int64_t asked = 0, logged = 0;
+	int64_t asked = 0, logged = 0, physical;
 
 	while (kmsg_next(&rest, &record)) {
 		const char *link = strstr(record.text, "Link is ");
@@ -102,8 +119,12 @@ static int64_t count_asked(const struct nic_look *look, int64_t downs)
 		whole |= found && up;
 		announced = strstr(record.text, "during phy settings change");
 	}
-	if (whole)
-		asked = downs - logged;
+	/* A reset of the firmware clears its counter, so logged losses always count. */
+	physical = whole || !downs ? 0 : count_physical_downs(look);
+	if (physical < logged)
+		physical = logged;
+	if (whole || downs - physical > asked)
+		asked = downs - physical;
 	return asked < 0 ? 0 : asked < downs ? asked : downs;
 }
 
