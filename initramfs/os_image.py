@@ -20,6 +20,7 @@ import uuid
 import zlib
 
 sys.dont_write_bytecode = True
+import image_files  # noqa: E402
 from architectures import DEFAULT as ARCH  # noqa: E402
 
 MIB = 1 << 20
@@ -40,6 +41,7 @@ KINDS = {ESP: "EFI system", BIOS_BOOT: "BIOS boot"}
 MBR_TYPES = {"ef": "U", "82": "S", "8e": "V", "fd": "R", "5": None, "f": None, "85": None}
 PROTECTIVE = 0xee  # the type in an MBR without which no kernel reads the GPT
 GROWING = ("ext4", "xfs", "btrfs")
+UNPREPARABLE = "which the agent cannot prepare at netboot: agent/doc/images.md#distributions"
 WHOLE_DISK = "take the distribution's cloud image (qcow2 or raw), or see agent/doc/images.md#your-own-image"
 
 
@@ -229,21 +231,33 @@ def read_gpt(raw, sector):
     return size, partitions
 
 
-def names_in(raw, partition, *folders):
-    """The names in folders of an ext4, which debugfs reads without a mount."""
-    text = run("debugfs", "-c", "-f", "-", f"{raw}?offset={partition.start}", check=False,
-               text="".join(f"ls -p {folder}/.\n" for folder in folders))
-    return {line.split("/")[5] for line in text.splitlines() if re.match(r"/[1-9]", line)}
+def find_os(raw, partitions):
+    """The last partition with an OS, and its listing; None for both if the OS may be somewhere that cannot be read."""
+    may_be_hidden = False
+    for partition in reversed(partitions):
+        if partition.content not in GROWING:
+            may_be_hidden |= partition.content in ("LVM2_member", "ext3")
+            continue
+        try:
+            listing = image_files.list_directories(raw, partition.content, partition.start, partition.end)
+        except FileNotFoundError:
+            raise ImageError(f"its {partition.content} cannot be inspected: apt install "
+                             f"{image_files.PACKAGES[partition.content]}") from None
+        if "deploy" in listing["/ostree"]:
+            raise ImageError(f"its root holds ostree deployments (Fedora CoreOS, bootc), {UNPREPARABLE}")
+        if listing["/usr/bin"]:
+            return partition, listing
+        may_be_hidden |= not listing[""] or bool(listing[""] & {"etc", "nix"})  # /usr may be a file system of its own
+    if not may_be_hidden:
+        raise ImageError(f"it holds no OS on ext4, xfs, btrfs or LVM: {WHOLE_DISK}")
+    return None, None
 
 
-def root_warnings(raw, root):
-    programs = names_in(raw, root, "/usr/bin", "/usr/sbin", "/usr/local/bin")
-    kernels = names_in(raw, root, "/lib/modules") - {".", ".."}
-    if not programs:
-        yield f"the last partition, {root.number}, holds no OS. It is the one that grows: name the root in os.root"
-        return
-    if "ld-linux-aarch64.so.1" in names_in(raw, root, "/lib"):
-        yield f"the OS is for arm64: take the image for {ARCH.debian}"
+def root_warnings(listing):
+    programs = listing["/usr/bin"] | listing["/usr/sbin"] | listing["/usr/local/bin"]
+    kernels = (listing["/lib/modules"] | listing["/usr/lib/modules"]) - {".", ".."}
+    if "ld-linux-aarch64.so.1" in listing["/lib"] | listing["/usr/lib"]:
+        raise ImageError(f"the OS is for arm64: take the image for {ARCH.debian}")
     if not programs & {"containerd", "dockerd"}:
         yield "the OS has neither containerd nor Docker: agent/doc/images.md#containerd"
     if "cloud-init" not in programs:
@@ -253,22 +267,27 @@ def root_warnings(raw, root):
 
 
 def warnings(raw, partitions):
-    """What will not work, as far as it shows without a mount."""
+    """What will not work, as far as it shows without a mount. Raises ImageError if the OS cannot become a node."""
     last = partitions[-1]
     if not any(partition.kind == ESP for partition in partitions):
         yield "there is no EFI system partition: a machine with UEFI starts this OS only by netboot"
     if not any(read(raw, 0, 440)):
         yield "there is no boot code for BIOS: a machine with BIOS starts this OS only by netboot"
     if any(partition.name == "USR-A" for partition in partitions):
-        yield "this is Flatcar, which the agent cannot prepare at netboot: agent/doc/images.md#distributions"
-    elif last.content == "LVM2_member":
+        raise ImageError(f"this is Flatcar, {UNPREPARABLE}")
+    root, listing = find_os(raw, partitions)
+    if last.content == "LVM2_member":
         yield (f"the last partition, {last.number}, belongs to LVM, whose volumes the agent does not grow: name "
                "the root, as in os.root: {lv: VG/LV}, or take an image without LVM")
     elif last.content not in GROWING:
         yield (f"the last partition, {last.number}, holds {last.content or 'no file system'}, so that no file "
                "system grows: take an image whose root is last")
-    elif last.content == "ext4":
-        yield from root_warnings(raw, last)
+    elif not root:
+        yield "no OS was found where this host's tools can look: try the image on a machine without data first"
+    elif root is not last:
+        yield f"the last partition, {last.number}, holds no OS. It is the one that grows: name the root in os.root"
+    if root:
+        yield from root_warnings(listing)
 
 
 def mib(size):
@@ -300,9 +319,10 @@ def make(source, out, may_convert):
         size, partitions = read_gpt(raw, sector)
         os.truncate(raw, size)  # what a format has added behind the backup table
         show(sector, partitions)
+        warned = list(warnings(raw, partitions))
         run(*ZSTD, "-o", scratch / "packed", raw)
         os.replace(scratch / "packed", out)
-        return list(warnings(raw, partitions))
+        return warned
 
 
 def main():

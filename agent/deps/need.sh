@@ -33,7 +33,7 @@ mtools
 
 # `make image`: what unpacks, converts and reads the image of an OS.
 image="
-bzip2 e2fsprogs fdisk python3 qemu-utils util-linux xz-utils zstd
+btrfs-progs bzip2 e2fsprogs fdisk python3 qemu-utils util-linux xfsprogs xz-utils zstd
 "
 
 # `make release` and `make uki`: what signs, and the program at the head of a unified kernel image.

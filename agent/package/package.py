@@ -28,7 +28,7 @@ TIME = int(os.environ.get("SOURCE_DATE_EPOCH", "0"))
 DOC = "usr/share/doc/promenade"
 # Files of the tree -> their folder. The pages keep their places, so that the links between them work.
 COPIED = {
-    **{f"initramfs/{name}.py": "usr/lib/promenade" for name in ("os_image", "uki", "policy", "contents", "newc", "architectures")},
+    **{f"initramfs/{name}.py": "usr/lib/promenade" for name in ("os_image", "image_files", "uki", "policy", "contents", "newc", "architectures")},
     "ipxe/*": "usr/share/promenade/ipxe",
     "agent/*.schema.json": "usr/share/promenade",
     "README.md": DOC,

@@ -127,16 +127,34 @@ class OsImage(unittest.TestCase):
         for script, words in (
                 ("sfdisk --no-tell-kernel --delete in 2", "no EFI system partition"),
                 ("head -c 440 /dev/zero | put in 0", "no boot code for BIOS"),
-                ("sfdisk --no-tell-kernel --part-label in 2 USR-A", "Flatcar"),
-                ("truncate -s 5M swap; mkswap swap; put in 2M <swap", "holds swap"),
-                ("rm -r tree/usr; disk in gpt", "holds no OS"),
+                ("echo 7MiB,512KiB | sfdisk --no-tell-kernel -a in; truncate -s 512K swap; mkswap swap; put in 7M <swap", "holds swap"),
                 ("rm tree/usr/bin/containerd; disk in gpt", "neither containerd nor Docker"),
                 ("rm tree/usr/bin/cloud-init; disk in gpt", "no cloud-init"),
-                ("touch tree/lib/ld-linux-aarch64.so.1; disk in gpt", "arm64"),
                 ("mv tree/lib/modules/* tree/lib/modules/6.1-cloud-amd64; disk in gpt", "virtual machines only")):
             with self.subTest(script):
                 self.sh(f"rm -rf tree; cp -a kept tree; cp good in; {script}")
                 self.assertEqual([words in line for line in re.findall("warning: .*", self.image("in"))], [True])
+
+    def test_what_cannot_become_a_node(self):
+        for script, words in (("cp good in; sfdisk --no-tell-kernel --part-label in 2 USR-A", "Flatcar"),
+                              ("touch tree/lib/ld-linux-aarch64.so.1; disk in gpt", "arm64"),
+                              ("rm -r tree/usr; disk in gpt", "holds no OS"),
+                              ("mkdir -p tree/ostree/deploy; disk in gpt", "ostree")):
+            self.sh(script)
+            self.assertIn(words, self.image("in", status=1))
+            self.assertEqual(list(self.folder.glob("build/*")), [])
+
+    def test_xfs_and_btrfs(self):
+        for top, below, words, status in (("usr", "bin", "no cloud-init", 0), ("ostree", "deploy", "ostree", 1)):
+            (self.folder / "proto").write_text(f"-\n0 0\nd--755 0 0\n{top} d--755 0 0\n{below} d--755 0 0\n"
+                                               "containerd ---755 0 0 proto\n$\n$\n$\n")
+            for mkfs in ("mkfs.xfs -p proto", f"mkfs.btrfs --rootdir {top}"):
+                self.sh(f"install -D proto {top}/@/{top}/{below}/containerd; rm -f in fs; truncate -s 300M fs; {mkfs} fs;"
+                        "dd if=fs of=in bs=1M seek=1 conv=sparse; truncate -s 302M in;"
+                        "echo 1MiB,300MiB | sfdisk -q --no-tell-kernel -W never -X gpt in")
+                said = self.image("in", status=status)
+                self.assertIn(words, said)
+                self.assertNotIn("neither containerd", said)
 
     def test_a_root_on_lvm(self):
         self.sh("truncate -s 8M in; echo start=1MiB, type=V | sfdisk -q --no-tell-kernel -X gpt in;"

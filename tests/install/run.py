@@ -377,6 +377,19 @@ class Step(Site):
             self.install()
             self.assertIn(f"-800{root}-B007-", self.disk.table()["id"], kinds)
 
+    def test_an_ostree_image_does_not_cost_the_old_os(self):
+        self.use(self.new_disk(310, name="large"))
+        self.install()
+        image = self.new_disk(304, name="image")
+        run("sfdisk", "-q", "--no-reread", "--label=gpt", image.loop, input="1MiB,\n")
+        image.reread()
+        for command in (("mkfs.ext4", "-q", "-b", "4096"), ("mkfs.xfs", "-qf")):
+            run(*command, image.loop + "p1")
+            with image.mounted() as root:
+                run("mkdir", "-p", root / "boot", root / "ostree/deploy")
+            self.role(zstd(image.path.read_bytes()), "generation: 2")
+            self.check_refused("nothing was written.*ostree")
+
     def test_an_image_of_half_a_mirror(self):
         self.install()
         self.role(patched(self.image, 7 * MIB - 65536, md_superblock(5 * 1024)), "generation: 2")

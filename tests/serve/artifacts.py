@@ -243,7 +243,7 @@ def case_install_without_an_image():
 def case_os_image():
     server = upstream()
     sh("truncate -s 8M raw; echo 'start=1MiB, size=6MiB' | sfdisk -q --label gpt raw\n"
-       "mkfs.ext4 -q -L root -E offset=1048576 raw 6M; qemu-img convert -O qcow2 raw os.qcow2; cp os.qcow2 up")
+       "mkdir -p os/usr/bin; mkfs.ext4 -q -d os -L root -E offset=1048576 raw 6M; qemu-img convert -O qcow2 raw os.qcow2; cp os.qcow2 up")
     for image in ("os.qcow2", "https://127.0.0.1/moved/os.qcow2?token=secret"):
         shutil.rmtree(LAB, ignore_errors=True)
         write(*pair(), Machine("kept", 22, os={"root": {"label": "old"}}), serve={"image": image})

@@ -36,6 +36,7 @@ def install(folder, agent):
     folder.chmod(0o755)
     shutil.copy(agent, folder / "promenade")
     shutil.copy(TOP / "initramfs/os_image.py", folder)
+    shutil.copy(TOP / "initramfs/image_files.py", folder)
     shutil.copy(TOP / "initramfs/architectures.py", folder)
     (folder / "vmlinuz").write_bytes(KERNEL)
     (folder / "initramfs.cpio.zst").write_bytes(INITRAMFS)

@@ -4,7 +4,6 @@
  * first sector, and a sector is what a disk writes whole or not at all. So that sector is written
  * first, with a note that makes the disk count as blank, and last, with the image's MBR.
  */
-#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/blkpg.h>
@@ -225,20 +224,29 @@ static int make_blank(struct install_disk *disk, struct err *err)
 	return hash[0] ? write_note(disk, "", err) : 0;
 }
 
-/* A rehearsal keeps both ends of each partition, in a sparse file in memory. */
+/* Both ends of a partition, then the two places that lead to the top directory of an ext4. */
+#define SAMPLES 4U
+
+static uint64_t find_sample(int fd, const struct gpt_partition *part, unsigned int sample)
+{
+	if (sample >= 2)
+		return install_find_ext_top(fd, part->start_bytes, sample == 3);
+	return part->start_bytes +
+	       sample * (part->size_bytes - least(part->size_bytes, SAMPLE_BYTES));
+}
+
+/* A rehearsal keeps samples of each partition, in a sparse file in memory. */
 static int keep_samples(struct install_disk *disk, const unsigned char *bytes, size_t len,
 	uint64_t offset, struct err *err)
 {
 	struct gpt_partition part;
 
-	for (unsigned int end = 0; end < 2 * GPT_NUMBER_MAX; end++) {
+	for (unsigned int i = 0; i < SAMPLES * GPT_NUMBER_MAX; i++) {
 		uint64_t from, to;
 
-		if (!gpt_partition(&disk->gpt, end / 2 + 1, &part))
+		if (!gpt_partition(&disk->gpt, i / SAMPLES + 1, &part))
 			continue;
-		from = part.start_bytes;
-		if (end % 2)
-			from += part.size_bytes - least(part.size_bytes, SAMPLE_BYTES);
+		from = find_sample(disk->fd, &part, i % SAMPLES);
 		to = least(from + SAMPLE_BYTES, offset + len);
 		from = from > offset ? from : offset;
 		if (from < to && pwrite(disk->fd, bytes + (from - offset), to - from,
@@ -304,75 +312,12 @@ struct layout {
 	unsigned int root;
 	const char *member; /* what that is, for people; NULL for LVM */
 	bool may_grow;      /* the last one */
-	bool has_lvm, is_for_arm;
+	bool has_lvm, is_for_arm, is_ostree;
 };
 
 static void layout_done(struct layout *layout)
 {
 	free(layout->disk.partitions);
-}
-
-/* What a file system says of itself without being mounted. */
-enum use { USE_UNKNOWN, USE_NO_BOOT, USE_NO_ROOT, USE_ROOT };
-
-/* 0 where it cannot be read. */
-static uint64_t read_le(int fd, uint64_t offset, size_t len)
-{
-	uint64_t value = 0;
-
-	IGNORE_RESULT(pread(fd, &value, len, (off_t)offset));
-	return le64toh(value);
-}
-
-/* The top folder is inode 2, and has the length and the type of each name before it (kernel
- * fs/ext4/ext4.h). The samples of a rehearsal lack it, but have s_last_mounted. */
-static enum use find_ext_use(int fd, uint64_t start)
-{
-	uint64_t super = start + 1024, size = 1024ULL << read_le(fd, super + 24, 1) % 8;
-	uint64_t group = start + size * (read_le(fd, super + 20, 4) + 1);
-	uint64_t inode =
-		start + size * read_le(fd, group + 8, 4) + read_le(fd, super + 88, 2);
-	bool has_extents = read_le(fd, inode + 40, 2) == 0xf30a;
-	uint64_t top = start + size * read_le(fd, inode + (has_extents ? 60 : 40), 4);
-	char names[1024] = "", mount[65] = "";
-
-	IGNORE_RESULT(pread(fd, names, sizeof(names), (off_t)top));
-	if (memcmp(names + 6, "\1\2.", 3) == 0)
-		return memmem(names, sizeof(names), "\3\2etc", 5) &&
-				       memmem(names, sizeof(names), "\3\2usr", 5)
-			       ? USE_ROOT
-			       : USE_NO_ROOT;
-	IGNORE_RESULT(pread(fd, mount, 64, (off_t)super + 136));
-	return !mount[0]                        ? USE_UNKNOWN
-	       : str_has_suffix(mount, "/boot") ? USE_NO_ROOT
-						: USE_NO_BOOT;
-}
-
-/* While its names are few, the top folder has them in its inode, each before its type. The offsets are
- * those of sb_rootino, sb_inodesize and di_format (kernel fs/xfs/libxfs/xfs_format.h). */
-static enum use find_xfs_use(int fd, uint64_t start)
-{
-	uint64_t top = start + (uint64_t)be32toh((uint32_t)read_le(fd, start + 60, 4)) *
-				       be16toh((uint16_t)read_le(fd, start + 104, 2));
-	char inode[512] = "";
-
-	IGNORE_RESULT(pread(fd, inode, sizeof(inode), (off_t)top));
-	if (inode[5] != 1)
-		return USE_UNKNOWN;
-	return memmem(inode, sizeof(inode), "etc\2", 4) &&
-			       memmem(inode, sizeof(inode), "usr\2", 4)
-		       ? USE_ROOT
-		       : USE_NO_ROOT;
-}
-
-static enum use find_use(int fd, uint64_t start_bytes, const struct fact_partition *part)
-{
-	if (strcasestr(part->label, "boot"))
-		return USE_NO_ROOT;
-	if (str_has_prefix(part->type, "ext"))
-		return find_ext_use(fd, start_bytes);
-	return strcmp(part->type, "xfs") == 0 ? find_xfs_use(fd, start_bytes)
-					      : USE_UNKNOWN;
 }
 
 /* By its type, else by its label, else by having /etc and /usr, else the last one that may have them. */
@@ -425,13 +370,14 @@ static int read_layout(
 		ret->has_lvm |= is_lvm;
 		has_plain |= is_plain;
 		ret->may_grow |= (is_plain || is_lvm) && number == disk->gpt.last;
-		use = find_use(fd, entry.start_bytes, &part);
+		use = install_find_use(fd, entry.start_bytes, &part);
 		weight = weigh_root(&entry, &part, use);
 		/* LUKS or RAID holds the root only behind what may be /boot. */
 		if (!is_plain && !is_lvm && is_no_boot && weight == entry.start_bytes)
 			continue;
 		if (weight > best) {
 			best = weight;
+			ret->is_ostree = use == USE_OSTREE;
 			is_no_boot = use == USE_NO_BOOT;
 			ret->root = is_plain ? number : 0;
 			ret->member = is_lvm ? NULL : member;
@@ -439,6 +385,9 @@ static int read_layout(
 	}
 	if (rc < 0)
 		return err_errno(err, -rc, "read the image's partitions");
+	if (ret->is_ostree)
+		return err_set(err, E_INSTALL,
+			"the image's root holds ostree deployments (Fedora CoreOS, bootc), which the agent cannot prepare; use an image with an ordinary root");
 	if (ret->is_for_arm && best < UINT64_MAX)
 		return err_set(err, E_INSTALL,
 			"the image is for arm64; take an image for " ARCH_NAME);

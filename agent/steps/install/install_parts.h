@@ -73,6 +73,16 @@ void install_disk_done(struct install_disk *disk);
 int install_stream(struct step_context *context, struct install_disk *disk,
 	struct err *err) MUST_USE;
 
+/* What a file system says of itself without being mounted. */
+enum use { USE_UNKNOWN, USE_NO_BOOT, USE_NO_ROOT, USE_ROOT, USE_OSTREE };
+
+/* Looks at the file system that begins at start_bytes. */
+enum use install_find_use(
+	int fd, uint64_t start_bytes, const struct fact_partition *part) MUST_USE;
+
+/* The offset of the inode of an ext4's top directory, or of that directory's first block. */
+uint64_t install_find_ext_top(int fd, uint64_t start, bool wants_block) MUST_USE;
+
 /* Fetches the beginning of the image, and reports how much disk space its partition table needs. Those
  * bytes are not verified. Blocks. Errors: as install_stream(). */
 int install_measure(struct step_context *context, const struct role_install *role,
