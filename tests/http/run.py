@@ -287,6 +287,16 @@ def small_certificates_that_are_of_no_use():
         expect(small(Server(x509.server_context(both)).url("/x")), "^E_TLS .*" + said)
 
 
+@case
+def small_ca_with_an_ed25519_key():
+    stem = f"{SITE.ok_file}.ed25519"
+    subprocess.run(["sh", "-ec", """openssl req -x509 -newkey ed25519 -nodes -subj /CN=ca -keyout $0.key -out $0.crt
+        openssl req -x509 -key $1 -CA $0.crt -CAkey $0.key -subj /CN=server -out $0; openssl pkey -in $1 >>$0""",
+                    stem, SITE.ok_file], check=True, capture_output=True)
+    for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+        expect(small(Server(x509.server_context(stem, maximum=version)).url("/x")), "^E_TLS .*unsupported algorithm, such as Ed25519")
+
+
 def chained(leaf, *authorities):
     """A server that sends these CAs after its own certificate."""
     with open(leaf.pem, "a", encoding="ascii") as chain:

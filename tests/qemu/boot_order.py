@@ -61,22 +61,27 @@ def make_variables(path):
             store.write(record + b"\xff" * (-len(record) % 4))
 
 
-def make_disk(folder, kernel):
-    """An EFI system partition, and the first bytes of a LUKS volume. The note spares the wait for other disks."""
-    systemd = artifacts.package_tree("systemd-boot-efi") + "/usr/lib/systemd/boot/efi"
-    stub = f"{systemd}/linuxx64.efi.stub"
-    initrd = [rig.newc.regular("init", 0o755, INIT), rig.newc.regular("busybox", 0o755, read(f"{TOP}/build/kernel/busybox"))]
-    sections = {".osrel": b"ID=debian\n", ".cmdline": f"root=/dev/mapper/root console=ttyS0 {QUIET}".encode(),
-                ".initrd": rig.newc.archive(initrd, 0), ".linux": read(kernel)}
-    tree(folder, {**sections, "esp/EFI/systemd/systemd-bootx64.efi": read(f"{systemd}/systemd-bootx64.efi"),
-                  "esp/promenade-kexec": f"for {machine.DEFAULT_UUID}\n".encode()})
-    os.makedirs(f"{folder}/esp/EFI/Linux")
+def make_unified_image(folder, sections, out):
+    stub = artifacts.package_tree("systemd-boot-efi") + "/usr/lib/systemd/boot/efi/linuxx64.efi.stub"
+    tree(folder, sections)
     at = int(re.search(r"ImageBase\s+(\w+)", subprocess.check_output(["objdump", "-p", stub], text=True))[1], 16) + (1 << 20)
     words = []
     for name, data in sections.items():
         words += ["--add-section", f"{name}={folder}/{name}", "--change-section-vma", f"{name}={at}"]
         at += len(data) + -len(data) % 4096
-    run("objcopy", *words, stub, f"{folder}/esp/EFI/Linux/debian.efi")
+    run("objcopy", *words, stub, out)
+
+
+def make_disk(folder, kernel):
+    """An EFI system partition, and the first bytes of a LUKS volume. The note spares the wait for other disks."""
+    systemd = artifacts.package_tree("systemd-boot-efi") + "/usr/lib/systemd/boot/efi"
+    initrd = [rig.newc.regular("init", 0o755, INIT), rig.newc.regular("busybox", 0o755, read(f"{TOP}/build/kernel/busybox"))]
+    sections = {".osrel": b"ID=debian\n", ".cmdline": f"root=/dev/mapper/root console=ttyS0 {QUIET}".encode(),
+                ".initrd": rig.newc.archive(initrd, 0), ".linux": read(kernel)}
+    tree(folder, {"esp/EFI/systemd/systemd-bootx64.efi": read(f"{systemd}/systemd-bootx64.efi"),
+                  "esp/promenade-kexec": f"for {machine.DEFAULT_UUID}\n".encode()})
+    os.makedirs(f"{folder}/esp/EFI/Linux")
+    make_unified_image(folder, sections, f"{folder}/esp/EFI/Linux/debian.efi")
     disk = f"{folder}/disk"
     run("truncate", "-s", "70M", disk)
     run("sfdisk", "-q", disk, input=f"label: gpt\nstart=1MiB, size=63MiB, type=U, uuid={ESP}\nsize=4MiB\n".encode())

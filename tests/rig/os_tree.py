@@ -31,7 +31,9 @@ def write(root, tree=MINIMAL):
     for name, text in tree.items():
         path = pathlib.Path(root, name)
         (path if text is None else path.parent).mkdir(parents=True, exist_ok=True)
-        if text is not None:
+        if isinstance(text, bytes):
+            path.write_bytes(text)
+        elif text is not None:
             path.write_text(text)
             if text.startswith("#!"):
                 path.chmod(0o755)
