@@ -325,12 +325,12 @@ ROLE = [
     Key("os.degraded", DEGRADED.default("refuse"), "degraded", """
         What becomes of an md array when a disk is missing that may have newer data than those that are here. `allow` starts
         it all the same. If the missing disk comes back, one side's changes are lost."""),
-    Key("os.pivot", PIVOT.default("switch-root"), "pivot", """
+    Key("os.pivot", PIVOT, "pivot", """
         How the installed OS is entered: `switch-root` keeps the running kernel, `kexec` starts the installed
         one, `reboot` leaves that to firmware and boot loader. A machine is rebooted once for a serial: when
         it comes back from the network, prepared, it enters the OS from there, by kexec where `cmdline` is
-        given, else as by `switch-root`. If the key is omitted and the OS has a newer kernel than the netboot image,
-        the machine starts that kernel by kexec, unless `init` or a `cmdline` without `root=` needs `switch-root`."""),
+        given, else as by `switch-root`. Default: `kexec` if the OS has a newer kernel than the netboot image,
+        otherwise `switch-root`. Another `init`, or a `cmdline` without `root=`, also means `switch-root`."""),
     Key("os.cmdline", CMDLINE, "cmdline", """
         Command line of the installed kernel, `root=` included, for kexec. `installed`, the default, takes
         kernel, initramfs and words from the default entry of the OS's own boot loader, and adds the

@@ -75,5 +75,9 @@ def case_a_site_keeps_the_defaults_of_an_earlier_release():
     said = fetch()
     assert "fetching" not in said and (role_of("cp"), role_of("w1")) == before, said
     has(said, "set serve.sources.cni to " + plugins.format(versions.CNI_PLUGINS))
+    (LAB / "cluster-exists").touch()
+    (ARTIFACTS / "SHA256SUMS").unlink()
+    has(fetch(images={"mirror": "mirror.example"}), "the running cluster keeps " + images["flannel"])
+    assert role_of("w1")["cluster"]["images"] == {**images, "mirror": "mirror.example"}
     fetch(serve={"sources": {"cni": plugins.format(versions.CNI_PLUGINS)}})
     assert versions.CNI_PLUGINS in role_of("w1")["cni"]["plugins"][0]["url"]

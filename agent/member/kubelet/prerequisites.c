@@ -91,13 +91,14 @@ static void check_runtime(const struct step_context *context, struct strlist *re
 	if (!has_program(context, "ctr"))
 		strlist_add(ret,
 			"the OS has no ctr, so the image archives cannot be imported: install it with containerd (on SUSE, the package containerd-ctr)");
+	/* The label is set after the import, which earlier versions miss (containerd issue 9328). */
 	if (engine_package_version(context->env,
 		    (const char *[]){"containerd", "containerd.io", NULL}, version) &&
 		version[0] == 1 &&
-		(version[1] < 6 || (version[1] == 6 && version[2] < 22) ||
-			(version[1] == 7 && version[2] < 3)))
+		(version[1] < 6 || (version[1] == 6 && version[2] < 25) ||
+			(version[1] == 7 && version[2] < 10)))
 		strlist_printf(ret,
-			"containerd 1.%u.%u ignores image pins, so kubelet may delete the imported images when the disk fills up, until the next boot: install containerd 1.7.3 or later",
+			"containerd 1.%u.%u ignores image pins, so kubelet may delete the imported images when the disk fills up, until the next boot: install containerd 1.7.10 or later",
 			version[1], version[2]);
 }
 
@@ -122,9 +123,11 @@ static void check_firewalls(const struct step_context *context, struct strlist *
 
 static bool boots_with(const struct step_context *context, const char *parameter)
 {
-	return (context->role->os.cmdline &&
-		       strstr(context->role->os.cmdline, parameter)) ||
-	       file_has(context->env->target_fd, "/etc/default/grub", parameter) ||
+	if (context->role->os.cmdline && strstr(context->role->os.cmdline, parameter))
+		return true;
+	if (context->env->initramfs && context->plan->pivot == ROLE_PIVOT_SWITCH_ROOT)
+		return false; /* no boot loader entry is used */
+	return file_has(context->env->target_fd, "/etc/default/grub", parameter) ||
 	       file_has(context->env->target_fd, "/etc/kernel/cmdline", parameter);
 }
 
@@ -170,7 +173,7 @@ void prerequisites_check(const struct step_context *context, struct strlist *ret
 		!has_flag(role, "fail-cgroupv1") && uses_cgroup_v1(context))
 		strlist_add(ret,
 			"the OS uses cgroup v1, on which kubelet 1.35 and later does not start: boot it with the kernel parameter " HIERARCHY
-			"1, or use a newer OS");
+			"1 (in os.cmdline if it keeps the netboot kernel), or use a newer OS");
 	if (!has_program(context, "iptables") && !has_program(context, "nft"))
 		strlist_add(ret,
 			"the OS has neither iptables nor nft, which the CNI plugin portmap needs: install iptables");

@@ -329,6 +329,9 @@ static int get_missing(struct artifact *artifact, const char *locked, struct err
 		return 1;
 	}
 	rc = bring(artifact, locked, err);
+	if (rc == -E_NOT_FOUND && artifact->kind == SITE_IMAGE)
+		return err_wrap(err,
+			"an image does not exist or access is denied (check 'version' and 'images'; serve.md, \"Downloads\")");
 	if (rc == 0 || rc == -E_DIGEST || rc == -E_NOT_FOUND)
 		return rc;
 	return err_wrap(

@@ -19,6 +19,8 @@
 
 #define FILE_BYTES_MAX (1024U * 1024U * 1024U)
 
+enum { SNPONLY = 1, IPXE };
+
 /* Files of Debian's packages, in the order of looking. */
 static const struct loader {
 	const char *name, *package, *paths[2];
@@ -26,11 +28,11 @@ static const struct loader {
 } loaders[] = {
 	{"undionly.kpxe", "ipxe",
 		{"/usr/lib/ipxe/undionly.kpxe", "/usr/share/ipxe/undionly.kpxe"}, false},
-	{"snponly.efi", "ipxe",
+	[SNPONLY] = {"snponly.efi", "ipxe",
 		{"/usr/lib/ipxe/snponly.efi",
 			"/usr/share/ipxe/ipxe-snponly-" ARCH_MACHINE ".efi"},
 		false},
-	{"ipxe.efi", "ipxe",
+	[IPXE] = {"ipxe.efi", "ipxe",
 		{"/usr/lib/ipxe/ipxe.efi", "/usr/share/ipxe/ipxe-" ARCH_MACHINE ".efi"},
 		false},
 	{"shim" ARCH_EFI ".efi", "shim-signed",
@@ -117,35 +119,44 @@ static void warn_of_old_grub(const struct site *site, const struct buf *loader)
 			site->folder);
 }
 
+/* One in the site's folder "loaders" comes first. */
+static bool find_loader(
+	const struct site *site, const struct loader *loader, char ret[PATH_MAX])
+{
+	(void)snprintf(ret, PATH_MAX, "%s/loaders/%s", site->folder, loader->name);
+	for (size_t i = 0;
+		i < ARRAY_LEN(loader->paths) && loader->paths[i] && access(ret, R_OK) < 0;
+		i++)
+		(void)str_copy(ret, PATH_MAX, loader->paths[i]);
+	return access(ret, R_OK) == 0;
+}
+
 /* iPXE's own drivers hang on common Broadcom and HPE cards (ipxe issues 635 and 972). */
 static const char *choose_uefi_loader(const struct site *site)
 {
 	const bool has_own = fs_has_entry(site->fd, "loaders/ipxe.efi") &&
 			     !fs_has_entry(site->fd, "loaders/snponly.efi");
+	char path[PATH_MAX];
 
 	if (site->document.serve.secure_boot)
 		return "shim" ARCH_EFI ".efi";
+	if (!find_loader(site, &loaders[SNPONLY], path) &&
+		find_loader(site, &loaders[IPXE], path))
+		return "ipxe.efi";
 	return site->document.serve.ipxe_drivers || has_own ? "ipxe.efi" : "snponly.efi";
 }
 
-/* One in the site's folder "loaders" comes first. A machine whose network card has iPXE needs none. */
+/* A machine whose network card has iPXE needs none. */
 static int write_loader(
 	const struct site *site, const struct loader *loader, struct err *err)
 {
 	struct buf bytes CLEANUP(buf_done) = BUF_INIT;
-	char own[PATH_MAX];
-	const char *path = own;
+	char path[PATH_MAX];
 
-	(void)snprintf(own, sizeof(own), "%s/loaders/%s", site->folder, loader->name);
-	for (size_t i = 0; i < ARRAY_LEN(loader->paths) && loader->paths[i] &&
-			   access(path, R_OK) < 0;
-		i++)
-		path = loader->paths[i];
-	if (access(path, R_OK) < 0 && str_has_suffix(loader->name, ".efi") &&
-		!loader->for_secure_boot &&
-		strcmp(loader->name, choose_uefi_loader(site)) != 0)
-		return 0;
-	if (access(path, R_OK) < 0) {
+	if (!find_loader(site, loader, path)) {
+		if ((loader == &loaders[SNPONLY] || loader == &loaders[IPXE]) &&
+			strcmp(loader->name, choose_uefi_loader(site)) != 0)
+			return 0;
 		screen_say_once(site->screen,
 			"warning: machines that need %s do not boot: apt install %s, or put that file into '%s/loaders'",
 			loader->name, loader->package, site->folder);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "arch.h"
+#include "base/fs.h"
 #include "formats/json.h"
 #include "kube/assets/versions.h"
 #include "site/serve/site_parts.h"
@@ -12,18 +13,16 @@
 #define PLUGINS_FILE "cni-plugins-linux-" ARCH_GO "-"
 #define VERSION_SIZE 64
 
-/* Finds the next file name in the lock that contains PREFIX and then a version, followed by .tar or .tgz. */
-static bool next_version(const char **lock, const char *prefix, char ret[VERSION_SIZE])
+/* Finds the next file name in the text that contains the prefix and then a version, followed by .tar or .tgz. */
+static bool next_version(const char **text, const char *prefix, char ret[VERSION_SIZE])
 {
-	const char *at = strstr(*lock, prefix);
-	size_t len;
+	const char *at = strstr(*text, prefix),
+		   *end = at ? strstr(at + strlen(prefix), ".t") : NULL;
 
-	if (!at)
+	if (!end)
 		return false;
-	*lock = at + strlen(prefix);
-	len = strcspn(*lock, "\r\n");
-	str_copy_bytes(ret, VERSION_SIZE, *lock,
-		len > strlen(".tar") ? len - strlen(".tar") : 0);
+	*text = at + strlen(prefix);
+	str_copy_bytes(ret, VERSION_SIZE, *text, (size_t)(end - *text));
 	return true;
 }
 
@@ -56,22 +55,45 @@ int site_choose_plugins(struct site *site, char ret_url[PATH_MAX], struct err *e
 	return 0;
 }
 
-static int keep_tag(struct site *site, char image[PARAMS_IMAGE_SIZE], struct err *err)
+/* Looks in the text for the archive of any version of the image, and writes that version's name. */
+static bool find_archive(const struct buf *text, const char *registry, const char *name,
+	char ret[PARAMS_IMAGE_SIZE])
 {
-	struct buf lock CLEANUP(buf_done) = BUF_INIT;
-	const size_t len = (size_t)(strrchr(image, ':') + 1 - image);
-	struct str_path prefix = str_path("image-%.*s", (int)len, image);
+	struct str_path prefix = str_path("image-%s/%s:v", registry, name);
+	const char *rest = buf_text(text);
 	char version[VERSION_SIZE];
 
+	str_replace_char(prefix.text, '/', '_');
+	str_replace_char(prefix.text, ':', '_');
+	while (next_version(&rest, prefix.text, version))
+		if (!strchr(version, '_')) /* not with a digest */
+			return str_copy(ret, PARAMS_IMAGE_SIZE,
+				PATH("%s/%s:v%s", registry, name, version));
+	return false;
+}
+
+/* No upgrade changes flannel's DaemonSet. New nodes of a running cluster therefore need the image of the previous
+ * roles, even if the lock was replaced or a mirror was added since. */
+static int keep_flannel(struct site *site, const char *registry, const char *name,
+	char image[PARAMS_IMAGE_SIZE], struct err *err)
+{
+	struct buf role CLEANUP(buf_done) = BUF_INIT, lock CLEANUP(buf_done) = BUF_INIT;
+
+	if (site->first.joins)
+		IGNORE_RESULT(fs_read(site->fd, PATH("roles/%s.yaml", site->first.name),
+			FS_TEXT_MAX, &role, NULL));
+	if (find_archive(&role, registry, name, image))
+		return 0;
+	if (find_archive(&role, FLANNEL_REGISTRY, name, image)) {
+		screen_say_once(site->screen,
+			"warning: the running cluster keeps %s; to take it from the mirror, change its DaemonSet, and set images.flannel and images.flannelCNI",
+			image);
+		return 0;
+	}
 	if (site_knows_artifact(site, SITE_IMAGE, image))
 		return 0;
 	TRY(site_read_lock(site, &lock, err));
-	str_replace_char(prefix.text, '/', '_');
-	str_replace_char(prefix.text, ':', '_');
-	for (const char *rest = buf_text(&lock);
-		next_version(&rest, prefix.text, version);)
-		if (version[0] == 'v' && !strchr(version, '_')) /* not a digest */
-			(void)str_copy(image + len, PARAMS_IMAGE_SIZE - len, version);
+	(void)find_archive(&lock, registry, name, image);
 	return 0;
 }
 
@@ -100,9 +122,11 @@ int site_choose_images(struct site *site, struct cluster_params *params, struct 
 	const struct role_images *given = &site->document.shared.images;
 
 	if (!given->flannel)
-		TRY(keep_tag(site, params->images.flannel, err));
+		TRY(keep_flannel(site, params->flannel_registry, FLANNEL_NAME,
+			params->images.flannel, err));
 	if (!given->flannel_cni)
-		TRY(keep_tag(site, params->images.flannel_cni, err));
+		TRY(keep_flannel(site, params->flannel_registry, FLANNEL_CNI_NAME,
+			params->images.flannel_cni, err));
 	if (params->core_dns && !given->core_dns &&
 		strcmp(params->repository, PARAMS_REPOSITORY) != 0)
 		TRY(find_core_dns(site, params, params->images.core_dns, err));
