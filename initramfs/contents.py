@@ -39,7 +39,7 @@ VERBS = {
     "include": (1, 1),
 }
 
-DEFERRED_GROUPS = ("storage", "usb")  # agent/host/module/module.c
+DEFERRED_GROUPS = ("storage", "san", "usb")  # agent/host/module/module.c
 UNITS = {"KiB": 1 << 10, "MiB": 1 << 20}
 
 

@@ -209,6 +209,15 @@ static bool may_be_hidden(const struct boot *boot)
 	       !plan_sees_root(&boot->machine.facts, &boot->asked.role.os.root);
 }
 
+/* Any disk may have a label, and the right one may still be starting. */
+static bool awaits_controller(const struct boot *boot, char ret[PROBE_CONTROLLER_SIZE])
+{
+	const struct role_os *os = &boot->asked.role.os;
+
+	return os->root.label && !os->install.present && !boot->machine.prepared.found &&
+	       probe_starting_controller(&boot->env, ret);
+}
+
 /* Disks that are slow to appear (SAS, FC) are waited for as long as the root is missing.
  */
 static int wait_for_root(struct boot *boot, struct err *err)
@@ -221,6 +230,8 @@ static int wait_for_root(struct boot *boot, struct err *err)
 		.seen = err->text,
 		.next = "looks again",
 		.end_ms = since + DISK_WAIT_MS};
+	const struct role_root *root = &boot->asked.role.os.root;
+	char controller[PROBE_CONTROLLER_SIZE];
 	int rc;
 
 	if (may_be_hidden(boot) &&
@@ -231,10 +242,13 @@ static int wait_for_root(struct boot *boot, struct err *err)
 		/* The array's own reason asks for a word that the role may have. */
 		if ((rc == 0 || (rc == -E_ROOT && allowed)) && lacks_array(boot))
 			rc = err_set(err, E_ROOT, "an array lacks a disk");
+		if (rc == 0 && awaits_controller(boot, controller))
+			rc = err_set(err, E_ROOT, "%s has not started", controller);
 		if (rc != -E_ROOT || boot->env.now_ms() >= wait.end_ms)
 			break;
 		if (boot->env.now_ms() - since >= BOOT_LOCAL_DISKS_MS)
-			boot_widen_search(&boot->machine);
+			boot_widen_search(&boot->machine,
+				role_root_is_named(root) && !root->label && !root->lv);
 		wait.next_ms = boot->env.now_ms() + DISK_LOOK_MS;
 		boot_wait(&boot->network, wait.next_ms, &wait);
 		boot->machine.disks_known = false; /* a person may give one the label */
@@ -313,6 +327,7 @@ static int run_stages(struct boot *boot, struct run *run, struct err *err)
 	const struct root_prepared *prepared = &boot->machine.prepared;
 	const struct fact_partition *root;
 	struct err why = ERR_INIT;
+	char controller[PROBE_CONTROLLER_SIZE];
 	size_t from = 0;
 	int rc;
 
@@ -324,7 +339,7 @@ static int run_stages(struct boot *boot, struct run *run, struct err *err)
 		prepared->serial != boot->asked.role.serial)
 		TRY(boot_load_storage(&boot->machine, err));
 	rc = find_root(boot, err);
-	if ((rc == 0 && lacks_array(boot)) ||
+	if ((rc == 0 && (lacks_array(boot) || awaits_controller(boot, controller))) ||
 		(rc == -E_ROOT &&
 			!behind_is_there(&boot->env, &boot->machine.facts, true)))
 		rc = wait_for_root(boot, err);

@@ -43,6 +43,17 @@ static int refuse_controller(const char *controller, struct err *err)
 		controller);
 }
 
+/* A rule takes no SD card, but the machine's own disk may be one. A SAN volume must be named. */
+static bool finds_controller(struct boot_role *asked)
+{
+	struct boot_machine *machine = asked->network->machine;
+	const bool found = boot_load_deferred(machine, MODULE_GROUP_STORAGE);
+
+	return (install_names_disk(&asked->role.os.install) &&
+		       boot_load_deferred(machine, MODULE_GROUP_SAN)) ||
+	       found;
+}
+
 static int await_disks(
 	struct boot_role *asked, struct install_choice *ret, struct err *err)
 {
@@ -63,11 +74,10 @@ static int await_disks(
 		rc = install_choose(&machine->facts, &asked->role, ret, err);
 		if ((rc == 0 && ret->generation) || !patience_ms(asked, rc))
 			return rc;
-		/* A rule takes no SAN volume or SD card, but the machine's own disk may be one. */
 		if (is_starting || machine->facts.disk_count > most ||
 			((waited_ms >= patience_ms(asked, rc) ||
 				 waited_ms >= BOOT_LOCAL_DISKS_MS) &&
-				boot_load_deferred(machine, MODULE_GROUP_STORAGE)))
+				finds_controller(asked)))
 			changed_ms = machine->env->now_ms();
 		if (machine->facts.disk_count > most)
 			most = machine->facts.disk_count;

@@ -88,7 +88,7 @@ bool boot_load_deferred(struct boot_machine *machine, enum module_group group)
 	return loaded.count > 0;
 }
 
-void boot_widen_search(struct boot_machine *machine)
+void boot_widen_search(struct boot_machine *machine, bool with_san)
 {
 	char controller[PROBE_CONTROLLER_SIZE];
 
@@ -96,6 +96,8 @@ void boot_widen_search(struct boot_machine *machine)
 		return;
 	(void)boot_load_deferred(machine, MODULE_GROUP_STORAGE);
 	(void)boot_load_deferred(machine, MODULE_GROUP_USB);
+	if (with_san)
+		(void)boot_load_deferred(machine, MODULE_GROUP_SAN);
 }
 
 /* As root_find_prepared(), again on the multipath maps that the OS turns out to use. */
@@ -160,7 +162,7 @@ int boot_search(struct boot_machine *machine, struct err *err)
 	TRY(boot_load_storage(machine, err));
 	TRY(boot_look(machine, err));
 	if (machine->searched && env->now_ms() > DISKS_LATE_MS)
-		boot_widen_search(machine);
+		boot_widen_search(machine, false);
 	if (machine->searched)
 		return 0;
 	machine->searched = true;

@@ -39,8 +39,9 @@ int boot_load_storage(struct boot_machine *machine, struct err *err) MUST_USE;
 /* Loads a group of deferred drivers. Returns true if this call found a device for one of them. */
 bool boot_load_deferred(struct boot_machine *machine, enum module_group group);
 
-/* Loads all deferred drivers, unless a local controller is still starting. */
-void boot_widen_search(struct boot_machine *machine);
+/* Loads the deferred drivers, unless a local controller is still starting. Other machines may be using the volumes of a SAN,
+ * so those stay invisible unless the role names one by a unique ID. */
+void boot_widen_search(struct boot_machine *machine, bool with_san);
 
 /* Loads modules for devices that appeared meanwhile. Does not block. */
 void boot_load_arrived(struct boot_machine *machine);

@@ -449,7 +449,8 @@ static void note_tie(const struct role_install *install, const struct fact_disk 
 {
 	const int order = strverscmp(disk->by_path, best->disk->by_path);
 
-	if (best->rank != RANK_BLANK || install->on_tie == ROLE_TIE_WAIT)
+	if (best->rank != RANK_BLANK || install->on_tie == ROLE_TIE_WAIT ||
+		disk->size_bytes != best->disk->size_bytes)
 		best->rival = disk;
 	else if ((order ? order : strcmp(disk->serial, best->disk->serial)) < 0)
 		best->disk = disk;
@@ -523,7 +524,7 @@ static int refuse_several(
 		[RANK_USED] =
 			"are not blank, nor is any other that fits; back up what you need, then set os.install.destroy to the hash of the one that may be destroyed",
 		[RANK_BLANK] =
-			"are both blank, and the rule fits both; name one in os.install.disk, or add `onTie: first` there to take either",
+			"are both blank, and the rule fits both; name one in os.install.disk, or add `pick: smallest, onTie: first` there",
 		[RANK_UNREADABLE] = "cannot be read; name a disk in os.install.disk",
 		[RANK_FOREIGN] =
 			"were installed by other machines; name a disk in os.install.disk",
@@ -671,6 +672,10 @@ static void list_disk(
 			name, contents.hash);
 	for (size_t i = 0; i < contents.lines.count; i++)
 		strlist_printf(ret, "  %s", contents.lines.items[i]);
+	if (!contents.shared && strstr(contents.summary, "VMFS") &&
+		!strstr(disk->by_path, "-ata-") && strcmp(disk->kind, "nvme") != 0)
+		strlist_add(ret,
+			"  warning: the agent cannot tell whether this controller shares the datastore with other hosts; make sure that none uses it");
 	if (find_firmware_raid(disk))
 		strlist_printf(ret,
 			"  warning: this disk is part of %s array, such as half of a mirror. The OS will not be mirrored: delete the array in the firmware setup first",

@@ -303,7 +303,7 @@ ROLE = [
     Key("os.install.disk.pick", PICK.default("only"), "pick", """
         Which of the disks that fit is taken. Disks that are too small for the image do not fit."""),
     Key("os.install.disk.onTie", TIE.default("wait"), "on_tie", """
-        What happens when several blank disks fit equally well. With `wait` the machine lists them and waits. With
+        What happens when several blank disks of the same size fit. With `wait` the machine lists them and waits. With
         `first` it takes the first one, ordered by `byPath` and then by serial number.""", since=3),
     Key("os.install.disk.model", TEXT, "model", """
         The model of the disk, as the machine lists it. Shell wildcards are allowed, and case is ignored. The kernel

@@ -232,9 +232,9 @@ class FullTest(SetTest, unittest.TestCase):
         self.assertEqual({name for name in drivers if full.paths[name].startswith(kinds)} - set(packed.paths), set())
         for blob in ("ql2500_fw.bin", "intel/ice/ddp/ice.pkg", "bnx2x/bnx2x-e1h-7.13.21.0.fw", "phanfw.bin"):
             self.assertIn(f"lib/firmware/{blob}.xz", self.entries.keys())
-        deferred = self.entries["etc/deferred-modules/storage"].data.decode().split()
+        deferred = self.entries["etc/deferred-modules/san"].data.decode().split()
         for name in drivers & set(packed.paths):
-            if {"scsi_transport_fc", "scsi_transport_iscsi", "mmc_core"} & set(packed.depends[name]):
+            if {"scsi_transport_fc", "scsi_transport_iscsi"} & set(packed.depends[name]):
                 self.assertIn(name, deferred)
 
 

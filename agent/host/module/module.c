@@ -67,8 +67,9 @@ static const struct {
 	{"vfat", {"nls_cp437", "nls_ascii", "nls_utf8", "nls_iso8859-1", NULL}},
 };
 
-static const char *const group_names[] = {
-	[MODULE_GROUP_STORAGE] = "storage", [MODULE_GROUP_USB] = "usb"};
+static const char *const group_names[] = {[MODULE_GROUP_STORAGE] = "storage",
+	[MODULE_GROUP_SAN] = "san",
+	[MODULE_GROUP_USB] = "usb"};
 
 static void list_unref(struct kmod_list **list)
 {

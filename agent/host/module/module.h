@@ -44,7 +44,12 @@ int module_load_held(struct module_loader *loader, struct strlist *ret_loaded,
 	struct strlist *ret_failed, struct err *err) MUST_USE;
 
 /* Drivers that the image lists in /etc/deferred-modules: see "defer" in initramfs/contents. */
-enum module_group { MODULE_GROUP_STORAGE, MODULE_GROUP_USB, MODULE_GROUP_COUNT };
+enum module_group {
+	MODULE_GROUP_STORAGE,
+	MODULE_GROUP_SAN,
+	MODULE_GROUP_USB,
+	MODULE_GROUP_COUNT
+};
 
 /* Loads the group's drivers for present and future devices, as module_load_present(). */
 int module_load_deferred(struct module_loader *loader, enum module_group group,

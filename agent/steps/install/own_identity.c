@@ -169,17 +169,22 @@ static void add_seed(const struct step_context *context, struct edits *ret)
 			"cloud-init leaves the network to step network");
 }
 
-/* The record is "GUID DIGEST". A disk that an earlier release installed has none. */
+/* The record is "GUID DIGEST". For a disk that an earlier release installed, it starts with the current role's image. */
 static void compare_image(const struct step_context *context, struct edits *ret)
 {
 	const struct install_choice *choice = &context->plan->install;
 	const char *digest = context->role->os.install.image.sha256;
+	struct buf record CLEANUP(buf_done) = BUF_INIT;
 	char line[128];
 
-	if (fs_read_line(context->env->target_fd, IMAGE_RECORD, line, sizeof(line)) ==
-			0 &&
-		str_has_prefix(line, choice->disk->table) &&
-		!str_has_suffix(line, digest))
+	if (fs_read_line(context->env->target_fd, IMAGE_RECORD, line, sizeof(line)) < 0 ||
+		!str_has_prefix(line, choice->disk->table)) {
+		buf_printf(&record, "%s %s", choice->disk->table, digest);
+		edits_add_record(
+			ret, IMAGE_RECORD, &record, "the digest of the installed image");
+		return;
+	}
+	if (!str_has_suffix(line, digest))
 		strlist_printf(&ret->warnings,
 			"the OS image has changed, but this machine keeps the one that it has installed; to install the new image, which erases this OS, set os.install.generation to %u",
 			choice->generation + 1);
@@ -257,7 +262,6 @@ static int identity_apply(
 {
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 	const struct env *env = context->env;
-	char image[128];
 	/* As a node may, whose operator has removed the record of this step. */
 	const bool uses_kept_role =
 		context->ran_before || context->role->cluster.keeps_version ||
@@ -279,9 +283,6 @@ static int identity_apply(
 		i < ARRAY_LEN(seed_blockers) && context->role->os.install.user_data; i++)
 		TRY(env_remove(env, seed_blockers[i], err));
 	TRY(write_ids(env, err));
-	(void)snprintf(image, sizeof(image), "%s %s", context->plan->install.disk->table,
-		context->role->os.install.image.sha256);
-	TRY(env_write_record(env, IMAGE_RECORD, BUF_OF(image), err));
 	return install_record(context, step, NULL, err);
 }
 

@@ -57,7 +57,8 @@ static bool is_back_at_once(int fd)
 	       time(NULL) - st.st_mtime < RESTART_S;
 }
 
-static void write_note(
+/* Returns false if the note is needed and cannot be written. */
+static bool write_note(
 	const struct step_context *context, const char *word, const char *kernels)
 {
 	struct env *env = context->env;
@@ -67,9 +68,8 @@ static void write_note(
 
 	/* Without the note "firmware", a disk that does not boot would cause a reboot loop. */
 	if (context->boot_is_half ||
-		!(is_answered(context) ||
-			(!context->plan->as_is && strcmp(word, "firmware") == 0)))
-		return;
+		!(is_answered(context) || strcmp(word, "firmware") == 0))
+		return true;
 	for (size_t i = 0; !context->behind && i < context->plan->count; i++)
 		if (context->plan->steps[i].root)
 			root = context->plan->steps[i].root->path;
@@ -77,9 +77,10 @@ static void write_note(
 		context->facts->uuid, root[0] ? " " : "", root);
 	if (root_open_place(env, RECORD_KEXEC, &why) == 0 &&
 		env_write_record(env, RECORD_KEXEC, BUF_OF(text), &why) == 0)
-		return;
+		return true;
 	log_event(LOG_LEVEL_WARN, "pivot", "warn",
 		"%s; a kexec that does not come up will be tried again", why.text);
+	return false;
 }
 
 /* failure: why the firmware does not start the OS; NULL when it does. A BIOS has no order that a
@@ -109,8 +110,11 @@ static int leave_by_firmware(const struct step_context *context, const char *not
 		return err_set(err, E_KERNEL, "the firmware did not start the OS");
 	TRY(firmware_boot_disk_next(
 		context->env, context->role->os.install.present, err));
-	write_note(context, "firmware", kernels);
-	return 0;
+	return write_note(context, "firmware", kernels)
+		       ? 0
+		       : err_set(err, E_KERNEL,
+				 "without '" RECORD_KEXEC
+				 "' the machine could reboot in a loop");
 }
 
 /* err has the reason why kexec is impossible. The role for an OS behind its own initramfs travels with the kexec,
@@ -165,8 +169,11 @@ int kexec_prepare(const struct step_context *context, bool must, enum role_pivot
 		if (rc == 0 || !must)
 			return rc;
 	}
+	/* Only the agent's own boot entry is known to start this OS, so any other one is a last resort. */
 	if (kexec_load(context, &plan, err) < 0)
-		return replace_kexec(context, note, same, ret, err);
+		return must || context->role->os.install.present
+			       ? replace_kexec(context, note, same, ret, err)
+			       : err->code;
 	write_note(context, "kexec", same);
 	return 0;
 }
