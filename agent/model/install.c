@@ -678,7 +678,7 @@ static void list_disk(
 			"  warning: the agent cannot tell whether this controller shares the datastore with other hosts; make sure that none uses it");
 	if (find_firmware_raid(disk))
 		strlist_printf(ret,
-			"  warning: this disk is part of %s array, such as half of a mirror. The OS will not be mirrored: delete the array in the firmware setup first",
+			"  warning: this disk is part of %s array, such as half of a mirror. The OS will not be mirrored: back up what you need, then delete the array in the firmware setup",
 			find_firmware_raid(disk));
 }
 

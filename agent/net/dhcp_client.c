@@ -166,6 +166,7 @@ static size_t build_frame(
 			client->has_pxe_offer ||
 			(client->tries >= BROADCAST_AFTER && client->tries % 2 == 0);
 		client->as_pxe = !client->avoided[0] &&
+				 (!client->passed_count || client->has_pxe_offer) &&
 				 client->tries % PXE_EVERY == BROADCAST_AFTER;
 	} else if (client->state == DHCP_STATE_REQUESTING) {
 		memcpy(request.requested, client->lease.config.address.bytes, 4);

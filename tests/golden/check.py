@@ -35,7 +35,8 @@ import subprocess
 import sys
 import tempfile
 
-from testrig import tally
+sys.path.append(str(pathlib.Path(__file__).parent))  # for scripts that load this file by its path
+from testrig import tally  # noqa: E402
 
 try:
     import jsonschema

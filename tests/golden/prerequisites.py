@@ -40,7 +40,7 @@ def warnings(files, node):
     with tempfile.TemporaryDirectory() as root:
         os_tree.write(root, {"role.yaml": json.dumps(role), **{path: text for path, text in {**GOOD, **files}.items() if text}})
         said = commands.output(f"{TOP}/build/host/promenade", "plan", "--root", root, f"{root}/role.yaml")
-    return re.findall("^kubelet +warn .*", said, re.M)
+    return re.findall("warning: .*", re.search(r"^kubelet .*(\n .*)*", said, re.M)[0])
 
 
 def check(text, files, node, better_files, better_node):

@@ -331,7 +331,7 @@ class Step(Site):
         self.assertIn("-8001-B007-", self.disk.table()["id"])
 
     def test_a_root_without_a_label_before_data(self):
-        """With blocks of 4 KiB, a rehearsal sees only where an ext4 was mounted."""
+        """With blocks of 4 KiB, a rehearsal must find the top directory beyond its first sample."""
         two = patched(self.image + bytes(3 * MIB), 1152, b"T" * 32 + b"".join(
             (mib * 2048 - end).to_bytes(8, "little") for mib, end in ((8, 0), (10, 1))))
         run("mkfs.ext4", "-q", str(WORK / "home"), "2M")
@@ -341,10 +341,11 @@ class Step(Site):
         old = b"old".ljust(24 * MIB, b"\0")
         self.disk.fill(old)
         destroy = self.advice(self.install("look"))
-        for mount, data, has_root in (("", (WORK / "home").read_bytes(), True), ("/mnt", luks, True),
+        for mount, data, has_root in (("", (WORK / "home").read_bytes(), True), ("/mnt", luks, True), ("", luks, True),
                                       ("/mnt/boot", luks, False), ("", luks, False)):
             (WORK / "two").write_bytes(patched(two, 8 * MIB, data))
-            run("mkfs.ext4", "-qF", "-b4096", "-M", mount, "-d", str(WORK / "top"), f"-Eoffset={2 * MIB}", str(WORK / "two"), "5M")
+            run("mkfs.ext4", "-qF", "-b4096", "-M", mount, "-d", str(WORK / ("top" if has_root else "top/etc")),
+                f"-Eoffset={2 * MIB}", str(WORK / "two"), "5M")
             self.disk.fill(old)
             self.role((WORK / "two").read_bytes(), destroy)
             if has_root:
@@ -958,7 +959,7 @@ class Boots(Site):
                                       ("005D", "megaraid_sas", "kexec: "), ("0001", "ahci", "kexec: ")):
             setup.write_text(common + f"""at=$1/sys/devices/platform; mount -t tmpfs none $at; mkdir $at/driver
                 echo pci:v00001000d0000{device}sv0sd0bc01sc04i00 >$at/modalias; ln -s ../{driver} $at/driver/module
-                mv $1/sys/block/vda $at; ln -s ../devices/platform/vda $1/sys/block\n""", "ascii")
+                umount $1/sys/block/vda/stat; mv $1/sys/block/vda $at; ln -s ../devices/platform/vda $1/sys/block\n""", "ascii")
             boot = self.machine.boot()
             self.assertTrue(boot.await_text("what to do"), boot.console)
             self.assertIsNone(boot.finish(0).verdict)

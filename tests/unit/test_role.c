@@ -46,7 +46,7 @@ static void fills_defaults(void **state)
 	assert_int_equal(role.checks.broadcom, ROLE_NIC_BY_MAKE);
 	assert_int_equal(role.checks.cgroup, 0);
 	assert_null(role.os.root.label);
-	assert_int_equal(role.os.pivot, ROLE_PIVOT_SWITCH_ROOT);
+	assert_int_equal(role.os.pivot, ROLE_PIVOT_AUTOMATIC);
 	assert_null(role.os.cmdline);
 	assert_string_equal(role.os.init, "/sbin/init");
 	assert_null(role.os.modules.url);

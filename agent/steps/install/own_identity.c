@@ -186,7 +186,7 @@ static void compare_image(const struct step_context *context, struct edits *ret)
 	}
 	if (!str_has_suffix(line, digest))
 		strlist_printf(&ret->warnings,
-			"the OS image has changed, but this machine keeps the one that it has installed; to install the new image, which erases this OS, set os.install.generation to %u",
+			"the OS image has changed, but this machine keeps the one that it has installed; to install the new image, which erases this OS, raise os.install.generation to %u",
 			choice->generation + 1);
 }
 
