@@ -4,8 +4,8 @@
 SRC_base := \
 	confine err fs fs_copy log proc str str_show sys sys_default wait
 SRC_formats := \
-	boot_menu compression cpio daemon_json fstab gpt holes host_replace image_name json json_text line_undo \
-	timeline toml toml_scan url version
+	boot_menu compression cpio daemon_json fstab gpt holes host_replace json json_text line_undo timeline \
+	toml toml_scan url version
 SRC_crypto := \
 	base64 certificate certificate_issuer certificate_read der hmac hpke jws key key_sign password pem \
 	pem_bundle secret sha256_x86 verify
@@ -58,7 +58,7 @@ SRC_kube/assets := \
 SRC_kube/etcd := \
 	data_dir etcd etcd_files etcd_json etcd_lock etcd_member
 SRC_kube/images := \
-	image_archive image_program
+	image_archive image_name image_program
 SRC_kube/pki := \
 	authorities identity kubeadm_certs kubeconfig kubeconfig_read pki pki_examine pki_expiry pki_external \
 	pki_stored pki_wanted

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/str.h"
-#include "formats/image_name.h"
+#include "kube/images/image_name.h"
 
 static void test_usual_forms(void **state)
 {

@@ -124,11 +124,13 @@ static unsigned int relative_host(const struct scsi_device *scsi)
 static bool add_scsi(const struct env *env, const char *path, struct buf *ret)
 {
 	struct scsi_device scsi = {.env = env, .path = path};
-	char port[256];
+	char port[256], *end;
 
-	if (sscanf(str_base_name(path), "%u:%u:%u:%llu", &scsi.host, &scsi.channel,
-		    &scsi.target, &scsi.lun) != 4)
-		return false;
+	/* The caller has matched HOST:CHANNEL:TARGET:LUN. */
+	scsi.host = (unsigned int)strtoul(str_base_name(path), &end, 10);
+	scsi.channel = (unsigned int)strtoul(end + 1, &end, 10);
+	scsi.target = (unsigned int)strtoul(end + 1, &end, 10);
+	scsi.lun = strtoull(end + 1, NULL, 10);
 	for (size_t i = 0; i < ARRAY_LEN(transports); i++) {
 		if (!strstr(path, transports[i].sign))
 			continue;
@@ -190,17 +192,16 @@ static void add_buses(const struct env *env, const char *device, struct buf *ret
 bool block_find_device(const struct env *env, const char *name, char *ret, size_t size)
 {
 	char link[DEVICE_SIZE];
-	unsigned int controller;
 	bool in_subsystem;
 
 	if (fs_read_link(env->run_fd, PATH("sys/block/%s", name), link, sizeof(link)) < 0)
 		return false;
 	/* A subsystem has the number of its first controller. */
-	in_subsystem = strstr(link, "/nvme-subsystem/") &&
-		       sscanf(name, "nvme%u", &controller) == 1;
-	if (in_subsystem &&
-		fs_read_link(env->run_fd, PATH("sys/class/nvme/nvme%u", controller), link,
-			sizeof(link)) < 0)
+	in_subsystem = strstr(link, "/nvme-subsystem/") && str_has_prefix(name, "nvme");
+	if (in_subsystem && fs_read_link(env->run_fd,
+				    PATH("sys/class/nvme/nvme%lu",
+					    strtoul(name + strlen("nvme"), NULL, 10)),
+				    link, sizeof(link)) < 0)
 		return false;
 	return strstr(link, "devices/") &&
 	       str_copy(ret, size,

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "fetch/unpack/unpack_member.h"
-#include "formats/image_name.h"
 #include "formats/json.h"
+#include "kube/images/image_name.h"
 
 #define INDEX_BYTES_MAX (1024U * 1024U)
 #define WORD_LEN_MAX 255U

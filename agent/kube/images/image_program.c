@@ -13,10 +13,10 @@
 #include <linux/openat2.h>
 
 #include "base/fs.h"
-#include "formats/image_name.h"
 #include "formats/json.h"
 #include "fetch/unpack/unpack_member.h"
 #include "kube/images/image_archive.h"
+#include "kube/images/image_name.h"
 
 #define JSON_BYTES_MAX (4U * 1024U * 1024U)
 #define PROGRAM_BYTES_MAX (512ULL * 1024 * 1024)

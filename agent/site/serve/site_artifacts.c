@@ -17,8 +17,8 @@
 #include "base/fs.h"
 #include "base/proc.h"
 #include "crypto/verify.h"
-#include "formats/image_name.h"
 #include "formats/json.h"
+#include "kube/images/image_name.h"
 #include "site/serve/site_parts.h"
 
 #define LOCK "SHA256SUMS"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "formats/image_name.h"
+#include "kube/images/image_name.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* References to container images: [HOST/]PATH[:TAG][@DIGEST]. Pure. */
-#ifndef PROMENADE_FORMATS_IMAGE_NAME_H
-#define PROMENADE_FORMATS_IMAGE_NAME_H
+#ifndef PROMENADE_KUBE_IMAGES_IMAGE_NAME_H
+#define PROMENADE_KUBE_IMAGES_IMAGE_NAME_H
 
 /* Room for a reference of 255 bytes and its defaults. */
 #define IMAGE_NAME_SIZE 288
