@@ -161,7 +161,7 @@ def case_render():
         has(render(), "warning: 'roles/cp.yaml' bootstraps the cluster.* create the file 'cluster-exists'")
     assert bootstrapping()
     with ApiServer(status=403):
-        assert render() == "wrote cluster-exists\nwrote roles/cp.yaml\n"
+        assert render() == "wrote cluster-exists\nwrote roles/cp.yaml\nwrote schema/2/roles/cp.yaml\n"
     assert render() == "" and not bootstrapping()
     promenade("serve", "--write", DOCUMENT)
     assert not bootstrapping()

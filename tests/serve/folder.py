@@ -10,7 +10,7 @@ import yaml
 
 from stage import (DOCUMENT, HOST, INITRAMFS, KERNEL, LAB, NOBODY, WORK, Machine, Serve, has, pair, promenade, save, sh, tree,
                    until, write)
-from testrig import x509
+from testrig import upstream, x509
 
 
 def read_policy():
@@ -23,16 +23,17 @@ def read_policy():
     return {str(path.relative_to(folder / "promenade/policy")): path.read_text() for path in folder.rglob("*") if path.is_file()}
 
 
-def case_smallest_document_without_internet():
+def case_smallest_document():
     first, worker = Machine("cp", 11), Machine("w1", 21, "serial")
     save(f"version: '1.34.2'\nmachines:\n- {{name: cp, match: {{mac: '{first.mac}'}}}}\n- {{name: w1, match: {{serial: CZ21}}}}\n")
     promenade("validate", DOCUMENT)
     assert not LAB.exists()
+    has(promenade("serve", DOCUMENT, status=3), "A site without internet")
+    upstream.start(WORK)
     with Serve() as serve:
-        has(serve.said(), "the cluster is made by cp", f"link boot, address {HOST}", "the roles lack 11 file",
-            "cp cannot make the cluster", "A site without internet")
+        has(serve.said(), "the cluster is made by cp", f"link boot, address {HOST}")
         warnings = [line for line in serve.said().splitlines() if line.startswith("warning") and "do not boot" not in line]
-        assert len(warnings) <= 7 and not any(word in "".join(warnings) for word in ("DHCP", "policy", "ip=", "time=")), warnings
+        assert len(warnings) <= 3 and not any(word in "".join(warnings) for word in ("DHCP", "policy", "ip=", "time=")), warnings
         assert first.request("/vmlinuz", port=8480) == (200, KERNEL)
         has(first.request("/boot.ipxe", port=8480)[1].decode(), f"set base http://{HOST}:8480\n")
         has(sh(f"curl -s tftp://{HOST}/autoexec.ipxe"), "^#!ipxe")
