@@ -89,6 +89,7 @@ static int await_disks(
 		if (now_ms >= wait.end_ms)
 			return is_starting ? refuse_controller(controller, err) : rc;
 		boot_wait(asked->network, now_ms + LOOK_MS, &wait);
+		machine->disks_known = false; /* sysfs shows a disk before its uevent */
 	}
 }
 

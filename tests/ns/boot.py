@@ -466,15 +466,21 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         self.assertEqual(boot.verdict["motd"], ["prepared 7"])
         self.check_tree()
 
-    def test_newer_netboot_kernel_holds_no_machine(self):
+    def test_no_os_is_entered_without_modules(self):
         """The boot server has a new kernel, whose modules no disk has. The installed kernel would be entered
-        by kexec, which is refused here, so the new one stays."""
+        by kexec, which is impossible here, and there is no firmware to ask."""
         self.machine = self.new_machine(extra={"boot/vmlinuz-6.1.0": "no kernel", "usr/lib/modules/6.1.0/modules.dep": ""})
         modules = os.path.join(self.machine.path("disk"), "usr/lib/modules")
         os.rename(os.path.join(modules, os.uname().release), os.path.join(modules, "5.10.0"))
-        boot = self.boot().finish()
-        self.check_prepared(boot)
+        boot = self.boot()
+        self.assertTrue(boot.await_text("what to do"), boot.console)
+        self.assertIsNone(boot.finish(0).verdict)
         self.assertRegex(boot.console, r"kexec into 6\.1\.0, because the OS has no modules for the running one")
+        self.assertRegex(boot.console, r"state=held .*kexec: no initramfs")
+        os.rename(os.path.join(modules, "5.10.0"), os.path.join(modules, os.uname().release))
+        self.servers.role(pivot="kexec")
+        boot = self.boot().finish()
+        self.assertIsNotNone(boot.verdict, boot.console)
         self.assertRegex(boot.console, r"step=pivot state=warn .*kexec: .*the running kernel stays, by switch_root")
 
     def test_worker_that_always_crashes_holds_no_prepared_machine(self):
@@ -725,7 +731,7 @@ def main():
     tests = tally.load(Boots)
     # Not a test of this kind at all, rather than a skipped one.
     others = (["silent_server", "kept_role", "long_wait", "clock", "certificate", "time_server",
-               "always_crashes", "newer_netboot_kernel", "asked_again", "another_machine", "of_a_cluster", "odd_files", "no_program"] if LOOP
+               "always_crashes", "without_modules", "asked_again", "another_machine", "of_a_cluster", "odd_files", "no_program"] if LOOP
               else ["file_systems", "data_disk", "late_disk", "write_protected", "os_mounts"])
     wanted = sys.argv[2] if len(sys.argv) > 2 else ""
     tests = [test for test in tests if not any(other in test.id() for other in others)]

@@ -171,7 +171,7 @@ def case_render():
     assert tree() == before
     render(WORK / "offline")
     (WORK / "offline/cluster-exists").touch()
-    assert render(WORK / "offline") == "wrote roles/cp.yaml\n"
+    assert render(WORK / "offline") == "wrote roles/cp.yaml\nwrote schema/2/roles/cp.yaml\n"
 
 
 def case_expired_certificate():
