@@ -332,14 +332,14 @@ class Gates(Case):
         self.assertGreater(len({run(self.path("program")) for _ in range(4)}), 1, "the same address each time")
 
     def test_what_is_refused(self):
-        big = "const char big[3 << 20] = {1}; int main(int n, char **v) { (void)v; return big[n]; }"
+        big = "const char big[5 << 20] = {1}; int main(int n, char **v) { (void)v; return big[n]; }"
         shell = "#include <stdlib.h>\nint main(void) { return system(\"true\"); }"
         for text, words, reason in (("int main(void) { return 0; }", (), "has an interpreter"),
                                     ("int main(void) { return 0; }", ("-static",), "the same address"),
                                     ("int main(void) { return 0; }", (*self.static, "-Wl,-z,norelro"), "writable"),
                                     ("int a; int *f(void) { return &a; } int main(void) { return !f(); }",
                                      (*self.static, "-fno-pie", "-mcmodel=large", "-Wl,-z,notext"), "its code"),
-                                    (big, self.static, "more than the 2752512 allowed"),
+                                    (big, self.static, "more than the 4194304 allowed"),
                                     (shell, self.static, "links system")):
             with self.subTest(reason=reason):
                 status, said = self.gate(text, *words)
