@@ -57,7 +57,7 @@ static void look_at_function(const struct nic_look *look, const struct check_rul
 		nic_look_at_load(look);
 }
 
-/* What a driver logs without naming a device is about this one, if it is the driver's only port or the only one that
+/* What a driver logs without naming a device is about this one, if it is the driver's only port or if it
  * is down. A dead chip cannot be brought up. */
 static bool is_alone(
 	const struct inventory *inventory, const struct nic_function *function)
@@ -67,7 +67,7 @@ static bool is_alone(
 
 		if (strcmp(other->bdf, function->bdf) != 0 &&
 			strcmp(nic_driver_name(other), nic_driver_name(function)) == 0 &&
-			(function->is_up || !other->is_up))
+			function->is_up)
 			return false;
 	}
 	return true;

@@ -476,6 +476,18 @@ static void look_at_aer(struct judgement *judgement, const struct kmsg_record *r
 	note(judgement, level, record->text);
 }
 
+/* bnx2 follows a firmware timeout with a dump that names the port. */
+static enum whose find_dumped(const struct judgement *judgement, const char *rest)
+{
+	struct kmsg_record next;
+	struct line line;
+
+	if (!kmsg_next(&rest, &next) || !strstr(next.text, "start MCP states dump"))
+		return DRIVERS;
+	take_apart(&next, &line);
+	return whose(judgement, &line);
+}
+
 static void look_at_own(struct judgement *judgement, const struct kmsg_record *record,
 	const struct line *line, enum whose who, const char *rest)
 {
@@ -520,6 +532,8 @@ static void look_at(
 	if (*bdf)
 		(void)str_copy(line.bdf, sizeof(line.bdf), bdf);
 	who = whose(judgement, &line);
+	if (who == DRIVERS)
+		who = find_dumped(judgement, rest);
 	if (who == OTHERS)
 		return;
 	if (who == MINE && is_rename(&line)) {

@@ -62,7 +62,7 @@ struct kmsg_nic {
 	const char *name;   /* netdev, "" none */
 	const char *driver; /* bound, or that would serve its id */
 	const char *path;   /* with the PCI addresses of the ports above it, "" none */
-	bool alone; /* no other port is a suspect: "bnx2: ..." is about this one */
+	bool alone;         /* "bnx2: ..." counts against this port */
 	bool is_up; /* then a firmware file that was missing has been loaded since */
 };
 
