@@ -41,7 +41,7 @@ KINDS = {ESP: "EFI system", BIOS_BOOT: "BIOS boot"}
 MBR_TYPES = {"ef": "U", "82": "S", "8e": "V", "fd": "R", "5": None, "f": None, "85": None}
 PROTECTIVE = 0xee  # the type in an MBR without which no kernel reads the GPT
 GROWING = ("ext4", "xfs", "btrfs")
-UNPREPARABLE = "which the agent cannot prepare at netboot: agent/doc/images.md#distributions"
+UNPREPARABLE = "which the agent cannot prepare at netboot; use an image from agent/doc/images.md#distributions"
 WHOLE_DISK = "take the distribution's cloud image (qcow2 or raw), or see agent/doc/images.md#your-own-image"
 
 
@@ -264,6 +264,8 @@ def root_warnings(listing):
         yield "the OS has no cloud-init, so os.install.userData has no effect: use sshKeys"
     if kernels and all(re.search(rf"-(cloud-{ARCH.debian}|kvm)$", name) for name in kernels):
         yield "the OS's kernel has drivers for virtual machines only: agent/doc/images.md#drivers"
+    elif listing["scsi"] and (missing := sorted({"megaraid", "mpt3sas", "smartpqi"} - listing["scsi"])):
+        yield f"the OS's kernel has no modules for common RAID controllers ({', '.join(missing)}): agent/doc/images.md#drivers"
 
 
 def warnings(raw, partitions):

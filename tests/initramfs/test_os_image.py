@@ -130,6 +130,7 @@ class OsImage(unittest.TestCase):
                 ("echo 7MiB,512KiB | sfdisk --no-tell-kernel -a in; truncate -s 512K swap; mkswap swap; put in 7M <swap", "holds swap"),
                 ("rm tree/usr/bin/containerd; disk in gpt", "neither containerd nor Docker"),
                 ("rm tree/usr/bin/cloud-init; disk in gpt", "no cloud-init"),
+                ("mkdir -p tree/lib/modules/6.8-generic/kernel/drivers/scsi/virtio; disk in gpt", "RAID controllers (megaraid"),
                 ("mv tree/lib/modules/* tree/lib/modules/6.1-cloud-amd64; disk in gpt", "virtual machines only")):
             with self.subTest(script):
                 self.sh(f"rm -rf tree; cp -a kept tree; cp good in; {script}")

@@ -812,13 +812,15 @@ class Boots(Site):
         self.use(other, self.new_disk(24, name="vdb"))
         self.disk = self.machine.disks[1]
         fstab = "# LABEL=root\n{}\t/ ext4 defaults 0 1\nLABEL=rootless /srv ext4 noauto 0 0\n"
-        menu = "linux /vmlinuz root={} ro\n"
+        menu = "\tsearch {} --set root\nlinux /vmlinuz root={} ro\n"
         self.role(disks.make_image(WORK / "made", 24, files={
-            "etc/fstab": fstab.format("LABEL=root").encode(), "boot/grub/grub.cfg": menu.format("LABEL=root").encode()}),
+            "etc/fstab": fstab.format("LABEL=root").encode(), "boot/grub/grub.cfg": menu.format("--label 'root'", "LABEL=root").encode(),
+            "etc/default/grub": b'GRUB_CMDLINE_LINUX="root=LABEL=root"\n'}),
             "disk: {serial: S-vdb}")
         self.assertNotIn("image has changed", self.boot())
         spec = "UUID=" + run("blkid", "-p", "-s", "UUID", "-o", "value", self.disk.loop + "p1").strip()
-        self.assertEqual((self.read("etc/fstab"), self.read("boot/grub/grub.cfg")), (fstab.format(spec), menu.format(spec)))
+        self.assertEqual((self.read("etc/fstab"), self.read("boot/grub/grub.cfg")), (fstab.format(spec), menu.format(f"--fs-uuid {spec[5:]}", spec)))
+        self.assertEqual(self.read("etc/default/grub"), f'GRUB_CMDLINE_LINUX="root={spec}"\n')
         self.role(old, "disk: {serial: S-vdb}")
         self.assertRegex(self.boot(), "image has changed.*generation to 2")
         self.assertEqual(self.read("etc/fstab"), fstab.format(spec))

@@ -12,7 +12,7 @@
 static const char *const boot_files[] = {"/boot/grub/grub.cfg", "/boot/grub2/grub.cfg",
 	"/boot/efi/EFI/*/grub.cfg", "/boot/loader/entries/*.conf",
 	"/boot/efi/loader/entries/*.conf", "/efi/loader/entries/*.conf",
-	"/etc/kernel/cmdline"};
+	"/etc/kernel/cmdline", "/etc/default/grub", "/etc/default/grub.d/*.cfg"};
 static const char *const labels[] = {"LABEL=", "/dev/disk/by-label/"};
 static const char *const gpt_names[] = {"PARTLABEL=", "/dev/disk/by-partlabel/"};
 
@@ -34,10 +34,37 @@ static bool add_id(const struct step_context *context, const char *spec, struct 
 	return true;
 }
 
+/* Rewrites "--label NAME" or "search.fs_label NAME" in a line of GRUB's search command. */
+static bool pin_search(
+	const struct step_context *context, const char *line, struct buf *ret)
+{
+	struct str_path words = str_path("%.*s", (int)strcspn(line, "\n"), line);
+	struct buf new CLEANUP(buf_done) = BUF_INIT, id CLEANUP(buf_done) = BUF_INIT;
+	const char *previous = "";
+	bool is_by_label = false;
+
+	for (char *rest = NULL, *word = strtok_r(words.text, " \t'\"", &rest); word;
+		previous = word, word = strtok_r(NULL, " \t'\"", &rest)) {
+		const char *pinned =
+			strcmp(word, "search.fs_label") == 0 ? "search.fs_uuid"
+			: strcmp(word, "--label") == 0 || strcmp(word, "-l") == 0
+				? "--fs-uuid"
+				: word;
+
+		is_by_label |= pinned != word;
+		if (!id.len && strcmp(previous, "--set") != 0 &&
+			add_id(context, PATH("LABEL=%s", word), &id) && !id.failed)
+			pinned = id.bytes + strlen("UUID=");
+		buf_printf(&new, "%s%s", new.len ? " " : "", pinned);
+	}
+	return is_by_label && id.len && !new.failed &&buf_add_str(ret, new.bytes) == 0;
+}
+
 static void pin_file(const struct step_context *context, const char *path,
 	const char *prefix, struct edits *ret)
 {
 	struct buf old CLEANUP(buf_done) = BUF_INIT, new CLEANUP(buf_done) = BUF_INIT;
+	const char *separators = *prefix ? " \t\r\n\"'" : " \t\r\n";
 	struct stat status;
 
 	if (fs_stat(context->env->target_fd, path, true, &status) < 0 ||
@@ -46,9 +73,13 @@ static void pin_file(const struct step_context *context, const char *path,
 	for (const char *at = buf_text(&old); *at;) {
 		const bool has_prefix = str_has_prefix(at, prefix);
 		const size_t skipped = has_prefix ? strlen(prefix) : 0;
-		const size_t len = strcspn(at + skipped, *at == '#' ? "\n" : " \t\r\n");
-		const size_t spaces = strspn(at + skipped + len, " \t\r\n");
+		const size_t len = strcspn(at + skipped, *at == '#' ? "\n" : separators);
+		const size_t spaces = strspn(at + skipped + len, separators);
 
+		if (str_has_prefix(at, "search") && pin_search(context, at, &new)) {
+			at += strcspn(at, "\n");
+			continue;
+		}
 		buf_add(&new, at, skipped);
 		at += skipped;
 		if (!has_prefix || !add_id(context, PATH("%.*s", (int)len, at), &new))

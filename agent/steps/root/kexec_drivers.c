@@ -144,7 +144,7 @@ int kexec_check_drivers(const struct step_context *context, const struct kexec_p
 		is_root ? "the root disk's controller" : "the boot NIC", driver);
 	if (!has_other && context->role->os.pivot != ROLE_PIVOT_KEXEC)
 		return err_set(err, E_KERNEL,
-			"%s; install the distribution's full kernel in the OS image (images.md#drivers), or keep the netboot kernel with os.modules",
+			"%s; install the distribution's full kernel in the OS image (images.md#drivers), or keep the netboot kernel with os.modules and 'pivot: switch-root'",
 			finding);
 	log_event(LOG_LEVEL_WARN, "pivot", "warn", "%s", finding);
 	return 0;
