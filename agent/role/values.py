@@ -87,7 +87,7 @@ URLS = Value("FIELD_TEXT", "char *%s", "*urls*", {"anyOf": [
              "A *url*, or a list of at most 8, of servers that have the same file: a machine asks the next one where one "
              "fails. The file is bound by its *sha256*. So plain HTTP, redirects, and HTTPS with a certificate by "
              "any CA will do; whoever is on the way can read the URL, which must hold no secret.")
-URL_HTTPS = _text("url_https", "a *url* with https, because what it delivers is secret",
+URL_HTTPS = _text("url_https", "a *url* with https",
                   rf"^https://{_HOST}{_BEHIND_HOST}$", maxLength=2048, field=_HIDDEN)
 ENDPOINT = _text("endpoint", "`https://`*HOST*`:`*PORT* of an API server", rf"^https://{_HOST}:{_PORT}$")
 SYSLOG = _text("syslog", "`udp://`*HOST*`:`*PORT* or `tcp://`*HOST*`:`*PORT*",

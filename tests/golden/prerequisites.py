@@ -22,7 +22,10 @@ def containerd(version):
 
 # The warning, the files and node keys that cause it, and those that remedy it. An empty text removes a file.
 CASES = (
-    ("cri-dockerd", {}, DOCKER, {"usr/local/bin/cri-dockerd": "x"}, {}),
+    ("cri-dockerd", enabled("cri-docker.service"), DOCKER, {"usr/local/bin/cri-dockerd": "x"}, {}),
+    ("no unit starts", {"usr/local/bin/cri-dockerd": "x"}, DOCKER, enabled("cri-docker.socket"), {}),
+    ("nftables", {**enabled("nftables.service"), "etc/sysconfig/nftables.conf": 'include "/etc/nftables/main.nft"\n'}, {},
+     {"etc/sysconfig/nftables.conf": '#include "/etc/nftables/main.nft"\n'}, {}),
     ("firewalld", enabled("firewalld.service"), {}, {}, {"units": [{"name": "firewalld.service", "mask": True}]}),
     ("ufw", {**enabled("ufw.service"), "etc/ufw/ufw.conf": "ENABLED=yes\n"}, {}, {"etc/ufw/ufw.conf": "#ENABLED=yes\n"}, {}),
     ("cgroup v1", ROCKY_8, {}, {"etc/default/grub": "GRUB_CMDLINE_LINUX=systemd.unified_cgroup_hierarchy=1\n"}, {}),

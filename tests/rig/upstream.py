@@ -46,6 +46,8 @@ class Handler(web.Handler):
         self.server.asked.append((time.monotonic(), url))
         fault = self.server.faults.pop(next((one for one in list(self.server.faults) if re.search(one, url)), None), None)
         status, headers, body = (503, {"Retry-After": fault}, b"") if isinstance(fault, int) else self.answer(url)
+        if isinstance(fault, tuple):
+            (status, body), headers = fault, {}
         self.send_response(status)
         for name, value in {**headers, "Content-Length": len(body)}.items():
             self.send_header(name, value)
@@ -55,7 +57,7 @@ class Handler(web.Handler):
 
 def start(folder, root="/"):
     """Makes the system at root resolve and trust the hosts. The server's `absent` is a pattern of URLs that do not
-    exist. `faults` maps a pattern to what its first request gets: "cut", or a 503 with that Retry-After."""
+    exist. `faults` maps a pattern to what its first request gets: "cut", (status, body), or a 503 with that Retry-After."""
     certificate = x509.create(f"{folder}/upstream-hosts", names=",".join(f"DNS:{host}" for host in HOSTS))
     for path, text in (("etc/hosts", f"127.0.0.1 localhost\n127.0.0.2 {' '.join(HOSTS)}\n"),
                        ("etc/ssl/certs/ca-certificates.crt", certificate.text())):

@@ -46,6 +46,15 @@ def case_mirror_for_kubeadm():
     assert "coredns/coredns" not in (LAB / "review/objects.yaml").read_text()
 
 
+def case_unhelpful_answers():
+    server = upstream.start(WORK)
+    server.faults = {"kubelet.sha256": (200, b"<html>Please log in</html>")}
+    has(fetch(1), "is a web page")
+    server.faults = {"cdn.*kubelet$": (200, b"damaged"), "coredns/coredns/manifests": (403, b"")}
+    fetch(images={"mirror": "mirror.example"})
+    assert not server.faults and role_of("w1")["cluster"]["images"]["coreDNS"].startswith("mirror.example/coredns:")
+
+
 def case_mirror_of_everything():
     server = upstream.start(WORK)
     fetch(images={"mirror": "mirror.example/all"})
@@ -75,6 +84,9 @@ def case_a_site_keeps_the_defaults_of_an_earlier_release():
     said = fetch()
     assert "fetching" not in said and (role_of("cp"), role_of("w1")) == before, said
     has(said, "set serve.sources.cni to " + plugins.format(versions.CNI_PLUGINS))
+    has(fetch(images={"mirror": "mirror.example/new"}), "keeps flannel:v0.28.4")
+    assert role_of("w1")["cluster"]["images"]["flannel"] == "mirror.example/new/flannel-io/flannel:v0.28.4"
+    fetch()
     (LAB / "cluster-exists").touch()
     (ARTIFACTS / "SHA256SUMS").unlink()
     has(fetch(images={"mirror": "mirror.example"}), "the running cluster keeps " + images["flannel"])

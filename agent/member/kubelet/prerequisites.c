@@ -8,6 +8,7 @@
 #include "host/probe/probe.h"
 #include "kube/assets/params.h"
 #include "steps/containers/engine_parts.h"
+#include "steps/edit/unit_file.h"
 
 #define HIERARCHY "systemd.unified_cgroup_hierarchy="
 /* From this minor on, kubelet's failCgroupV1 defaults to true. */
@@ -23,6 +24,9 @@ static const struct {
 	{"firewalld.service", NULL, NULL},
 	{"ufw.service", "/etc/ufw/ufw.conf", "ENABLED=yes"},
 	{"nftables.service", "/etc/nftables.conf", "policy drop"},
+	{"nftables.service", "/etc/nftables.conf", "include \""},
+	{"nftables.service", "/etc/sysconfig/nftables.conf", "policy drop"},
+	{"nftables.service", "/etc/sysconfig/nftables.conf", "include \""},
 	{"iptables.service", "/etc/sysconfig/iptables", "-j REJECT"},
 	{"netfilter-persistent.service", "/etc/iptables/rules.v4", "-j REJECT"},
 	{"netfilter-persistent.service", "/etc/iptables/rules.v4", "INPUT DROP"},
@@ -76,6 +80,13 @@ static bool names_unit(const struct role *role, const char *unit)
 	return false;
 }
 
+static bool has_unit(const struct step_context *context, const char *unit)
+{
+	char path[UNIT_PATH_MAX];
+
+	return names_unit(context->role, unit) || unit_find(context->env, unit, path);
+}
+
 static void check_runtime(const struct step_context *context, struct strlist *ret)
 {
 	const struct role *role = context->role;
@@ -86,6 +97,12 @@ static void check_runtime(const struct step_context *context, struct strlist *re
 		!has_flag(role, "container-runtime-endpoint"))
 		strlist_add(ret,
 			"the OS has no cri-dockerd, without which kubelet cannot start with Docker: install it, or set 'engine: {name: containerd}' to use the containerd that came with Docker");
+	else if (role->node.engine == ROLE_ENGINE_DOCKER &&
+		 !has_flag(role, "container-runtime-endpoint") &&
+		 !has_unit(context, "cri-docker.socket") &&
+		 !has_unit(context, "cri-docker.service"))
+		strlist_add(ret,
+			"no unit starts cri-dockerd, so kubelet has no CRI endpoint: install its cri-docker.socket and cri-docker.service");
 	if (!role->cluster.archive_count)
 		return;
 	if (!has_program(context, "ctr"))

@@ -140,8 +140,13 @@ static int download(const struct artifact *artifact, const char *path,
 	(void)snprintf(url, sizeof(url), "%.*s.sha256%s", path_len, artifact->source,
 		artifact->source + path_len);
 	if (artifact->has_digest)
-		TRY(request(artifact, &(struct fetch_request){.url = url, .limit = 4096},
+		TRY(request(artifact,
+			&(struct fetch_request){.url = url, .limit = FS_TEXT_MAX},
 			&published, ret, err));
+	if (strcasestr(buf_text(&published), "<html"))
+		return err_set(err, E_FORMAT,
+			"'%s' is a web page, not a digest: if it is the login page of a proxy or portal, log in or set https_proxy",
+			url);
 	TRY(request(artifact,
 		&(struct fetch_request){.url = artifact->source,
 			.limit = SIZE_MAX / 2,
@@ -187,7 +192,7 @@ static int classify_pull(struct site_attempt *ret, struct err *err)
 {
 	static const char *const absent[] = {"manifest unknown", "name unknown",
 		"not found", "404 Not Found", "404 (Not Found)", "StatusCode: 404",
-		"denied", "unauthorized", "Forbidden"};
+		"denied", "unauthorized", "Forbidden", "StatusCode: 403", "HTTP 403"};
 	static const char *const permanent[] = {"x509:", "Invalid ", "no space left",
 		"no image found", "permission denied"};
 

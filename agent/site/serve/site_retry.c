@@ -60,7 +60,9 @@ static bool pause_after(const struct site *site, unsigned int retries,
 					     ? attempt->retry_after_s
 					     : 1U << retries;
 
-	if (err_class(err->code) != ERR_CLASS_RETRY ||
+	/* A file that was damaged in transit gets one more attempt. */
+	if ((err_class(err->code) != ERR_CLASS_RETRY &&
+		    (err->code != -E_DIGEST || retries)) ||
 		retries >= (attempt->is_unreachable ? RETRIES_UNREACHABLE : RETRIES))
 		return false;
 	if (pause_s > RETRY_AFTER_MAX_S) {

@@ -78,6 +78,7 @@ static int keep_flannel(struct site *site, const char *registry, const char *nam
 	char image[PARAMS_IMAGE_SIZE], struct err *err)
 {
 	struct buf role CLEANUP(buf_done) = BUF_INIT, lock CLEANUP(buf_done) = BUF_INIT;
+	char kept[PARAMS_IMAGE_SIZE];
 
 	if (site->first.joins)
 		IGNORE_RESULT(fs_read(site->fd, PATH("roles/%s.yaml", site->first.name),
@@ -93,7 +94,18 @@ static int keep_flannel(struct site *site, const char *registry, const char *nam
 	if (site_knows_artifact(site, SITE_IMAGE, image))
 		return 0;
 	TRY(site_read_lock(site, &lock, err));
-	(void)find_archive(&lock, registry, name, image);
+	if (find_archive(&lock, registry, name, kept) ||
+		find_archive(&lock, FLANNEL_REGISTRY, name, kept)) {
+		if (strcmp(str_base_name(kept), str_base_name(image)) != 0)
+			screen_say_once(site->screen,
+				"this site keeps %s; to use this release's default, set images.%s to %s",
+				str_base_name(kept),
+				strcmp(name, FLANNEL_NAME) == 0 ? "flannel"
+								: "flannelCNI",
+				image);
+		(void)snprintf(image, PARAMS_IMAGE_SIZE, "%s/%s%s", registry, name,
+			strrchr(kept, ':'));
+	}
 	return 0;
 }
 
