@@ -290,7 +290,7 @@ class Site:
         order = "".join(f"{name}\n" for name, _ in modules)
         entries.append(newc.regular("modules/order", 0o644, order.encode()))
         if scenario.tree:
-            packed, _ = image.module_entries(self.tree, self.tree.closure(scenario.tree), lambda *_: (1 << 30, 1 << 30))
+            packed, _ = image.module_entries(self.tree, self.tree.closure(scenario.tree), lambda _: 1 << 30)
             entries += [item.entry for item in packed + image.index_entries(self.tree, packed)]
         with open(path, "wb") as file:
             file.write(newc.archive(entries, 0))
