@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
 # Installs Debian's packages that a purpose needs and that are missing; silent and quick when all are
-# there. usage: need.sh build|test|lint|seed|image|release|uki|qemu|volumes|cluster...   Debian 12 and 13 name them alike; a
+# there. usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|volumes|cluster...   Debian 12 and 13 name them alike; a
 # purpose whose package has two names gets both on one line, joined by '|': any of them will do. It does
 # nothing where there is no dpkg to ask.
 set -eu
@@ -36,6 +36,10 @@ image="
 btrfs-progs bzip2 e2fsprogs fdisk python3 qemu-utils util-linux xfsprogs xz-utils zstd
 "
 
+node_os="
+dosfstools fdisk mmdebstrap mtools python3 uidmap zstd
+"
+
 # `make release` and `make uki`: what signs, and the program at the head of a unified kernel image.
 release="
 openssl
@@ -63,11 +67,11 @@ lldpd:lldpd nginx:nginx ocfs2-tools:o2cb ocfs2-tools:ocfs2 openvswitch-switch:op
 
 # Go itself is the host's or comes by tests/cluster/kube/toolchain.sh.
 cluster="
-ca-certificates dpkg gpg gpg-agent iproute2 musl-tools openssl python3 tar util-linux
+ca-certificates dpkg gpg gpg-agent iproute2 libseccomp-dev musl-tools openssl pkgconf python3 tar util-linux
 "
 
 usage() {
-	echo "usage: need.sh build|test|lint|seed|image|release|uki|qemu|volumes|cluster..." >&2
+	echo "usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|volumes|cluster..." >&2
 	exit 2
 }
 
@@ -137,6 +141,7 @@ for purpose; do
 	lint) wanted="$wanted $lint" ;;
 	seed) wanted="$wanted $seed" ;;
 	image) wanted="$wanted $image" ;;
+	node-os) wanted="$wanted $node_os" ;;
 	release) wanted="$wanted $release" ;;
 	uki) wanted="$wanted $uki" ;;
 	qemu) wanted="$wanted $qemu" ;;

@@ -1,0 +1,139 @@
+# SPDX-License-Identifier: MIT
+"""Turns the tree of the node OS into a bootable disk image, without mounting anything.
+
+The image is compact. The agent enlarges the partitions named promenade-* while it installs them (node-os.md#disk-layout)."""
+
+import os
+import shutil
+import struct
+import subprocess
+import tarfile
+from pathlib import Path
+
+from architectures import DEFAULT as ARCH
+
+MIB = 1 << 20
+# Installed machines keep their partition table and /var, so these IDs must be the same in every build.
+ID_PREFIX = "70726f6d-6e6f-8465-8000-0000000000"
+VAR_UUID = f"{ID_PREFIX}15"
+ESP_MIB = 128
+VAR_MIB = 320
+# A slot has 4 GiB, of which the container runtime, kubelet and the CNI plugins need a part.
+ROOT_MAX_MIB = 3072
+LIBRARIES = f"usr/lib/{ARCH.machine}-linux-gnu"
+
+
+class Tree:
+    """The tar file of the OS, and the few files of it that are needed on the build host."""
+
+    def __init__(self, archive: Path, work: Path) -> None:
+        self.archive, self.work, self.root = archive, work, work / "tools"
+        self.root.mkdir()
+        subprocess.run(["tar", "-C", self.root, "-xf", archive, *(f"./{name}" for name in (
+            LIBRARIES, "usr/sbin/mke2fs", "etc/mke2fs.conf", "usr/bin/grub-mkimage", "usr/lib/grub", "usr/lib/shim", "usr/lib/sysimage"))],
+            check=True)
+        self.uuid = (self.root / "usr/lib/sysimage/uuid").read_text().strip()
+
+    def run(self, program: str, *arguments: str | Path) -> None:
+        """Runs the OS's own binary. The host's mke2fs may be too old to read a tar file or to be reproducible."""
+        libraries = self.root / LIBRARIES
+        subprocess.run([next(libraries.glob("ld-linux*")), "--library-path", libraries, self.root / program, *arguments],
+                       env={**os.environ, "MKE2FS_CONFIG": str(self.root / "etc/mke2fs.conf")}, check=True)
+
+
+def split_var(tree: Tree) -> tuple[Path, Path, int]:
+    """Returns the tar files of the root and of /var, and the MiB that the root needs."""
+    root_path, var_path, blocks = tree.work / "root.tar", tree.work / "var.tar", 0
+    with tarfile.open(tree.archive) as whole, tarfile.open(root_path, "w") as root, tarfile.open(var_path, "w") as var:
+        for member in whole:
+            data = whole.extractfile(member) if member.isfile() else None
+            if not member.name.startswith("./var/"):
+                blocks += member.size // 4096 + 1
+                root.addfile(member, data)
+                continue
+            member.name = member.name.replace("/var/", "/", 1)
+            if member.islnk():
+                member.linkname = member.linkname.replace("/var/", "/", 1)
+            member.pax_headers = {key: value for key, value in member.pax_headers.items() if key not in ("path", "linkpath")}
+            var.addfile(member, data)
+    return root_path, var_path, blocks * 4096 * 21 // 20 // MIB + 96
+
+
+def make_ext4(tree: Tree, contents: Path, uuid: str, size_mib: int, journal_mib: int) -> Path:
+    """A journal does not grow with its file system, so its size is given."""
+    image = contents.with_suffix(".ext4")
+    image.touch()
+    tree.run("usr/sbin/mke2fs", "-q", "-t", "ext4", "-T", "default", "-b", "4096", "-m", "1", "-J", f"size={journal_mib}", "-U", uuid,
+             "-E", f"hash_seed={uuid},root_owner=0:0,assume_storage_prezeroed=1", "-d", contents, image, f"{size_mib}M")
+    return image
+
+
+def format_esp(image: Path, size_mib: int) -> None:
+    """Every region is a multiple of 4096 bytes, so the agent can convert it for such sectors by changing the boot sector."""
+    subprocess.run(["mkfs.fat", "--invariant", "-C", "-F", "16", "-s", "8", "-R", "8", "-g", "8/32", image, str(size_mib * 1024)],
+                   stdout=subprocess.DEVNULL, check=True)
+
+
+def make_esp(tree: Tree) -> Path:
+    """Under both BIOS and UEFI, /grub/grub.cfg of this partition selects the slot."""
+    top, image, lib = tree.work / "esp", tree.work / "esp.fat", tree.root / "usr/lib"
+    shutil.copytree(lib / "grub/i386-pc", top / "grub/i386-pc")
+    (top / "grub/grub.cfg").write_text(f"search --no-floppy --fs-uuid --set=root {tree.uuid}\nconfigfile /boot/grub/grub.cfg\n")
+    # Without shim's fallback binary, which would put the disk before the network in the boot order.
+    for directory, shim in ((top / "EFI/debian", f"shim{ARCH.efi}.efi"), (top / "EFI/BOOT", ARCH.efi_fallback)):
+        directory.mkdir(parents=True)
+        shutil.copyfile(lib / f"shim/shim{ARCH.efi}.efi.signed", directory / shim)
+        shutil.copyfile(lib / f"grub/{ARCH.machine}-efi-signed/grub{ARCH.efi}.efi.signed", directory / f"grub{ARCH.efi}.efi")
+        (directory / "grub.cfg").write_text("configfile /grub/grub.cfg\n")
+    format_esp(image, ESP_MIB)
+    for directory in sorted(path for path in top.rglob("*") if path.is_dir()):
+        name = f"::{directory.relative_to(top)}"
+        subprocess.run(["mmd", "-i", image, name], check=True)
+        if files := sorted(path for path in directory.iterdir() if path.is_file()):
+            subprocess.run(["mcopy", "-i", image, *files, name], check=True)
+    return image
+
+
+def write_disk(disk: Path, esp: Path, root: Path, var: Path) -> None:
+    """Writes the partition table and the three file systems."""
+    rows = [("bios", "21686148-6449-6e6f-744e-656564454649", None), ("esp", "U", esp),
+            ("promenade-a", ARCH.root_type, root), ("promenade-b", "L", None), ("promenade-var", "L", var)]
+    sizes = [contents.stat().st_size // MIB if contents else 3 for _, _, contents in rows]
+    starts = [1 + sum(sizes[:index]) for index in range(len(rows))]
+    table = "".join(f"start={starts[index]}MiB, size={sizes[index]}MiB, type={kind}, uuid={ID_PREFIX}{index + 1:02}, name={name}\n"
+                    for index, (name, kind, _) in enumerate(rows))
+    with disk.open("wb") as out:
+        out.truncate((sum(sizes) + 2) * MIB)
+        subprocess.run(["sfdisk", "-q", "--no-reread", "--no-tell-kernel", disk], text=True, check=True,
+                       input=f"label: gpt\nlabel-id: {ID_PREFIX}00\n{table}")
+        for start, (_, _, contents) in zip(starts, rows, strict=True):
+            if contents:
+                out.seek(start * MIB)
+                with contents.open("rb") as source:
+                    shutil.copyfileobj(source, out, MIB)
+
+
+def install_bios_loader(tree: Tree, disk: Path) -> None:
+    """Does the work of grub-install, which needs a block device."""
+    modules, core = tree.root / "usr/lib/grub/i386-pc", tree.work / "core.img"
+    tree.run("usr/bin/grub-mkimage", "-O", "i386-pc", "-d", modules, "-p", "(,gpt2)/grub", "-o", core, "biosdisk", "part_gpt", "fat", "ext2")
+    first, second = bytearray((modules / "boot.img").read_bytes()[:440]), bytearray(core.read_bytes())
+    # The boot sector names the first sector of core.img, and that sector names the next.
+    struct.pack_into("<Q", first, 92, MIB // 512)
+    struct.pack_into("<Q", second, 500, MIB // 512 + 1)
+    with disk.open("r+b") as out:
+        out.write(first)
+        out.seek(MIB)
+        out.write(second)
+
+
+def assemble(tree: Tree) -> Path:
+    """Returns the raw disk image."""
+    root, var, root_mib = split_var(tree)
+    if root_mib > ROOT_MAX_MIB:
+        raise ValueError(f"the packages need {root_mib} MiB, and at most {ROOT_MAX_MIB} MiB fit into a slot")
+    disk = tree.work / "disk.raw"
+    write_disk(disk, make_esp(tree), make_ext4(tree, root, tree.uuid, root_mib, 32),
+               make_ext4(tree, var, VAR_UUID, VAR_MIB + 2 * (var.stat().st_size // MIB), 128))
+    install_bios_loader(tree, disk)
+    return disk
