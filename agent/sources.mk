@@ -4,14 +4,18 @@
 SRC_base := \
 	confine err fs fs_copy log proc str str_show sys sys_default wait
 SRC_formats := \
-	boot_menu compression cpio daemon_json fstab gpt holes host_replace json json_text line_undo timeline \
-	toml toml_scan url version
+	boot_menu compression cpio csv daemon_json fstab gpt holes host_replace json json_text line_undo text \
+	timeline toml toml_scan url version
 SRC_crypto := \
 	base64 certificate certificate_issuer certificate_read der hmac hpke jws key key_sign password pem \
-	pem_bundle secret sha256_x86 verify
+	pem_bundle secret sha256_x86 ssh_key verify
 SRC_role := \
 	cluster_document cluster_review role role_address role_check role_decode role_keys role_mistake \
-	role_network role_scalar role_slip role_tree role_value role_value_k8s yaml yaml_write
+	role_network role_scalar role_slip role_spelling role_tree role_value role_value_k8s yaml yaml_write
+SRC_role/rack := \
+	inventory merge
+SRC_role/tree := \
+	nodes syntax
 SRC_model := \
 	cmdline cmdline_network cmdline_os facts facts_text install lvm nic_ids plan plan_root raid storage \
 	template
@@ -53,8 +57,8 @@ SRC_check/nic := \
 SRC_kube/api := \
 	api api_kind api_status call client delivery discovery sealed shared_config token
 SRC_kube/assets := \
-	blueprint host_path kubelet_config kubelet_config_merge manifests objects params params_role settings \
-	settings_apply settings_files settings_flagz
+	blueprint host_path kubelet_config kubelet_config_merge manifests objects params params_role preflight \
+	settings settings_apply settings_files settings_flagz
 SRC_kube/etcd := \
 	data_dir etcd etcd_files etcd_json etcd_lock etcd_member
 SRC_kube/images := \
@@ -114,7 +118,7 @@ SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network boot_options \
 	boot_role
 SRC_site := \
-	loop
+	cluster_file loop
 SRC_site/ask := \
 	ask ask_explain pxe
 SRC_site/rack := \
@@ -131,9 +135,9 @@ SRC_command := \
 	command_node command_parts command_promote command_render command_role command_seal command_self_host \
 	command_serve command_settle command_status command_update first_boot_notice main node service
 FOLDERS := \
-	base formats crypto role model record host host/module host/probe host/volume units net net/ipv6 \
-	net/wire fetch fetch/artifact fetch/unpack report check check/log check/nic kube/api kube/assets \
-	kube/etcd kube/images kube/pki steps steps/containers steps/edit steps/install steps/kernel \
+	base formats crypto role role/rack role/tree model record host host/module host/probe host/volume units \
+	net net/ipv6 net/wire fetch fetch/artifact fetch/unpack report check check/log check/nic kube/api \
+	kube/assets kube/etcd kube/images kube/pki steps steps/containers steps/edit steps/install steps/kernel \
 	steps/network steps/root steps/swap member/bootstrap member/control member/data member/etcd \
 	member/identity member/kubelet member/running member/steps member/upgrade member/worker pid1 boot site \
 	site/ask site/rack site/render site/seal site/serve command

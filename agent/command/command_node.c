@@ -1,18 +1,24 @@
 /* SPDX-License-Identifier: MIT */
 /* `promenade apply`, `plan` and `validate`: the same engine and steps as in the
  * initramfs, on a mounted root or on "/". */
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/fs.h"
 #include "command/command.h"
 #include "command/command_parts.h"
 #include "command/node.h"
 #include "crypto/certificate.h"
+#include "formats/text.h"
 #include "host/policy.h"
 #include "kube/assets/params.h"
+#include "kube/assets/preflight.h"
 #include "role/cluster_review.h"
 #include "steps/run.h"
 
@@ -105,34 +111,26 @@ static int validate_policy(const char *path, int fd, struct err *err)
 	return command_flush(err);
 }
 
-/* A pipe can be read only once, and is taken for a role. */
-static bool is_cluster_document(const char *path)
+/* A pipe can be read only once, so a copy of it becomes standard input. */
+static int replay_as_stdin(const struct buf *text, struct err *err)
 {
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct stat status;
+	int fd CLEANUP(fd_close) = memfd_create("input", MFD_CLOEXEC);
 
-	return stat(path, &status) == 0 && S_ISREG(status.st_mode) &&
-	       command_read_path(path, ROLE_BYTES_MAX, &text, NULL) == 0 &&
-	       cluster_document_is(buf_text(&text), text.len);
+	return fd < 0 || pwrite(fd, buf_text(text), text->len, 0) != (ssize_t)text->len ||
+			       dup2(fd, 0) < 0
+		       ? err_errno(err, errno, "keep the input")
+		       : 0;
 }
 
-int command_validate(const struct options *options, struct err *err)
+static int validate_role(const struct options *options, struct err *err)
 {
 	struct strlist gaps CLEANUP(strlist_done) = STRLIST_INIT;
 	struct node node CLEANUP(node_done) = NODE_INIT;
 	struct role_mistakes mistakes = {.count = 0};
-	int directory CLEANUP(fd_close) =
-		open(options->role, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-	if (directory >= 0)
-		return validate_policy(options->role, directory, err);
-	if (str_has_suffix(options->role, ".pem"))
-		return validate_cas(options->role, err);
-	if (is_cluster_document(options->role))
-		return command_validate_cluster(options, err);
 	if (env_init(&node.env, err) < 0 || node_read_role(&node, options, err) < 0 ||
-		params_check_role(&node.role, err) < 0 ||
-		review_role(&node.role, &node.role_text, &gaps, &mistakes, err) < 0) {
+		review_role(&node.role, &node.role_text, &gaps, &mistakes, err) < 0 ||
+		preflight_role(&node.role, &gaps, err) < 0) {
 		command_print_mistakes(options->role, &mistakes, err);
 		return err->code;
 	}
@@ -144,9 +142,34 @@ int command_validate(const struct options *options, struct err *err)
 		(void)printf(
 			"%s: warning: keys in 'network' that are not checked: %s; only an OS with netplan gets them, and has no network if its netplan refuses them\n",
 			options->role, node.role.network.ignored);
-	params_list_gaps(&node.role, &gaps);
+
 	params_check_support(node.role.cluster.version, time(NULL), &gaps);
 	for (size_t i = 0; i < gaps.count; i++)
 		(void)printf("%s: warning: %s\n", options->role, gaps.items[i]);
 	return command_flush(err);
+}
+
+int command_validate(const struct options *options, struct err *err)
+{
+	int directory CLEANUP(fd_close) =
+		open(options->role, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct options own = *options;
+	struct stat status = {.st_mode = S_IFIFO};
+
+	if (directory >= 0)
+		return validate_policy(options->role, directory, err);
+	if (str_has_suffix(options->role, ".pem"))
+		return validate_cas(options->role, err);
+	if (strcmp(options->role, "-") != 0 && stat(options->role, &status) < 0)
+		return validate_role(options, err);
+	TRY(command_read_path(options->role, CLUSTER_BYTES_MAX, &text, err));
+	if (!S_ISREG(status.st_mode)) {
+		TRY(replay_as_stdin(&text, err));
+		own.role = "-";
+	}
+	TRY(OOM_IF(text_decode_utf16(&text) < 0, err));
+	return cluster_document_is(buf_text(&text), text.len)
+		       ? command_validate_cluster(&own, err)
+		       : validate_role(&own, err);
 }

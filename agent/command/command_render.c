@@ -14,6 +14,7 @@
 #include "crypto/secret.h"
 #include "record/format.h"
 #include "role/cluster_review.h"
+#include "site/cluster_file.h"
 #include "site/render/render.h"
 
 #define KEY_BYTES_MAX (64U * 1024U)
@@ -35,13 +36,10 @@ static void work_done(struct work *work)
 
 static int read_document(struct work *work, const char *path, struct err *err)
 {
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct role_mistakes mistakes = {.count = 0};
-	int rc;
 
-	TRY(command_read_path(path, ROLE_BYTES_MAX, &text, err));
-	rc = cluster_document_parse(
-		buf_text(&text), text.len, &work->document, &mistakes, err);
+	struct role_mistakes mistakes = {.count = 0};
+	const int rc = cluster_file_parse(path, NULL, &work->document, &mistakes, err);
+
 	if (rc < 0)
 		command_print_mistakes(path, &mistakes, err);
 	return rc;

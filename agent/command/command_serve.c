@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -16,6 +17,7 @@
 #include "kube/assets/params.h"
 #include "record/record.h"
 #include "role/cluster_review.h"
+#include "site/cluster_file.h"
 #include "site/serve/page.h"
 #include "site/serve/watch.h"
 
@@ -67,15 +69,12 @@ static int read_document_as(
 	struct site *site, const char *name, bool is_dry, struct err *err)
 {
 	struct cluster_document document CLEANUP(cluster_document_done) = {.tree = {0}};
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
 	struct role_mistakes mistakes = {.count = 0};
-	struct stat status;
 	int rc;
 
-	if (stat(site->path, &status) == 0)
-		site->changed = status.st_ctim;
-	TRY(command_read_path(name, ROLE_BYTES_MAX, &text, err));
-	rc = cluster_document_parse(buf_text(&text), text.len, &document, &mistakes, err);
+	(void)site_find_change(site, &site->changed);
+	rc = cluster_file_parse(name, NULL, &document, &mistakes, err);
 	/* Where there are CAs there may be a cluster, which must still be served. */
 	if (rc == 0 && (is_dry || site->fd < 0 || !fs_exists(site->fd, RECORD_SITE_PKI)))
 		rc = review_cluster_ranges(&document, &mistakes, err);
@@ -114,7 +113,9 @@ static int open_site(
 		TRY(key_parse(pem.bytes, pem.len, options->key, &work->signing_key, err));
 		work->site.signing_key = work->signing_key;
 	}
-	TRY(site_open(&work->site, options->role, err));
+	TRY(site_open(&work->site,
+		is_dry && strcmp(options->role, "-") == 0 ? "-.yaml" : options->role,
+		err));
 	return read_document_as(&work->site, options->role, is_dry, err);
 }
 
@@ -278,16 +279,15 @@ static int serve(struct work *work, const struct options *options, struct err *e
 static int ask(struct work *work, const struct options *options, struct err *err)
 {
 	struct site *site = &work->site;
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
 	struct role_mistakes mistakes = {.count = 0};
 
 	if (geteuid() != 0)
 		return err_set(err, E_USAGE, "asking DHCP needs root: run this by sudo");
 	TRY(env_init(&work->env, err));
-	if (options->role)
-		TRY(command_read_path(options->role, ROLE_BYTES_MAX, &text, err));
-	if (options->role && cluster_document_parse(buf_text(&text), text.len,
-				     &site->document, &mistakes, err) < 0) {
+
+	if (options->role && cluster_file_parse(options->role, NULL, &site->document,
+				     &mistakes, err) < 0) {
 		command_print_mistakes(options->role, &mistakes, err);
 		return err->code;
 	}

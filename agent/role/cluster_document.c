@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "role/cluster_document.h"
 
+#include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "role/rack/inventory.h"
+#include "role/rack/merge.h"
 #include "role/role_decode.h"
 #include "role/role_fields.h"
 #include "role/role_mistake.h"
@@ -85,16 +89,108 @@ static void check_machines(const struct tree_node *machines,
 			"'machines': with 'resolveEndpoint' or 'virtualAddress' one needs 'role: control-plane' and 'advertiseAddress'");
 }
 
-static int parse(const char *bytes, size_t len, struct cluster_document *ret,
+const struct tree_format cluster_format = {
+	.noun = "a cluster document", .api_version = "promenade/v1", .is_cluster = true};
+
+/* As in Compose, "x-" keys are a place for anchors. */
+static void drop_extensions(struct tree_node *root)
+{
+	for (const struct tree_node *entry = root->first; entry && entry->key;
+		entry = entry->next)
+		if (str_has_prefix(entry->key, "x-") ||
+			strcmp(entry->key, "$schema") == 0)
+			(void)tree_detach(root, entry->key);
+}
+
+static bool is_unset(const struct tree_node *node)
+{
+	return !node || (node->plain && value_kind_of(node->text) == VALUE_NULL);
+}
+
+/* Makes 'machines' a list that also has the rows of the inventory. */
+static int gather_machines(const struct cluster_source *source,
+	struct cluster_document *ret, struct role_mistakes *mistakes)
+{
+	struct tree_node *root = ret->tree.root,
+			 *machines = tree_detach(root, "machines");
+	const struct tree_node *name = tree_child(root, "inventory"),
+			       *more = tree_child(root, "machines+");
+	const struct tree_node empty = {.kind = TREE_LIST,
+		.key = (char *)"machines",
+		.place = root->place,
+		.key_place = root->place};
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct err err = ERR_INIT;
+
+	if (more)
+		role_mistake_add(
+			mistakes, more->key_place, "'machines+': write 'machines'");
+	if (!machines && is_unset(name))
+		return 0;
+	machines =
+		tree_add_view(&ret->tree, root, is_unset(machines) ? &empty : machines);
+	if (!machines)
+		return -ENOMEM;
+	if (is_unset(name) || name->kind != TREE_SCALAR || machines->kind != TREE_LIST)
+		return 0;
+	if (source->read && source->read(source->context, name->text, &text, &err) == 0)
+		return inventory_add_machines(
+			&text, &ret->tree, machines, &ret->warnings, mistakes);
+	role_mistake_add(mistakes, name->place, "'inventory': %s",
+		err.code ? err.text : "cannot be read here");
+	return -E_ROLE;
+}
+
+static int decode(const struct tree_node *root, bool inherit,
+	struct cluster_document *ret, struct role_mistakes *mistakes)
+{
+	struct merge merge = {
+		.tree = &ret->tree, .mistakes = mistakes, .warnings = &ret->warnings};
+
+	fields_free(&cluster_fields, ret);
+	*ret = (struct cluster_document){.tree = ret->tree, .warnings = ret->warnings};
+	TRY(merge_document(&merge, root, inherit));
+	TRY(fields_respell(&ret->tree, &cluster_fields, ret->tree.root));
+	return fields_decode(&cluster_fields, cluster_format.noun, ret->tree.root, ret,
+		NULL, mistakes);
+}
+
+/* A mistake in the CSV file is reported at the key that names the file. */
+static void place_inventory_mistakes(
+	const struct tree_node *name, struct role_mistakes *mistakes)
+{
+	for (size_t i = 0;
+		name && name->text && i < mistakes->count && i < ROLE_MISTAKES_MAX; i++) {
+		struct role_mistake *item = &mistakes->items[i];
+
+		if (item->column)
+			continue;
+		(void)str_copy(item->text, sizeof(item->text),
+			PATH("%s, line %u: %s", role_show(name->text).text, item->line,
+				item->text));
+		item->line = name->place.line;
+		item->column = name->place.column;
+	}
+}
+
+/* The file is decoded as it was written first, so that a mistake in 'defaults' is not reported once for each machine. */
+static int parse(const struct cluster_source *source, struct cluster_document *ret,
 	struct role_mistakes *mistakes)
 {
-	const struct tree_format format = {
-		.noun = "a cluster document", .api_version = "promenade/v1"};
-	const struct tree_node *machines;
+	const struct tree_node *machines, *root;
 
-	TRY(tree_read(bytes, len, &format, &ret->tree, mistakes));
-	TRY(fields_decode(
-		&cluster_fields, format.noun, ret->tree.root, ret, NULL, mistakes));
+	TRY(tree_read(source->bytes, source->len, &cluster_format, &ret->tree, mistakes));
+	root = ret->tree.root;
+	drop_extensions(ret->tree.root);
+	TRY(gather_machines(source, ret, mistakes));
+	TRY(decode(root, false, ret, mistakes));
+	if (root->kind == TREE_MAP && !tree_child(root, "machines") &&
+		!mistakes->has_unknown)
+		role_mistake_add(mistakes, root->place, "'machines' is missing");
+	if (!mistakes->count)
+		TRY(decode(root, true, ret, mistakes));
+	else if (ret->group_count)
+		return -E_ROLE; /* the machines' roles are not known */
 	machines = tree_child(ret->tree.root, "machines");
 	if (machines && machines->kind == TREE_LIST)
 		check_machines(machines, ret, mistakes);
@@ -108,14 +204,15 @@ static int parse(const char *bytes, size_t len, struct cluster_document *ret,
 	return mistakes->count ? -E_ROLE : 0;
 }
 
-int cluster_document_parse(const char *bytes, size_t len, struct cluster_document *ret,
-	struct role_mistakes *mistakes, struct err *err)
+int cluster_document_load(const struct cluster_source *source,
+	struct cluster_document *ret, struct role_mistakes *mistakes, struct err *err)
 {
 	struct cluster_document made CLEANUP(cluster_document_done) = {.tree = {0}};
 	int rc;
 
 	mistakes->count = 0;
-	rc = parse(bytes, len, &made, mistakes);
+	rc = parse(source, &made, mistakes);
+	place_inventory_mistakes(tree_child(made.tree.root, "inventory"), mistakes);
 	if (rc < 0)
 		return role_mistakes_report(mistakes, "cluster document", rc, err);
 	*ret = made;
@@ -123,23 +220,39 @@ int cluster_document_parse(const char *bytes, size_t len, struct cluster_documen
 	return 0;
 }
 
+int cluster_document_parse(const char *bytes, size_t len, struct cluster_document *ret,
+	struct role_mistakes *mistakes, struct err *err)
+{
+	return cluster_document_load(
+		&(struct cluster_source){.bytes = bytes, .len = len}, ret, mistakes, err);
+}
+
+/* After a syntax error, the tree has only the keys above it. */
 bool cluster_document_is(const char *bytes, size_t len)
 {
-	const struct tree_format format = {.noun = "a document"};
 	struct role_mistakes mistakes = {.count = 0};
 	struct tree tree CLEANUP(tree_done) = {0};
-	const struct tree_node *kind;
+	const int rc = tree_read(bytes, len, &cluster_format, &tree, &mistakes);
+	const struct tree_node *kind = tree_child(tree.root, "kind");
 
-	if (tree_read(bytes, len, &format, &tree, &mistakes) < 0)
+	if (kind && kind->text && role_word_distance(kind->text, "Role") < 2)
 		return false;
-	kind = tree_child(tree.root, "kind");
-	return kind ? is_same(kind->text, "Cluster")
-		    : tree_child(tree.root, "machines") != NULL;
+	if (kind && kind->text && role_word_distance(kind->text, "Cluster") < 3)
+		return true;
+	for (const struct tree_node *entry = tree.root ? tree.root->first : NULL;
+		entry && entry->key; entry = entry->next)
+		if (role_has_word(
+			    "version serve defaults groups inventory", entry->key) ||
+			role_word_distance(entry->key, "machines") < 3)
+			return true;
+	return rc < 0 && (memmem(bytes, len, "machines:", 9) ||
+				 memmem(bytes, len, "\"machines\"", 10));
 }
 
 void cluster_document_done(struct cluster_document *document)
 {
 	fields_free(&cluster_fields, document);
 	tree_done(&document->tree);
+	strlist_done(&document->warnings);
 	*document = (struct cluster_document){.tree = {0}};
 }

@@ -28,4 +28,20 @@ bool cluster_document_is(const char *bytes, size_t len) MUST_USE;
 /* Frees everything and zeroes; takes a zeroed one. */
 void cluster_document_done(struct cluster_document *document);
 
+extern const struct tree_format cluster_format;
+
+struct cluster_source {
+	const char *bytes;
+	size_t len;
+	/* Reads the file that 'inventory' names, or is NULL. */
+	int (*read)(
+		const void *context, const char *name, struct buf *ret, struct err *err);
+	const void *context;
+};
+
+/* As cluster_document_parse(), for a file that may have an inventory. */
+int cluster_document_load(const struct cluster_source *source,
+	struct cluster_document *ret, struct role_mistakes *mistakes,
+	struct err *err) MUST_USE;
+
 #endif

@@ -31,13 +31,19 @@ struct cluster_serve {
 	char *cni_url; /* serve.sources.cni */
 };
 
+struct cluster_group {
+	enum role_node_role role; /* groups[].role */
+	struct role own; /* only the keys of defaults */
+};
+
 struct cluster_machine {
 	char *name; /* machines[].name */
 	enum role_node_role role; /* machines[].role */
+	struct strlist groups; /* machines[].groups */
 	bool bootstrap; /* machines[].bootstrap */
 	struct role_match match; /* machines[].match */
 	char *advertise_address; /* machines[].advertiseAddress */
-	struct role own; /* keys that differ from the defaults */
+	struct role own; /* with what it inherits */
 };
 
 struct cluster_document {
@@ -53,9 +59,13 @@ struct cluster_document {
 	uint64_t serial; /* serial */
 	struct cluster_serve serve; /* serve */
 	struct role defaults; /* only those keys */
+	struct cluster_group *groups; /* groups */
+	size_t group_count;
+	char *inventory; /* inventory */
 	struct cluster_machine *machines; /* machines */
 	size_t machine_count;
-	struct tree tree; /* of the whole document; "defaults" and "machines" are handed through */
+	struct tree tree; /* of the whole file; each machine has its merged settings */
+	struct strlist warnings; /* about the merge and the inventory */
 };
 
 #endif

@@ -294,6 +294,8 @@ static void compare_site(
 	const struct cluster_serve *serve = &document->serve;
 	const struct tree_node *node = first_machine(document);
 
+	compare_static(review, tree_child(document->tree.root, "defaults"), "'defaults'");
+
 	for (size_t i = 0; i < document->machine_count; i++, node = node->next) {
 		const struct cluster_machine *machine = &document->machines[i];
 		const struct role_map *args = &machine->own.node.kubelet.extra_args;
@@ -306,7 +308,7 @@ static void compare_site(
 				compare_nodes(review, args->items[k].value, "'node-ip'",
 					machine->name);
 	}
-	compare_static(review, tree_child(document->tree.root, "defaults"), "'defaults'");
+
 	compare_nodes(review, document->shared.virtual_address.address,
 		"'virtualAddress'", NULL);
 	compare_endpoints(review, document->endpoint, &document->endpoints);
@@ -326,18 +328,10 @@ static bool is_member(const struct cluster_machine *machine)
 
 static bool has_docker(const struct cluster_document *document)
 {
-	const struct tree_node *node = first_machine(document);
-
-	for (size_t i = 0; i < document->machine_count; i++, node = node->next) {
-		const struct cluster_machine *machine = &document->machines[i];
-		const struct tree_node *engine =
-			tree_child(tree_child(node, "node"), "engine");
-		const struct role *role =
-			tree_child(engine, "name") ? &machine->own : &document->defaults;
-
-		if (is_member(machine) && role->node.engine == ROLE_ENGINE_DOCKER)
+	for (size_t i = 0; i < document->machine_count; i++)
+		if (is_member(&document->machines[i]) &&
+			document->machines[i].own.node.engine == ROLE_ENGINE_DOCKER)
 			return true;
-	}
 	return false;
 }
 
@@ -408,6 +402,7 @@ int review_cluster(const struct cluster_document *document, const char *link,
 	size_t nodes = 0, control_planes = 0;
 	struct err refusal = ERR_INIT;
 
+	strlist_add_all(ret, &document->warnings);
 	if (!document->version)
 		return 0;
 	for (size_t i = 0; i < document->machine_count; i++) {

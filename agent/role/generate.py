@@ -184,6 +184,10 @@ def c_source(role, cluster):
 def schema_of_map(document, path, partial):
     schema = {"type": "object", "additionalProperties": is_open(document, path), "properties": {
         key: schema_of_key(document, row, partial) for key, row, _ in document.keys_in(path)}}
+    if partial or path in ("groups[]", "machines[]"):  # what is inherited can be removed or appended to
+        schema["patternProperties"] = {r"\+$": {"type": "array"}}
+        schema["properties"] = {key: {"description": one.pop("description"), "anyOf": [one, {"type": "null"}]}
+                                for key, one in schema["properties"].items()}
     required = [key for key, _, value in document.keys_in(path) if value.is_required]
     if path and document.keys[path.removesuffix("[]")].value.not_empty:
         schema["minProperties"] = 1
@@ -222,9 +226,9 @@ def schema_of_document(document, **head):
               for row in document.keys.values() if isinstance(row, LikeRole)}
     known = {value.name: {**({"description": plain(value.help)} if value.help else {}), **value.schema}
              for value in KINDS}
-    origin = document.role or document
-    shared |= {inside(row).removesuffix("[]"): schema_of_map(origin, inside(row), False)
-               for row in origin.keys.values() if row.value.names}
+    shared |= {inside(row).removesuffix("[]"): schema_of_map(origin, inside(row), origin is document.role)
+               for origin in filter(None, (document.role, document)) for row in origin.keys.values() if is_map(row) and row.value.names}
+    schema["patternProperties"] = {r"^(\$schema$|x-)" if document.role else r"^\$schema$": {}}
     text = json.dumps([schema, shared])
     schema["$defs"] = {**shared, **{name: value for name, value in known.items() if f'"#/$defs/{name}"' in text}}
     return json.dumps(schema, indent=2) + "\n"

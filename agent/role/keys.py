@@ -211,7 +211,7 @@ ROLE = [
 
         At least one key. All that are given must fit, else the machine refuses the role."""),
     Key("match.uuid", UUID, "uuid", "System UUID (DMI), in upper or lower case."),
-    Key("match.serial", TEXT, "serial", "System serial number (DMI), exactly. Digits alone are written in quotes."),
+    Key("match.serial", SERIAL_NUMBER, "serial", "System serial number (DMI). Spaces around it are ignored; case and leading zeros count."),
     Key("match.mac", MAC, "mac", "MAC address of any NIC of the machine."),
 
     Key("checks", map_with("role_checks"), "checks", """
@@ -701,14 +701,26 @@ CLUSTER = [
         `ntp`."""),
     Member("", "struct role defaults", "only those keys"),
     *part_of_role("defaults", "defaults"),
-    Key("machines", maps("cluster_machine", 1024).required(), "machines", """
-        The machines. One of them makes the cluster: see `bootstrap`.
+    Key("groups", named(WORD, 256, struct="cluster_group"), "groups", """
+        Settings that several machines share, by the name of the group.
 
-        Beside these keys a machine may have those of `defaults`. Maps are put together key by key; all else is
-        taken as a whole from the machine, and so is a `disk`. A machine that has `os.root` and no `os.install` keeps
-        its OS: the `os.install` of `defaults` is not for it."""),
+        A group can also have the keys of `defaults`."""),
+    Key("groups[].role", NODE_ROLE, "role", "The `role` of the group's machines."),
+    Member("groups[]", "struct role own", "only the keys of defaults"),
+    *part_of_role("groups[]", "own"),
+    Key("inventory", TEXT, "inventory", """
+        A CSV *file* with more machines, relative to the cluster file. Its columns are `name`, at least one of `mac`, `serial` and
+        `uuid`, and optionally `role`, `groups` and `advertiseAddress`."""),
+    Key("machines", maps("cluster_machine", 1024), "machines", """
+        The machines. One of them creates the cluster: see `bootstrap`. Required without `inventory`.
+
+        A machine can also have the keys of `defaults`. Its settings are merged in this order: `defaults`, its `groups`,
+        its own keys. Maps are merged key by key. A list replaces the inherited list, and *KEY*`+` appends to it.
+        `null` removes an inherited key. A `disk` is replaced as a whole. `os.root` without `os.install` removes the inherited
+        `os.install`, so that the machine keeps its OS."""),
     Key("machines[].name", HOST_NAME.required(), "name", "Host name and Node name; each only once."),
     Key("machines[].role", NODE_ROLE.default("worker"), "role", "What the machine is in the cluster."),
+    Key("machines[].groups", list_of(WORD, 16), "groups", "The groups whose settings the machine inherits. A later group wins."),
     Key("machines[].bootstrap", BOOL, "bootstrap", """
         This control plane makes the cluster; the others join it. `promenade render` needs one such machine. Where there
         is none, `promenade serve` takes the first control plane, else the first machine without `role`, and
@@ -716,12 +728,13 @@ CLUSTER = [
     LikeRole("machines[].match", "match", "match", "Which machine this is.", required=True),
     Key("machines[].advertiseAddress", ADDRESS, "advertise_address", """
         Where the others reach this control plane. Default: the node's own address."""),
-    Member("machines[]", "struct role own", "keys that differ from the defaults"),
+    Member("machines[]", "struct role own", "with what it inherits"),
     LikeRole("machines[].archives", "own.cluster.archives", "cluster.archives", """
         The container images of this machine, instead of those of the whole document."""),
     LikeRole("machines[].leave", "own.cluster.leave", "cluster.leave", """
         With `{}` the machine leaves this cluster. With the `caCertHash` of another one it leaves that, and joins this one.""",
              partial=True),
     *part_of_role("machines[]", "own"),
-    Member("", "struct tree tree", "of the whole document; \"defaults\" and \"machines\" are handed through"),
+    Member("", "struct tree tree", "of the whole file; each machine has its merged settings"),
+    Member("", "struct strlist warnings", "about the merge and the inventory"),
 ]

@@ -39,6 +39,8 @@ static int parse(const char *bytes, size_t len, struct role *ret,
 			"this is a cluster document; 'promenade render --cluster FILE' makes the roles of it");
 		return -E_ROLE;
 	}
+	(void)tree_detach(tree.root, "$schema");
+	TRY(fields_respell(&tree, &role_fields, tree.root));
 	TRY(fields_decode(&role_fields, format.noun, tree.root, ret, unknown, mistakes));
 	if (!mistakes->has_unknown)
 		TRY(role_check(tree.root, ret, mistakes));

@@ -17,6 +17,17 @@ static void *at(char *base, const struct field *field)
 	return base + field->offset;
 }
 
+static void check_name(struct role_decoder *decoder, const struct field *field,
+	const struct tree_node *item)
+{
+	const char *wanted = item->key ? field->check_key(item->key) : NULL;
+
+	if (wanted)
+		role_mistake_add(decoder->mistakes, item->key_place,
+			"'%s' in '%s': must be %s", role_show(item->key).text, field->key,
+			wanted);
+}
+
 static void decode_items(struct role_decoder *decoder, const struct field *field,
 	const struct tree_node *node, char *base)
 {
@@ -25,7 +36,9 @@ static void decode_items(struct role_decoder *decoder, const struct field *field
 	size_t size = field->section->item_size, count = alone ? 1 : node->count;
 	char *items;
 
-	if ((!alone && !role_is_bounded(decoder, field, node, TREE_LIST)) || !count)
+	if ((!alone && !role_is_bounded(decoder, field, node,
+			       field->check_key ? TREE_MAP : TREE_LIST)) ||
+		!count)
 		return;
 	items = calloc(count, size);
 	if (!items) {
@@ -36,10 +49,14 @@ static void decode_items(struct role_decoder *decoder, const struct field *field
 	memcpy(at(base, field), &items, sizeof(items));
 	memcpy((char *)at(base, field) + sizeof(items), &count, sizeof(count));
 	for (; count; count--, item = item->next) {
+		if (field->check_key)
+			check_name(decoder, field, item);
 		if (item->kind == TREE_MAP)
 			decode_section(decoder, field->section, item, items);
 		else
-			role_refuse_kind(decoder, field->key, item, "a list of maps");
+			role_refuse_kind(decoder,
+				field->check_key ? item->key : field->key, item,
+				field->check_key ? "a map" : "a list of maps");
 		items += size;
 	}
 }
@@ -52,12 +69,7 @@ static void check_items(struct role_decoder *decoder, const struct field *field,
 		    decoder, field, node, field->check_key ? TREE_MAP : TREE_LIST))
 		return;
 	for (const struct tree_node *item = node->first; item; item = item->next) {
-		const char *wanted = item->key ? field->check_key(item->key) : NULL;
-
-		if (wanted)
-			role_mistake_add(decoder->mistakes, item->key_place,
-				"'%s' in '%s': must be %s", role_show(item->key).text,
-				field->key, wanted);
+		check_name(decoder, field, item);
 		if (item->key &&
 			role_has_word("ethernets bonds bridges vlans", item->key)) {
 			decoder->mistakes->has_unknown = true;
@@ -112,10 +124,25 @@ static void decode_map(struct role_decoder *decoder, const struct field *field,
 	decode_section(decoder, field->section, node, at(base, field));
 }
 
+/* Appends a key to a path as the manual writes it, such as "machines[].os". */
+static void extend_path(char path[ROLE_PATH_SIZE], const struct field *field)
+{
+	const size_t len = strlen(path);
+
+	(void)snprintf(path + len, ROLE_PATH_SIZE - len, "%s%s%s", len ? "." : "",
+		field->key,
+		field->type != FIELD_ITEMS ? ""
+		: field->check_key         ? ".NAME"
+					   : "[]");
+}
+
 static void decode_field(struct role_decoder *decoder, const struct field *field,
 	const struct tree_node *node, char *base)
 {
+	const size_t path_len = strlen(decoder->path);
 	bool partial = decoder->partial;
+
+	extend_path(decoder->path, field);
 
 	decoder->partial = partial || field->partial;
 	if (field->type == FIELD_SECTION)
@@ -129,6 +156,7 @@ static void decode_field(struct role_decoder *decoder, const struct field *field
 	else
 		role_scalar_decode(decoder, field, node, at(base, field));
 	decoder->partial = partial;
+	decoder->path[path_len] = '\0';
 }
 
 static const struct field *find_field(
@@ -140,22 +168,59 @@ static const struct field *find_field(
 	return NULL;
 }
 
-/* The section beneath this one that knows the key, by the key of that section. */
-static const char *find_home(
-	const struct field_section *section, const char *key, bool is_deep)
+/* False if the value shows that this is another key of the same name, as in kubelet's "config: {maxPods: 250}". */
+static bool could_hold(const struct field *field, const struct tree_node *entry)
 {
-	for (const struct field *field = section->fields; field->key; field++) {
-		const char *home;
+	if (field->type != FIELD_SECTION)
+		return true;
+	if (entry->kind == TREE_SCALAR)
+		return !*entry->text;
+	return !entry->first ||
+	       (entry->first->key && find_field(field->section, entry->first->key));
+}
 
+/* The search for the map in which a misplaced key belongs. */
+struct home {
+	const struct tree_node *entry;
+	const char *key, *from; /* the path at which it was found */
+	char path[ROLE_PATH_SIZE], best[ROLE_PATH_SIZE];
+	size_t distance;
+};
+
+/* Steps up the tree count more than steps down. */
+static size_t distance_between(const char *from, const char *to)
+{
+	size_t len, distance = 0;
+
+	while ((len = strcspn(from, ".")) && len == strcspn(to, ".") &&
+		strncmp(from, to, len) == 0) {
+		from += len + (from[len] != 0);
+		to += len + (to[len] != 0);
+	}
+	for (; from && *from; from = strchr(from + 1, '.'))
+		distance += ROLE_DEPTH_MAX;
+	for (; to && *to; to = strchr(to + 1, '.'))
+		distance++;
+	return distance;
+}
+
+static void find_home(const struct field_section *section, struct home *home)
+{
+	const size_t len = strlen(home->path),
+		     distance = distance_between(home->from, home->path);
+	const struct field *own = len ? find_field(section, home->key) : NULL;
+
+	if (own && distance < home->distance && could_hold(own, home->entry)) {
+		home->distance = distance;
+		memcpy(home->best, home->path, sizeof(home->best));
+	}
+	for (const struct field *field = section->fields; field->key; field++) {
 		if (!field->section || field->unkept)
 			continue;
-		if (find_field(field->section, key))
-			return field->key;
-		home = is_deep ? find_home(field->section, key, true) : NULL;
-		if (home)
-			return home;
+		extend_path(home->path, field);
+		find_home(field->section, home);
+		home->path[len] = '\0';
 	}
-	return NULL;
 }
 
 static const char *nearest_key(const struct field_section *section, const char *key)
@@ -194,10 +259,11 @@ static void refuse_key(struct role_decoder *decoder, const struct field_section 
 	const struct tree_node *entry, char *base)
 {
 	const char *nearest = nearest_key(section, entry->key);
-	const char *below = find_home(section, entry->key, false);
-	const char *home = find_home(decoder->top, entry->key, true);
+
 	const bool is_of_top = find_field(decoder->top, entry->key);
 	const char *dot = strrchr(entry->key, '.');
+	struct home home = {
+		entry, dot ? dot + 1 : entry->key, decoder->path, .distance = SIZE_MAX};
 	struct role_shown shown = role_show(entry->key);
 	char keys[160];
 
@@ -213,6 +279,8 @@ static void refuse_key(struct role_decoder *decoder, const struct field_section 
 		return;
 	}
 	decoder->mistakes->has_unknown = true;
+	if (decoder->mistakes->count < ROLE_MISTAKES_MAX)
+		find_home(decoder->top, &home);
 	if (strchr(entry->key, ':')) { /* in { } YAML takes "a:b" as a key */
 		struct role_slip slip = role_slip_of_colon(entry->key);
 
@@ -222,23 +290,26 @@ static void refuse_key(struct role_decoder *decoder, const struct field_section 
 	} else if (strcmp(entry->key, "<<") == 0) {
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"merge key '<<': %s has none; write the keys out", decoder->noun);
-	} else if (below && !section->ignored) { /* likelier than a slip of the pen */
+	} else if (home.distance == 1 && !dot &&
+		   !section->ignored) { /* likelier than a slip of the pen */
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"unknown key '%s' here; it belongs into '%s'%s", shown.text,
-			below, is_of_top ? ", or to the top level" : "");
+			home.best, is_of_top ? ", or to the top level" : "");
 	} else if (nearest) {
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"unknown key '%s'; did you mean '%s'?", shown.text, nearest);
-	} else if (dot && find_home(decoder->top, dot + 1, true)) { /* as in messages */
+	} else if (dot && *home.best) { /* as in messages */
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"unknown key '%s'; write each part of it as a key of its own, indented below the one before",
 			shown.text);
 	} else if (is_of_top) {
 		role_mistake_add(decoder->mistakes, entry->key_place,
 			"unknown key '%s' here; it belongs to the top level", shown.text);
-	} else if (home && (!section->ignored || strcmp(home, "network") == 0)) {
+	} else if (*home.best &&
+		   (!section->ignored || str_has_suffix(home.best, "network"))) {
 		role_mistake_add(decoder->mistakes, entry->key_place,
-			"unknown key '%s' here; it belongs into '%s'", shown.text, home);
+			"unknown key '%s' here; it belongs into '%s'", shown.text,
+			home.best);
 	} else {
 		list_keys(section, keys, sizeof(keys));
 		if (section->others && strlen(keys) == sizeof(keys) - 1) /* cut */

@@ -60,4 +60,8 @@ int role_check(const struct tree_node *root, const struct role *role,
 /* True when word is one of words, which have a space between them and may be NULL. */
 bool role_has_word(const char *words, const char *word) MUST_USE;
 
+/* Gives the values beneath map their canonical spelling. Call it before fields_decode(). Errors: -ENOMEM. */
+int fields_respell(struct tree *tree, const struct field_section *section,
+	struct tree_node *map) MUST_USE;
+
 #endif

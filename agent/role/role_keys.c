@@ -475,9 +475,22 @@ static const struct field_section map_defaults = {.fields = (const struct field[
 	{.key = "ntp", .type = FIELD_TEXTS, .check = value_address_or_name, .max = 8, .offset = offsetof(struct cluster_document, defaults.ntp)},
 	{.key = NULL}}};
 
+static const struct field_section map_groups = {.fields = (const struct field[]){
+	{.key = "role", .type = FIELD_CHOICE, .choices = (const struct field_choice[]){{"worker", ROLE_NODE_WORKER}, {"control-plane", ROLE_NODE_CONTROL_PLANE}, {NULL, 0}}, .offset = offsetof(struct cluster_group, role)},
+	{.key = "checks", .type = FIELD_SECTION, .partial = true, .section = &map_checks, .offset = offsetof(struct cluster_group, own.checks)},
+	{.key = "os", .type = FIELD_SECTION, .partial = true, .section = &map_os, .offset = offsetof(struct cluster_group, own.os)},
+	{.key = "node", .type = FIELD_SECTION, .partial = true, .section = &map_node, .offset = offsetof(struct cluster_group, own.node)},
+	{.key = "network", .type = FIELD_SECTION, .partial = true, .section = &map_network, .offset = offsetof(struct cluster_group, own.network)},
+	{.key = "artifacts", .type = FIELD_ITEMS, .max = 256, .section = &map_artifacts, .offset = offsetof(struct cluster_group, own.artifacts)},
+	{.key = "cni", .type = FIELD_SECTION, .partial = true, .section = &map_cni, .offset = offsetof(struct cluster_group, own.cni)},
+	{.key = "report", .type = FIELD_SECTION, .partial = true, .section = &map_report, .offset = offsetof(struct cluster_group, own.report)},
+	{.key = "ntp", .type = FIELD_TEXTS, .check = value_address_or_name, .max = 8, .offset = offsetof(struct cluster_group, own.ntp)},
+	{.key = NULL}}, .item_size = sizeof(struct cluster_group)};
+
 static const struct field_section map_machines = {.fields = (const struct field[]){
 	{.key = "name", .type = FIELD_TEXT, .check = value_host_name, .required = true, .offset = offsetof(struct cluster_machine, name)},
 	{.key = "role", .type = FIELD_CHOICE, .absent = ROLE_NODE_WORKER, .choices = (const struct field_choice[]){{"worker", ROLE_NODE_WORKER}, {"control-plane", ROLE_NODE_CONTROL_PLANE}, {NULL, 0}}, .offset = offsetof(struct cluster_machine, role)},
+	{.key = "groups", .type = FIELD_TEXTS, .check = value_word, .max = 16, .offset = offsetof(struct cluster_machine, groups)},
 	{.key = "bootstrap", .type = FIELD_BOOL, .offset = offsetof(struct cluster_machine, bootstrap)},
 	{.key = "match", .type = FIELD_SECTION, .required = true, .section = &map_match, .offset = offsetof(struct cluster_machine, match)},
 	{.key = "advertiseAddress", .type = FIELD_TEXT, .check = value_address, .offset = offsetof(struct cluster_machine, advertise_address)},
@@ -521,5 +534,7 @@ const struct field_section cluster_fields = {.fields = (const struct field[]){
 	{.key = "serial", .type = FIELD_NUMBER, .min = 1, .max = 9007199254740991, .wide = true, .offset = offsetof(struct cluster_document, serial)},
 	{.key = "serve", .type = FIELD_SECTION, .section = &map_serve, .offset = offsetof(struct cluster_document, serve)},
 	{.key = "defaults", .type = FIELD_SECTION, .section = &map_defaults},
-	{.key = "machines", .type = FIELD_ITEMS, .max = 1024, .required = true, .section = &map_machines, .offset = offsetof(struct cluster_document, machines)},
+	{.key = "groups", .type = FIELD_ITEMS, .check_key = value_word, .max = 256, .section = &map_groups, .offset = offsetof(struct cluster_document, groups)},
+	{.key = "inventory", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_document, inventory)},
+	{.key = "machines", .type = FIELD_ITEMS, .max = 1024, .section = &map_machines, .offset = offsetof(struct cluster_document, machines)},
 	{.key = NULL}}};

@@ -310,8 +310,8 @@ static void decode_time(struct role_decoder *decoder, const struct field *field,
 	if (value_parse_time(text, &value))
 		*(int64_t *)member = value;
 	else
-		refuse_value(
-			decoder, field, node, "a time in UTC like 2027-01-31T12:00:00Z");
+		refuse_value(decoder, field, node,
+			"a time with its zone, like 2027-01-31T12:00:00Z");
 }
 
 /* What was meant by 755, 0o755, or 493, which is 0755 for readers of YAML 1.1. */

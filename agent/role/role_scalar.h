@@ -9,7 +9,10 @@
 #include "role/role_fields.h"
 #include "role/role_tree.h"
 
+#define ROLE_PATH_SIZE 96
+
 struct role_decoder {
+	char path[ROLE_PATH_SIZE]; /* of the key that is being decoded */
 	struct role_mistakes *mistakes;
 	struct role_unknown *unknown;
 	bool out_of_memory; /* sticky: the decoding fails at its end */

@@ -122,19 +122,44 @@ static unsigned int days_of_month(unsigned int year, unsigned int month)
 	return days[month - 1] + (month == 2 && leap ? 1U : 0U);
 }
 
+/* What follows the seconds in RFC 3339 or ISO 8601: an optional fraction, then Z or an offset. */
+static bool parse_offset(const char *text, int64_t *ret_s)
+{
+	unsigned int hours = 0, minutes = 0;
+
+	if ((*text == '.' || *text == ',') && strspn(text + 1, DIGITS))
+		text += 1 + strspn(text + 1, DIGITS);
+	text += *text == ' ';
+	if ((*text == '+' || *text == '-') &&
+		(has_form(text + 1, "dd:dd") || has_form(text + 1, "dddd") ||
+			has_form(text + 1, "dd")))
+		(void)sscanf(text + 1, text[3] == ':' ? "%2u:%2u" : "%2u%2u", &hours,
+			&minutes);
+	else if (!has_form(text, "Z") && !has_form(text, "z"))
+		return false;
+	*ret_s = (*text == '-' ? -60 : 60) * (int64_t)(hours * 60 + minutes);
+	return hours < 24 && minutes < 60;
+}
+
 bool value_parse_time(const char *text, int64_t *ret)
 {
 	unsigned int year, month, day, hour, minute, second;
+	char local[20] = "";
+	int64_t offset_s;
 
-	if (!has_form(text, "dddd-dd-ddTdd:dd:ddZ") ||
-		sscanf(text, "%4u-%2u-%2uT%2u:%2u:%2u", &year, &month, &day, &hour,
+	(void)str_copy(local, sizeof(local), text);
+	if (local[10] == ' ' || local[10] == 't')
+		local[10] = 'T';
+	if (!has_form(local, "dddd-dd-ddTdd:dd:dd") ||
+		!parse_offset(text + 19, &offset_s) ||
+		sscanf(local, "%4u-%2u-%2uT%2u:%2u:%2u", &year, &month, &day, &hour,
 			&minute, &second) != 6 ||
 		year < 1970 || month < 1 || month > 12 || day < 1 ||
 		day > days_of_month(year, month) || hour > 23 || minute > 59 ||
 		second > 59)
 		return false;
 	*ret = days_since_epoch(year, month, day) * 86400 + hour * 3600 + minute * 60 +
-	       second;
+	       second - offset_s;
 	return true;
 }
 

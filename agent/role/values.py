@@ -78,7 +78,8 @@ ADDRESS_OR_NAME = _text("address_or_name", "an address or a host name",
 CIDR = _text("cidr", "a subnet with its prefix length",
              rf"^(?:{_IPV4}/(?:3[0-2]|[12]?[0-9])|"
              r"(?=[^/]*:)[0-9A-Fa-f:.]+/(?:12[0-8]|1[01][0-9]|[1-9]?[0-9]))$")
-MAC = _text("mac", "a MAC address with colons", "^(?:[0-9A-Fa-f]{2}:){5}[0-9A-Fa-f]{2}$", field=_LOWER)
+_MAC = r"H{2}([:. -])(?:H{2}\1){4}H{2}|H{4}([:. -])H{4}\2H{4}|H{6}[:. -]?H{6}".replace("H", "[0-9A-Fa-f]")
+MAC = _text("mac", "a MAC address, with colons, hyphens, dots or no separator", f"^ *(?:{_MAC}) *$", field=_LOWER)
 URL = _text("url", "a *url*", rf"^https?://{_HOST}{_BEHIND_HOST}$", maxLength=2048, field=_HIDDEN,
             help="`http://` or `https://`, and a host, at most 2048 bytes; no user name, no password, no "
             "fragment; bytes that are not ASCII are written as %XX.")
@@ -96,7 +97,7 @@ SYSLOG = _text("syslog", "`udp://`*HOST*`:`*PORT* or `tcp://`*HOST*`:`*PORT*",
 LINK_NAME = _text("link_name", "the name of a link", "^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$")
 LINK_ADDRESS = _text("link_address", "an address with its prefix length", CIDR.schema["pattern"],
                      type=["string", "object"], maxProperties=1, field=", .takes_options = true")
-LINK_MAC = _text("link_mac", "a MAC address with colons", "^(?:[0-9A-Fa-f]{2}:){5}(?:(?:[0-9A-Fa-f]{2}:){14})?[0-9A-Fa-f]{2}$",
+LINK_MAC = _text("link_mac", "a MAC address", f"^(?:{_MAC}|(?:[0-9A-Fa-f]{{2}}:){{19}}[0-9A-Fa-f]{{2}})$",
                  field=_LOWER)
 DESTINATION = _text("destination", "`default`, a subnet or an address", anyOf=[
     *_ADDRESSES, {"pattern": CIDR.schema["pattern"]}, {"const": "default"}])
@@ -151,13 +152,14 @@ LABEL_KEY = _text("label_key", "a label", f"^{_LABEL_KEY}$", anyOf=[
 LABEL_VALUE = _text("label_value", "its value", f"^(?:{_LABEL_NAME})?$")
 TAINT = _text("taint", "*KEY*`=`*VALUE*`:`*EFFECT* or *KEY*`:`*EFFECT*",
               f"^{_LABEL_KEY}(?:=(?:{_LABEL_NAME})?)?:(?:NoSchedule|PreferNoSchedule|NoExecute)$")
-KUBE_VERSION = _text("kube_version", 'a version of Kubernetes in quotes, like "1.34.2"',
-                     r"^1\.[2-9][0-9]\.(?:0|[1-9][0-9]{0,2})$")
+KUBE_VERSION = _text("kube_version", 'a version of Kubernetes like "1.37.2" or "v1.37.2"',
+                     r"^v?1\.[2-9][0-9]\.(?:0|[1-9][0-9]{0,2})$")
 CNI_NAME = _text("cni_name", "a file name that ends in .conflist, .conf or .json",
                  r"^[A-Za-z0-9][A-Za-z0-9._-]*\.(?:conf|conflist|json)$", maxLength=255)
 
 # Other texts
 TEXT = _text("text", "a text of 1 to 255 bytes", _NO_CONTROL, minLength=1, maxLength=255)
+SERIAL_NUMBER = dataclasses.replace(TEXT, name="", schema={**TEXT.schema, "type": ["string", "number"]})
 LINE = _text("line", "its value", _NO_CONTROL, maxLength=4095, field=_OTHER_SYNTAX)
 CONTENT = _text("content", "a *content*", r"^[^\u0000-\u0008\u000b-\u001f\u007f-\u009f]*$",
                 field=_HIDDEN + ", .lines = true, .scope = ROLE_SLIP_FILE",
@@ -173,10 +175,10 @@ MODE = dataclasses.replace(
     _text("mode", "a *mode*", "^0[0-7]{3}$",
           help='Four octal digits in quotes, like "0644". No setuid, setgid or sticky bit.'),
     type="FIELD_MODE", member="unsigned int %s", field="", absent="0644")
-TIME = Value("FIELD_TIME", "int64_t %s", "a time in UTC like `2027-01-31T12:00:00Z`", {
-    "type": "string", "format": "date-time",
+TIME = Value("FIELD_TIME", "int64_t %s", "a time like `2027-01-31T12:00:00Z` or `2027-01-31T13:00:00+01:00`", {
+    "type": "string",
     "pattern": "^(?:19[7-9][0-9]|[2-9][0-9]{3})-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12][0-9]|3[01])"
-    "T(?:[01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]Z$"})
+    "[Tt ](?:[01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](?:[.,][0-9]+)? ?(?:[Zz]|[+-](?:[01][0-9]|2[0-3])(?::?[0-5][0-9])?)$"})
 SETTING = _text("setting", "a word or a number", r"^[A-Za-z0-9*?~/.,:+_\[\]!-]{1,255}$", type=["string", "integer", "boolean"],
                 field=", .takes_int = true, .takes_bool = true")
 _DURATION = {"type": ["string", "integer"], "minimum": 0, "field": ", .takes_int = true"}
@@ -263,11 +265,11 @@ def maps(struct, most, alone=False):
                  alone=alone)
 
 
-def named(key, most, like=""):
-    """A map of names to such maps; nothing of it is kept in a struct."""
-    return Value("FIELD_ITEMS", "", f"a map of at most {most} entries: {key.words} to a map",
+def named(key, most, like="", struct=""):
+    """A map of names to such maps; without a struct nothing of it is kept."""
+    return Value("FIELD_ITEMS", struct and f"struct {struct} *%s", f"a map of at most {most} entries: {key.words} to a map",
                  {"type": "object", "maxProperties": most}, f".check_key = value_{key.name}, .max = {most}",
-                 names=reference(key), like=like)
+                 names=reference(key), like=like, struct=struct)
 
 
 def reference(value):

@@ -33,7 +33,7 @@ GENERATED = {"build_info.h", "help.h", "blueprints.h", "templates.h", "records.h
 # Headers of libraries: who alone may include them (prefixes of paths below agent/).
 USERS = {
     "curl/": ("fetch/fetch",),
-    "yaml.h": ("role/role",),
+    "yaml.h": ("role/role", "role/tree/"),
     "archive": ("formats/compression", "fetch/unpack/", "host/module/module_unpack"),
     "zlib.h": ("formats/gpt", "fetch/role_source"),
     "zstd.h": ("fetch/unpack/unpack_ring",),

@@ -11,6 +11,7 @@
 #include "base/fs.h"
 #include "fetch/artifact/artifact.h"
 #include "host/probe/probe.h"
+#include "kube/assets/preflight.h"
 #include "member/bootstrap/bootstrap.h"
 #include "member/data/aside.h"
 #include "member/etcd/tend.h"
@@ -121,25 +122,6 @@ static void join_labels(const struct role_map *labels, struct buf *ret)
 			labels->items[i].value);
 }
 
-/* The flags pass through an EnvironmentFile in double quotes, and the unit then splits them
- * at white space. Values that either would take apart are refused, not escaped. */
-static int add_extra_args(
-	struct strlist *flags, const struct role_map *args, struct err *err)
-{
-	for (size_t i = 0; i < args->count; i++) {
-		const struct role_pair *arg = &args->items[i];
-
-		for (const char *p = arg->value; *p; p++)
-			if ((unsigned char)*p <= ' ' || *p == 0x7f ||
-				strchr("\"'\\`", *p))
-				return err_set(err, E_ROLE,
-					"kubelet.extraArgs '%s': white space, quotes, backslashes and control characters do not survive the unit's command line; use a kubelet configuration drop-in file instead",
-					arg->key);
-		strlist_printf(flags, "--%s=%s", arg->key, arg->value);
-	}
-	return 0;
-}
-
 /* Sorted, as kubeadm writes them. The node name is given, so that neither a DHCP server
  * nor the OS can make the node's certificate wrong. */
 static int collect_flags(
@@ -168,7 +150,10 @@ static int collect_flags(
 	add_flag(flags, kubelet, "node-ip", certain ? node_ip : "");
 	add_flag(flags, kubelet, "node-labels", buf_text(&labels));
 	add_flag(flags, kubelet, "register-with-taints", buf_text(&taints));
-	TRY(add_extra_args(flags, &kubelet->extra_args, err));
+	TRY(preflight_kubelet_args(&kubelet->extra_args, err));
+	for (size_t i = 0; i < kubelet->extra_args.count; i++)
+		strlist_printf(flags, "--%s=%s", kubelet->extra_args.items[i].key,
+			kubelet->extra_args.items[i].value);
 	strlist_sort(flags);
 	return OOM_IF(flags->failed, err);
 }

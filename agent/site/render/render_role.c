@@ -9,6 +9,7 @@
 #include "crypto/key_sign.h"
 #include "formats/json.h"
 #include "formats/url.h"
+#include "kube/assets/preflight.h"
 #include "record/record.h"
 #include "role/role_fields.h"
 #include "role/yaml.h"
@@ -18,8 +19,8 @@
 #define ENDPOINTS_MAX 16U /* of cluster.endpoints, role/keys.py */
 
 /* Keys of a machine that are no keys of a role. */
-static const char *const machine_keys[] = {
-	"name", "role", "bootstrap", "match", "advertiseAddress", "archives", "leave"};
+static const char *const machine_keys[] = {"name", "role", "groups", "bootstrap", "match",
+	"advertiseAddress", "archives", "leave"};
 
 /* Keys of the document that go into section cluster as they are. */
 static const char *const shared_keys[] = {"endpoints", "networking", "images", "archives",
@@ -29,26 +30,6 @@ static const char *const shared_keys[] = {"endpoints", "networking", "images", "
 /* Those for control planes alone. A URL of the first two may have a key to all Secrets. */
 static const char *const control_plane_keys[] = {
 	"backup", "recover", "selfHosted", "virtualAddress"};
-
-/* Changes into by the entries of from: maps key by key, all else as a whole, and so is a
- * disk, whose keys exclude each other. Depth is the document's. */
-static int merge(json_t *into, const json_t *from)
-{
-	const char *key;
-	json_t *value;
-
-	json_object_foreach((json_t *)from, key, value)
-	{
-		json_t *old = json_object_get(into, key);
-
-		if (json_is_object(old) && json_is_object(value) &&
-			strcmp(key, "disk") != 0)
-			TRY(merge(old, value));
-		else
-			TRY(json_object_set_new(into, key, json_deep_copy(value)));
-	}
-	return 0;
-}
 
 /* Copies an entry of a map of the document, if it is there. */
 static int copy_entry(json_t *into, const struct tree_node *map, const char *key)
@@ -197,15 +178,15 @@ bool render_role_can_join(const json_t *role)
 static int fill_role(const struct render *render, const struct cluster_machine *machine,
 	const struct tree_node *node, json_t *role)
 {
-	json_t *own CLEANUP(json_done) = yaml_of_node(node);
+
 	json_t *cluster;
 
-	if (!own)
+	if (!role)
 		return -1;
 	for (size_t i = 0; i < ARRAY_LEN(machine_keys); i++)
 		(void)json_object_del(
-			own, machine_keys[i]); /* fails when it is not there */
-	TRY(merge(role, own));
+			role, machine_keys[i]); /* fails when it is not there */
+
 	TRY(copy_entry(role, node, "match"));
 	TRY(json_object_update_new(
 		role, json_pack("{s:s, s:s, s:s}", "apiVersion", "promenade/v1", "kind",
@@ -236,10 +217,10 @@ static int check_role(const struct render *render, const struct cluster_machine 
 	struct role role CLEANUP(role_done) = {.name = NULL};
 	struct role_mistakes mistakes = {.count = 0};
 
-	if (role_parse(buf_text(text), text->len, &role, &mistakes, render->err) == 0) {
-		params_list_gaps(&role, &render->files->gaps);
-		return 0;
-	}
+	if (role_parse(buf_text(text), text->len, &role, &mistakes, render->err) == 0)
+		return preflight_role(&role, &render->files->gaps, render->err) < 0
+			       ? err_wrap(render->err, "machine '%s'", machine->name)
+			       : 0;
 	return err_set(render->err, E_ROLE,
 		"cluster document: line %u: machine '%s': its role, made of 'defaults' and the machine's own keys, is refused: %s",
 		node->place.line, machine->name,
@@ -346,16 +327,12 @@ static int add_role(struct render *render, const struct cluster_machine *machine
 	const struct tree_node *node)
 {
 	const struct render_input *input = render->input;
-	const struct tree_node *defaults =
-		tree_child(input->document->tree.root, "defaults");
-	json_t *role CLEANUP(json_done) =
-		defaults ? yaml_of_node(defaults) : json_object();
+
+	json_t *role CLEANUP(json_done) = yaml_of_node(node);
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	const struct tree_node *os = tree_child(node, "os");
+
 	char path[96];
 
-	if (os && tree_child(os, "root") && !tree_child(os, "install"))
-		(void)json_object_del(json_object_get(role, "os"), "install");
 	(void)snprintf(path, sizeof(path), "roles/%s.yaml", machine->name);
 	TRY(OOM_IF(fill_role(render, machine, node, role) < 0, render->err));
 	if (input->complete)

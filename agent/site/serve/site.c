@@ -165,6 +165,42 @@ int site_make_folder(struct site *site, struct err *err)
 	return fs_make_dirs(site->env->sys, site->fd, RECORD_SITE_SEALED, err);
 }
 
+static int check_dhcp(const struct cluster_serve *serve, struct err *err)
+{
+	struct address range[2];
+
+	if (!serve->range && (serve->router || serve->dns.count))
+		return err_set(err, E_ROLE,
+			"serve.dhcp: 'router' and 'dns' go with 'range'; without that the site's DHCP server names them");
+	if (serve->range && serve->relayed.count)
+		return err_set(err, E_ROLE,
+			"serve.dhcp: 'relayed' is for a site with a DHCP server of its own, and excludes 'range'");
+	if (site_range(serve, range) && memcmp(range[0].bytes, range[1].bytes, 4) > 0)
+		return err_set(
+			err, E_ROLE, "serve.dhcp.range: write the lower one first");
+	for (size_t i = 0; i < serve->relayed.count; i++)
+		if (strchr(serve->relayed.items[i], ':'))
+			return err_set(err, E_ROLE,
+				"serve.dhcp.relayed: '%s' is no IPv4 subnet",
+				serve->relayed.items[i]);
+	return 0;
+}
+
+/* What is wrong on any host, so that `validate` refuses it too. */
+static int check_settings(const struct cluster_serve *serve, struct err *err)
+{
+	if (serve->secure_boot && serve->ipxe_drivers)
+		return err_set(err, E_ROLE,
+			"serve.secureBoot replaces iPXE with GRUB: remove serve.ipxeDrivers");
+	if (serve->http_port == serve->https_port)
+		return err_set(
+			err, E_ROLE, "serve.httpPort and serve.httpsPort must differ");
+	if (serve->image && strstr(serve->image, "://") &&
+		strncasecmp(serve->image, "https://", 8) != 0)
+		return err_set(err, E_ROLE, "serve.image must be a file or an https URL");
+	return check_dhcp(serve, err);
+}
+
 int site_set_document(struct site *site, struct cluster_document *document, bool is_dry,
 	struct err *err)
 {
@@ -173,6 +209,7 @@ int site_set_document(struct site *site, struct cluster_document *document, bool
 		.address = address_from_ipv4((const uint8_t[]){192, 0, 2, 1}, 24)};
 	struct site_first first;
 
+	TRY(check_settings(&document->serve, err));
 	if (!is_dry)
 		TRY(site_find_link(site->env, document, &link, err));
 	TRY(site_choose_first(site, document, &first, err));
@@ -241,4 +278,22 @@ void site_done(struct site *site)
 	strlist_done(&site->digests);
 
 	fd_close(&site->fd);
+}
+
+bool site_find_change(const struct site *site, struct timespec *ret)
+{
+	char path[PATH_MAX];
+	struct stat status;
+
+	if (stat(site->path, &status) < 0)
+		return false;
+	*ret = status.st_ctim;
+	if (!site->document.inventory)
+		return true;
+	site_path_beside(site, site->document.inventory, path);
+	if (stat(path, &status) == 0 &&
+		(status.st_ctime != ret->tv_sec ? status.st_ctime > ret->tv_sec
+						: status.st_ctim.tv_nsec > ret->tv_nsec))
+		*ret = status.st_ctim;
+	return true;
 }

@@ -105,4 +105,7 @@ void site_done(struct site *site);
 int site_find_link(const struct env *env, const struct cluster_document *document,
 	struct site_link *ret, struct err *err) MUST_USE;
 
+/* When the cluster file or its inventory was last changed. False if the cluster file is missing. */
+bool site_find_change(const struct site *site, struct timespec *ret);
+
 #endif

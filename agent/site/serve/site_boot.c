@@ -240,7 +240,7 @@ static void add_fixed(
 	if (site->document.serve.range)
 		reserve(machine->match.mac ? machine->match.mac : machine->name, text,
 			&ret->reserved);
-	if (machine->own.network.present || site->document.defaults.network.present ||
+	if (machine->own.network.present ||
 		(site->document.serve.range && machine->match.mac))
 		return;
 	if (*value != '-' &&
@@ -401,9 +401,6 @@ int site_write_boot(struct site *site, struct err *err)
 {
 	struct texts texts CLEANUP(texts_done) = {.range = ""};
 
-	if (site->document.serve.secure_boot && site->document.serve.ipxe_drivers)
-		return err_set(err, E_ROLE,
-			"serve.secureBoot replaces iPXE with GRUB: remove serve.ipxeDrivers");
 	TRY(make_texts(site, &texts, err));
 	TRY(write_image(site, err));
 	for (size_t i = 0; i < ARRAY_LEN(loaders); i++)

@@ -93,19 +93,11 @@ static int check_range(
 {
 	struct address range[2];
 
-	if (!site_range(serve, range))
-		return serve->router || serve->dns.count
-			       ? err_set(err, E_ROLE,
-					 "serve.dhcp: 'router' and 'dns' go with 'range'; without that the site's DHCP server names them")
-			       : 0;
-	if (serve->relayed.count)
+	if (site_range(serve, range) &&
+		(!address_in_prefix(&link->address, &range[0]) ||
+			!address_in_prefix(&link->address, &range[1])))
 		return err_set(err, E_ROLE,
-			"serve.dhcp: 'relayed' is for a site with a DHCP server of its own, and excludes 'range'");
-	if (!address_in_prefix(&link->address, &range[0]) ||
-		!address_in_prefix(&link->address, &range[1]) ||
-		memcmp(range[0].bytes, range[1].bytes, 4) > 0)
-		return err_set(err, E_ROLE,
-			"serve.dhcp.range: both addresses must be in the subnet of %s, the lower one first",
+			"serve.dhcp.range: both addresses must be in the subnet of %s",
 			link->name);
 	return 0;
 }

@@ -119,8 +119,7 @@ int site_choose_first(const struct site *site, struct cluster_document *document
 		return err_set(err, E_ROLE,
 			"the cluster of '%s' is made, and the document no longer says where its API is: put back 'endpoint', or the 'advertiseAddress' of %s; or move the folder away to begin a new cluster",
 			site->folder, ret->name);
-	if (ret->is_learned &&
-		(machine->own.network.present || document->defaults.network.present))
+	if (ret->is_learned && machine->own.network.present)
 		return err_set(err, E_ROLE,
 			"machine '%s' makes the cluster and has 'network': give it 'role: control-plane', and its address as 'advertiseAddress'",
 			machine->name);

@@ -321,13 +321,13 @@ static bool is_same_time(const struct timespec *one, const struct timespec *othe
 /* A document is read when it has not changed for a turn: an editor may be writing it. */
 static bool has_new_document(struct watch *watch)
 {
-	struct stat status;
+	struct timespec changed;
 	bool is_still;
 
-	if (stat(watch->site->path, &status) < 0)
+	if (!site_find_change(watch->site, &changed))
 		return false;
-	is_still = is_same_time(&status.st_ctim, &watch->seen);
-	watch->seen = status.st_ctim;
+	is_still = is_same_time(&changed, &watch->seen);
+	watch->seen = changed;
 	if (!is_still || is_same_time(&watch->seen, &watch->changed))
 		return false;
 	watch->changed = watch->seen;

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: MIT */
+/* Public keys as OpenSSH writes them. */
+#ifndef PROMENADE_CRYPTO_SSH_KEY_H
+#define PROMENADE_CRYPTO_SSH_KEY_H
+
+#include <stdbool.h>
+
+#include "base/str.h"
+
+/* True if a line of authorized_keys has a complete key of the type that it names. */
+bool ssh_key_is_intact(const char *line) MUST_USE;
+
+#endif

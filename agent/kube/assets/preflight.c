@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: MIT */
+#include "kube/assets/preflight.h"
+
+#include <string.h>
+
+#include "crypto/ssh_key.h"
+#include "kube/assets/params.h"
+
+/* The flags pass through an EnvironmentFile in double quotes, and the unit then splits them
+ * at white space. Values that either would take apart are refused, not escaped. */
+int preflight_kubelet_args(const struct role_map *args, struct err *err)
+{
+	for (size_t i = 0; i < args->count; i++) {
+		const struct role_pair *arg = &args->items[i];
+
+		for (const char *p = arg->value; *p; p++)
+			if ((unsigned char)*p <= ' ' || *p == 0x7f ||
+				strchr("\"'\\`", *p))
+				return err_set(err, E_ROLE,
+					"kubelet.extraArgs '%s': white space, quotes, backslashes and control characters do not survive the unit's command line; use a kubelet configuration drop-in file instead",
+					arg->key);
+	}
+	return 0;
+}
+
+static void check_ssh_keys(const struct strlist *keys, struct strlist *warnings)
+{
+	for (size_t i = 0; i < keys->count; i++) {
+		const struct str_path text = str_path(
+			"entry %zu of os.install.sshKeys is cut off or has a line break in it, and lets nobody in: copy the whole line of the .pub file again",
+			i + 1);
+
+		if (!ssh_key_is_intact(keys->items[i]) &&
+			!strlist_has(warnings, text.text))
+			strlist_add(warnings, text.text);
+	}
+}
+
+int preflight_role(const struct role *role, struct strlist *warnings, struct err *err)
+{
+	struct cluster_params params;
+
+	TRY(params_check_role(role, err));
+	TRY(preflight_kubelet_args(&role->node.kubelet.extra_args, err));
+	if (role_runs_control_plane(role)) {
+		TRY(params_from_role(role, &params, err));
+		TRY(params_finish(&params, err));
+	}
+	params_list_gaps(role, warnings);
+	check_ssh_keys(&role->os.install.ssh_keys, warnings);
+	return 0;
+}

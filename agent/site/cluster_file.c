@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+#include "site/cluster_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+
+#include "base/fs.h"
+#include "formats/text.h"
+
+int cluster_file_read(const char *path, struct buf *ret, struct err *err)
+{
+	int fd CLEANUP(fd_close) = strcmp(path, "-") == 0
+					   ? fcntl(0, F_DUPFD_CLOEXEC, 0)
+					   : open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+
+	if (fd < 0)
+		return err_errno(err, errno, "open '%s'", path);
+	TRY(fs_read_fd(fd, path, CLUSTER_BYTES_MAX, ret, err));
+	return OOM_IF(text_decode_utf16(ret) < 0, err);
+}
+
+static int read_beside(
+	const void *context, const char *name, struct buf *ret, struct err *err)
+{
+	const char *path = context;
+
+	return cluster_file_read(
+		PATH("%.*s%s", *name == '/' ? 0 : (int)(str_base_name(path) - path), path,
+			name),
+		ret, err);
+}
+
+int cluster_file_parse(const char *path, const struct buf *text,
+	struct cluster_document *ret, struct role_mistakes *mistakes, struct err *err)
+{
+	struct buf own CLEANUP(buf_done) = BUF_INIT;
+
+	if (!text) {
+		TRY(cluster_file_read(path, &own, err));
+		text = &own;
+	}
+	return cluster_document_load(
+		&(struct cluster_source){buf_text(text), text->len, read_beside, path},
+		ret, mistakes, err);
+}
