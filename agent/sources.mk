@@ -75,8 +75,8 @@ SRC_steps/containers := \
 SRC_steps/edit := \
 	edit exec_flags original own_units store trial unit_file
 SRC_steps/install := \
-	boot_entry grow install_disk install_peek install_step install_stream install_wipe own_identity \
-	own_labels
+	boot_entry grow install_disk install_peek install_slots install_step install_stream install_wipe \
+	own_identity own_labels
 SRC_steps/kernel := \
 	module_blocks sysctl_files
 SRC_steps/network := \

@@ -41,6 +41,7 @@ KINDS = {ESP: "EFI system", BIOS_BOOT: "BIOS boot"}
 MBR_TYPES = {"ef": "U", "82": "S", "8e": "V", "fd": "R", "5": None, "f": None, "85": None}
 PROTECTIVE = 0xee  # the type in an MBR without which no kernel reads the GPT
 GROWING = ("ext4", "xfs", "btrfs")
+NODE_OS_VAR = "promenade-var"
 UNPREPARABLE = "which the agent cannot prepare at netboot; use an image from agent/doc/images.md#distributions"
 WHOLE_DISK = "take the distribution's cloud image (qcow2 or raw), or see agent/doc/images.md#your-own-image"
 
@@ -286,7 +287,7 @@ def warnings(raw, partitions):
                "system grows: take an image whose root is last")
     elif not root:
         yield "no OS was found where this host's tools can look: try the image on a machine without data first"
-    elif root is not last:
+    elif root is not last and last.name != NODE_OS_VAR:
         yield f"the last partition, {last.number}, holds no OS. It is the one that grows: name the root in os.root"
     if root:
         yield from root_warnings(listing)
@@ -303,6 +304,9 @@ def show(sector, partitions):
         content = KINDS.get(entry.kind, entry.content) or "-"
         print(f"{entry.number:9} {mib(entry.start):>10} {mib(entry.end - entry.start):>10}  {content:<12} "
               f"{entry.label or '-'} {grows}".rstrip())
+    if partitions[-1].name == NODE_OS_VAR:
+        print("This is a node OS. It needs a disk of at least 13 GiB.", flush=True)
+        return
     least = partitions[-1].end + (1 << 20)  # as gpt_least_bytes() of the agent
     print(f"It needs a disk of at least {mib(least)} with sectors of {sector} bytes.", flush=True)
 

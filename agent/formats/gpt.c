@@ -15,7 +15,7 @@
 /* Offsets in a header, in an entry and in the MBR: UEFI 2.10, tables 5.5, 5.6 and 5.1. */
 enum { SIZE = 12, CRC = 16, OWN = 24, OTHER = 32, FIRST_USABLE = 40, LAST_USABLE = 48 };
 enum { GUID = 56, ENTRIES = 72, COUNT = 80, STRIDE = 84, ENTRIES_CRC = 88, HEADER = 92 };
-enum { UUID = 16, FIRST = 32, LAST = 40, ENTRY = 128 };
+enum { UUID = 16, FIRST = 32, LAST = 40, NAME = 56, ENTRY = 128 };
 enum { RECORDS = 446, RECORD = 16, SIGNATURE = 510 };
 enum { RECORD_TYPE = 4, RECORD_START = 8, RECORD_SIZE = 12 };
 #define PROTECTIVE 0xee
@@ -110,6 +110,9 @@ bool gpt_partition(const struct gpt *gpt, unsigned int number, struct gpt_partit
 	ret->size_bytes =
 		(le_read(entry + LAST, 8) + 1) * gpt->sector_bytes - ret->start_bytes;
 	ret->raw_uuid = entry + UUID;
+	memset(ret->name, 0, sizeof(ret->name));
+	for (size_t i = 0; i < sizeof(ret->name) - 1; i++)
+		ret->name[i] = (char)entry[NAME + 2 * i];
 	guid_to_text(entry, ret->type);
 	guid_to_text(entry + UUID, ret->uuid);
 	return le_read(entry, 8) || le_read(entry + 8, 8);
@@ -224,4 +227,43 @@ size_t gpt_fit(struct gpt *gpt, const struct gpt_disk *disk, unsigned char *ret_
 	put(other + ENTRIES, 8, entries);
 	put(other + CRC, 4, sum_header(other));
 	return len + gpt->sector_bytes;
+}
+
+void gpt_enlarge(struct gpt *gpt, unsigned int number, uint64_t by_bytes)
+{
+	const uint64_t last = le_read(entry_of(gpt, number) + LAST, 8),
+		       by = by_bytes / gpt->sector_bytes;
+
+	for (unsigned int other = 1; other <= le_read(header_of(gpt) + COUNT, 4);
+		other++) {
+		unsigned char *entry = entry_of(gpt, other);
+
+		if (le_read(entry + FIRST, 8) > last)
+			put(entry + FIRST, 8, le_read(entry + FIRST, 8) + by);
+		if (le_read(entry + LAST, 8) >= last)
+			put(entry + LAST, 8, le_read(entry + LAST, 8) + by);
+	}
+	gpt->end_bytes += by_bytes;
+}
+
+bool gpt_widen_sectors(struct gpt *gpt)
+{
+	unsigned char header[512], entries[128 * ENTRY];
+
+	if (gpt->sector_bytes != 512 || le_read(header_of(gpt) + COUNT, 4) != 128)
+		return false;
+	memcpy(header, header_of(gpt), sizeof(header));
+	memcpy(entries, entry_of(gpt, 1), sizeof(entries));
+	for (unsigned char *entry = entries; entry < entries + sizeof(entries);
+		entry += ENTRY) {
+		put(entry + FIRST, 8, le_read(entry + FIRST, 8) / 8);
+		put(entry + LAST, 8, le_read(entry + LAST, 8) / 8);
+	}
+	put(header + ENTRIES, 8, 2);
+	put(header + FIRST_USABLE, 8, GPT_HEAD_BYTES / 4096);
+	memset(gpt->head + 512, 0, GPT_HEAD_BYTES - 512);
+	gpt->sector_bytes = 4096;
+	memcpy(header_of(gpt), header, sizeof(header));
+	memcpy(entry_of(gpt, 1), entries, sizeof(entries));
+	return true;
 }

@@ -27,7 +27,8 @@ struct gpt {
 struct gpt_partition {
 	uint64_t start_bytes, size_bytes;
 	char type[GPT_GUID_SIZE], uuid[GPT_GUID_SIZE]; /* lower-case */
-	const unsigned char *raw_uuid;                 /* 16 bytes in the head */
+	char name[37];                 /* the low byte of each character */
+	const unsigned char *raw_uuid; /* 16 bytes in the head */
 };
 
 /* Reads the table in head, GPT_HEAD_BYTES of a disk. Errors: E_ARCHIVE, with a text that follows
@@ -53,5 +54,12 @@ struct gpt_disk {
  * ret_copy, which has room for GPT_HEAD_BYTES. Returns the length of the copy. */
 size_t gpt_fit(
 	struct gpt *gpt, const struct gpt_disk *disk, unsigned char *ret_copy) MUST_USE;
+
+/* Makes a partition larger by a multiple of the sector size, and moves those after it. gpt_fit() must follow. */
+void gpt_enlarge(struct gpt *gpt, unsigned int number, uint64_t by_bytes);
+
+/* Converts a table for 512-byte sectors, whose partitions begin and end at whole MiB, to 4096-byte sectors. gpt_fit() must follow.
+ * Returns false, and changes nothing, if the table does not have the usual size. */
+bool gpt_widen_sectors(struct gpt *gpt);
 
 #endif

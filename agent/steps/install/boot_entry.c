@@ -17,7 +17,6 @@
 #include "steps/install/install_parts.h"
 #include "steps/ops.h"
 
-#define TYPE_OF_ESP "c12a7328-f81f-11d2-ba4b-00a0c93ec93b"
 #define LOOK_DIR "/run/promenade/esp"
 #define REMOVABLE_DIR "/EFI/BOOT/"
 
@@ -67,7 +66,7 @@ static int look_into(
 
 static bool is_esp(const struct fact_partition *part)
 {
-	return strcmp(part->part_type, TYPE_OF_ESP) == 0 &&
+	return strcmp(part->part_type, INSTALL_TYPE_OF_ESP) == 0 &&
 	       strcmp(part->type, "vfat") == 0;
 }
 

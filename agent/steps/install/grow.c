@@ -104,10 +104,19 @@ static int grow_apply(
 	struct err why = ERR_INIT;
 	int rc = install_read_table(context->env, disk, &gpt, &why);
 
+	for (size_t i = 0; i < disk->partition_count && rc == 0; i++) {
+		struct fact_partition part = disk->partitions[i];
+		struct gpt_partition entry;
+		const bool is_slot = gpt_partition(&gpt, part.number, &entry) &&
+				     install_is_slot(&entry) && part.type[0] &&
+				     part.size_bytes > INSTALL_SLOT_RESERVE_BYTES;
+
+		if (is_slot)
+			part.size_bytes -= INSTALL_SLOT_RESERVE_BYTES;
+		if (is_slot || part.number == gpt.last)
+			rc = grow_partition(context->env, &part, &why);
+	}
 	free(gpt.head);
-	for (size_t i = 0; i < disk->partition_count && rc == 0; i++)
-		if (disk->partitions[i].number == gpt.last)
-			rc = grow_partition(context->env, &disk->partitions[i], &why);
 	return install_record(context, step, rc < 0 ? &why : NULL, err);
 }
 

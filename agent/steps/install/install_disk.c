@@ -261,6 +261,7 @@ int install_disk_begin(
 {
 	memcpy(disk->memory + HEAD, head, GPT_HEAD_BYTES);
 	TRY(gpt_parse(disk->memory + HEAD, &disk->gpt, err));
+	disk->spread = install_spread(&disk->gpt, disk->sector_bytes);
 	TRY(check_fit(disk, err));
 	if (disk->is_rehearsal)
 		return keep_samples(disk, head, GPT_HEAD_BYTES, 0, err);
@@ -289,6 +290,7 @@ int install_disk_write(struct install_disk *disk, const unsigned char *bytes, si
 {
 	size_t from = 0;
 
+	offset = install_spread_offset(&disk->spread, offset);
 	if (disk->is_rehearsal)
 		return keep_samples(disk, bytes, len, offset, err);
 	if (offset >= disk->gpt.end_bytes)
@@ -444,6 +446,7 @@ int install_disk_finish(struct install_disk *disk, struct err *err)
 
 	TRY(install_disk_put(
 		disk, head + 2 * sector, GPT_HEAD_BYTES - 2 * sector, 2 * sector, err));
+	TRY(install_spread_finish(disk, disk->memory + SPARE, err));
 	if (read_layout(disk, fd, &layout, err) < 0) {
 		/* The head of an ISO has a signature, with which the disk is not blank. */
 		IGNORE_RESULT(make_blank(disk, NULL));

@@ -15,6 +15,21 @@
  * and ZFS have left at the end of an old partition that ended where the grown one will. */
 #define INSTALL_CLEAR_BYTES (8U << 20)
 
+#define INSTALL_TYPE_OF_ESP "c12a7328-f81f-11d2-ba4b-00a0c93ec93b"
+/* The node OS has two slots and /var. */
+#define INSTALL_SLOTS 3U
+/* Their file systems leave so much free at the end, for an md superblock or for encryption in place. */
+#define INSTALL_SLOT_RESERVE_BYTES (64U << 20)
+
+/* How the disk differs from the image. */
+struct install_spread {
+	uint64_t image_end_bytes; /* of its last partition */
+	struct {
+		uint64_t at_bytes, size_bytes; /* at_bytes counts in the image */
+	} gaps[INSTALL_SLOTS];
+	bool is_widened; /* to 4096-byte sectors */
+};
+
 /* The disk that an image goes to. The first block is the caller's, and borrowed. */
 struct install_disk {
 	struct env *env;
@@ -29,7 +44,8 @@ struct install_disk {
 	int sector_bytes;
 	unsigned char *memory; /* NULL: not open */
 	struct gpt gpt;        /* of the image, once it has begun */
-	bool is_zeroed;        /* where the image will be */
+	struct install_spread spread;
+	bool is_zeroed; /* where the image will be */
 };
 
 /* Opens the disk; unless it is a rehearsal, for this process alone, and without the volumes on it.
@@ -111,5 +127,20 @@ void install_pin_labels(
  * gpt_parse(). */
 int install_read_table(const struct env *env, const struct fact_disk *disk,
 	struct gpt *ret, struct err *err) MUST_USE;
+
+/* True for a slot or /var of the node OS. */
+bool install_is_slot(const struct gpt_partition *part) MUST_USE;
+
+/* Changes the table of the node OS into the one that a disk with this sector size gets. Any other table stays as it is. */
+struct install_spread install_spread(struct gpt *gpt, int sector_bytes);
+
+/* Where the MiB that begins at this offset of the image belongs on the disk. */
+uint64_t install_spread_offset(
+	const struct install_spread *spread, uint64_t offset) MUST_USE;
+
+/* After the image is written, clears the new ends of its partitions and converts its EFI system partition. buffer is as for
+ * install_wipe(). Blocks. Errors: errno. */
+int install_spread_finish(
+	const struct install_disk *disk, unsigned char *buffer, struct err *err) MUST_USE;
 
 #endif

@@ -49,6 +49,7 @@ static int measure_head(struct flow *flow, const unsigned char *chunk, struct er
 
 	TRY(OOM_IF(!head, err));
 	TRY(gpt_parse(memcpy(head, chunk, GPT_HEAD_BYTES), &gpt, err));
+	(void)install_spread(&gpt, 512);
 	*flow->ret_bytes = gpt_least_bytes(&gpt);
 	return err_set(err, ECANCELED, "the size of the image is known");
 }
@@ -64,7 +65,7 @@ static int write_chunks(struct flow *flow, struct err *err)
 	if (flow->ret_bytes)
 		return measure_head(flow, chunk, err);
 	TRY(install_disk_begin(disk, chunk, err));
-	flow->total_bytes = disk->gpt.end_bytes;
+	flow->total_bytes = disk->spread.image_end_bytes;
 	flow->done_bytes = (uint64_t)len;
 	while (len == UNPACK_CHUNK_BYTES) {
 		if (flow->done_bytes > disk->size_bytes + SLACK_BYTES)

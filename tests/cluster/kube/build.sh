@@ -2,11 +2,11 @@
 # SPDX-License-Identifier: MIT
 # Builds the real Kubernetes that the tests run against, and prints the folder with its programs.
 # `build.sh servers` builds the provisioning servers of agent/doc: Matchbox, and those of Tinkerbell.
-# usage: build.sh [newest|previous|older|patch|cni|servers]
+# usage: build.sh [newest|previous|older|patch|cni|runtime|servers]
 #   newest   the newest minor that builds here   older   the oldest that still gets patches
 #   previous the minor before the newest, with the etcd before the newest
 #   patch    three programs of the newest, linked as its next patch release: something to upgrade to in seconds
-#   cni      the CNI plugins that flannel needs
+#   cni      the CNI plugins that flannel needs   runtime  containerd, runc and crictl, linked statically
 # The first three bring etcd, CoreDNS and flannel. KUBE_BIN=DIR prints DIR, after a look at what is in it.
 #
 # Every module has its versions in MODULE/go.mod and MODULE/go.sum; what was built is kept by the hash
@@ -32,6 +32,7 @@ older) modules="etcd kubernetes-older coredns flannel flannel-cni" link=older ;;
 previous) modules="etcd-previous kubernetes-previous coredns flannel flannel-cni" link=previous ;;
 patch) modules="kubernetes-patch" link=patch ;;
 cni) modules="cni" link=cni ;;
+runtime) modules="containerd runc crictl" link=runtime ;;
 servers) modules="matchbox tinkerbell" link=servers ;;
 *) sed -n '5,10s/^# //p' "$0" >&2; exit 2 ;;
 esac
@@ -67,6 +68,7 @@ linker_flags() { # FOLDER
 	kubernetes-patch) kubernetes_flags "$(version_of kubernetes k8s.io/kubernetes | awk -F '[.-]' '{ print $1 "." $2 "." $3 + 1 }')" ;;
 	kubernetes*) kubernetes_flags "$(version_of "$1" k8s.io/kubernetes)" ;;
 	coredns) ;;
+	runc) printf -- '-extldflags -static' ;;
 	flannel) printf -- '-X github.com/flannel-io/flannel/pkg/version.Version=%s' \
 		"$(version_of "$1" github.com/flannel-io/flannel)" ;;
 	esac
@@ -124,6 +126,7 @@ build_module() { # FOLDER
 	(
 		cd "$top/$1.work"
 		[ "$1" != flannel ] || write_main
+		[ "$1" != runc ] || export CGO_ENABLED=1 GOFLAGS="$GOFLAGS -tags=seccomp,netgo,osusergo"
 		# shellcheck disable=SC2046 # packages are words
 		nice -n "${NICE:-19}" "$go" build -p "${JOBS:-2}" -mod=readonly -trimpath \
 			-buildvcs=false -gcflags="$compiler_flags" \
