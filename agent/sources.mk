@@ -71,7 +71,7 @@ SRC_steps := \
 	panic report_step run services state step sysctl time units
 SRC_steps/containers := \
 	engine engine_containerd engine_containerd_files engine_docker engine_docker_driver engine_docker_keep \
-	engine_overlay engine_package images
+	engine_overlay engine_package images runtime
 SRC_steps/edit := \
 	edit exec_flags original own_units store trial unit_file
 SRC_steps/install := \
@@ -128,8 +128,8 @@ SRC_site/render := \
 SRC_site/seal := \
 	seal seal_follow
 SRC_site/serve := \
-	certificates nodes page screen servers site site_artifacts site_boot site_link site_retry site_roles \
-	site_trust site_versions watch
+	certificates nodes page screen servers site site_artifacts site_boot site_complete site_host site_link \
+	site_retry site_roles site_runtime site_trust site_versions watch
 SRC_command := \
 	command_certificates command_check command_etcd command_first_boot command_leases command_network \
 	command_node command_parts command_promote command_render command_role command_seal command_self_host \

@@ -23,6 +23,7 @@ static const char *const kind_names[STEP_KIND_COUNT] = {
 	[STEP_KIND_UPGRADE] = "upgrade",
 	[STEP_KIND_MODULES] = "modules",
 	[STEP_KIND_SWAP] = "swap",
+	[STEP_KIND_RUNTIME] = "runtime",
 	[STEP_KIND_ENGINE] = "engine",
 	[STEP_KIND_ARTIFACTS] = "artifacts",
 	[STEP_KIND_CNI] = "cni",
@@ -202,9 +203,14 @@ static void add_engine(
 	const struct role_node *node = &role->node;
 	const char *cgroup = node->systemd_cgroup ? "systemd" : "cgroupfs";
 
+	if (node->runtime.present)
+		add_step(plan, STEP_KIND_RUNTIME,
+			"the container runtime and tools that the OS lacks");
 	if (node->engine == ROLE_ENGINE_CONTAINERD)
 		add_step(plan, STEP_KIND_ENGINE, "containerd%s: %s%s%scgroup driver %s",
-			facts->target.has_containerd ? "" : " (not installed yet)",
+			facts->target.has_containerd || node->runtime.containerd.url
+				? ""
+				: " (not installed yet)",
 			node->snapshotter ? "snapshotter " : "",
 			node->snapshotter ? node->snapshotter : "",
 			node->snapshotter ? ", " : "", cgroup);

@@ -34,6 +34,7 @@ enum step_kind {
 	STEP_KIND_VERSION, /* begins an upgrade, goes back, or says why there is none */
 	STEP_KIND_MODULES, /* os.modules: the running kernel's tree */
 	STEP_KIND_SWAP,
+	STEP_KIND_RUNTIME,
 	STEP_KIND_ENGINE,
 	STEP_KIND_ARTIFACTS,
 	STEP_KIND_CNI,

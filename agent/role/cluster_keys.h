@@ -27,8 +27,13 @@ struct cluster_serve {
 	char *kernel; /* serve.kernel */
 	char *initramfs; /* serve.initramfs */
 	char *image; /* serve.image */
+	bool node_os; /* serve.nodeOS */
+	bool runtime; /* serve.runtime */
 	char *kubernetes_url; /* serve.sources.kubernetes */
 	char *cni_url; /* serve.sources.cni */
+	char *containerd_url; /* serve.sources.containerd */
+	char *runc_url; /* serve.sources.runc */
+	char *crictl_url; /* serve.sources.crictl */
 };
 
 struct cluster_group {

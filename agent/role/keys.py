@@ -26,7 +26,8 @@ import runpy
 from values import *  # pylint: disable=wildcard-import,unused-wildcard-import
 
 ARCH = runpy.run_path(str(pathlib.Path(__file__).resolve().parents[2] / "initramfs/architectures.py"))["DEFAULT"]
-CNI_VERSION = re.search('VERSION_CNI_PLUGINS "(.*)"', (pathlib.Path(__file__).resolve().parents[1] / "kube/assets/versions.h").read_text())[1]
+VERSIONS = dict(re.findall(r'VERSION_(\w+) "v(.*)"', (pathlib.Path(__file__).resolve().parents[1] / "kube/assets/versions.h").read_text()))
+CNI_VERSION = "v" + VERSIONS["CNI_PLUGINS"]
 SERIAL = number(1, 2**53 - 1)  # what every reader of JSON holds exactly
 
 # BY_MAKE: the key is left out. It gives the same as the default, but for machines that ran before.
@@ -362,6 +363,14 @@ ROLE = [
     Key("node.engine.sandboxImage", IMAGE, "sandbox_image", """
         The pause image. Default: `cluster.images.pause`. Without that it is the image of the cluster's version
         if the role has `cluster.archives`, so that it need not be pulled, and else the engine's own."""),
+    Key("node.runtime", map_with("role_runtime", present=True), "runtime", """
+        Binaries that are installed in */opt/promenade* and linked from */usr/local/bin*, each only if the OS has none of
+        its own. `promenade serve` fills this in: see `serve.runtime` of the cluster file.""", since=3),
+    *(row for name, text in (
+        ("containerd", "The static release archive of containerd 2.1 or later, with the version in its file name. It also gets a unit."),
+        ("runc", "The runc binary."), ("crictl", "The release archive of crictl."),
+        ("kubectl", "The kubectl binary. On a control plane, root's kubeconfig becomes a link to *admin.conf*."))
+      for row in (Key(f"node.runtime.{name}", map_with(), None, text), *source(f"node.runtime.{name}", name, "Where the file is."))),
     Key("node.pinAddress", BOOL.default(True), "pin_address", """
         Have the installed OS ask for the address of the boot NIC as this boot did, so that the DHCP server
         gives the same one. It concerns what the OS leaves to DHCP, and a NIC that its configuration does not
@@ -574,6 +583,9 @@ ROLE = [
     Key("cluster.recover.force", BOOL, "force", """
         Skips two checks of the restored data: that their CA matches `caCertHashes`, and, on a new disk, that
         their networks match the role's."""),
+    Key("cluster.schedulableControlPlanes", BOOL, "schedulable", """
+        A control plane registers without its NoSchedule taint, so ordinary pods run on it. For a Node that exists already, use
+        `kubectl taint`. `promenade serve` defaults to `true` for a new cluster of one machine.""", since=3),
     Key("cluster.selfHosted", BOOL, "self_hosted", """
         API server, controller manager and scheduler of a control plane run as DaemonSets, which `kubectl` changes. The
         static pods run from each start of kubelet until those serve, and whenever they do not. For Kubernetes 1.22 and later."""),
@@ -649,12 +661,23 @@ SERVE = [
         The image of an OS for blank disks: a *file* or an https URL, in any format that `make image` takes. It becomes
         `os.install.image` of each machine that names neither that nor `os.root` alone. Default: such a machine has
         its OS on a file system with the label `root`."""),
-    Key("serve.sources", map_with(), None, "Where programs are fetched. Each file has its digest beside it, as *NAME*`.sha256`."),
+    Key("serve.nodeOS", BOOL, "node_os", "Installs the OS of the package `promenade-node-os`. Excludes `image`."),
+    Key("serve.runtime", BOOL.default(None), "runtime", """
+        Fetches containerd, runc, crictl and kubectl for the machines that lack them, and kubectl for this host. Default: `true`
+        from the time that the site uses `nodeOS` or converts an `image` that has no container runtime."""),
+    Key("serve.sources", map_with(), None, """
+        Where binaries are fetched. Each file has its digest beside it, as *NAME*`.sha256` unless noted."""),
     Key("serve.sources.kubernetes", URL_HTTPS.default("https://dl.k8s.io/release"), "kubernetes_url", f"""
-        Has `v`*VERSION*`/bin/linux/{ARCH.go}/kubelet`."""),
+        Has `v`*VERSION*`/bin/linux/{ARCH.go}/kubelet` and `kubectl`."""),
     Key("serve.sources.cni", URL_HTTPS.default(
         f"https://github.com/containernetworking/plugins/releases/download/{CNI_VERSION}/cni-plugins-linux-{ARCH.go}-{CNI_VERSION}.tgz"),
         "cni_url", "The archive of the CNI plugins. Without this key, a site keeps the version that it has fetched."),
+    *(Key(f"serve.sources.{name}", URL_HTTPS.default(
+        f"https://github.com/{project}/releases/download/v{{0}}/{file}".format(VERSIONS[name.upper()], ARCH.go)), f"{name}_url",
+        f"{text} Without this key, a site keeps the version that it has fetched.") for name, project, file, text in (
+            ("containerd", "containerd/containerd", "containerd-static-{0}-linux-{1}.tar.gz", "Its digest is in *NAME*`.sha256sum`."),
+            ("runc", "opencontainers/runc", "runc.{1}", "Its digest is in `runc.sha256sum`."),
+            ("crictl", "kubernetes-sigs/cri-tools", "crictl-v{0}-linux-{1}.tar.gz", "The release archive."))),
 ]
 
 CLUSTER = [
@@ -680,6 +703,7 @@ CLUSTER = [
         no load balancer: `cluster.controlPlanes` of their roles."""),
     LikeRole("virtualAddress", "shared.virtual_address", "cluster.virtualAddress"),
     LikeRole("selfHosted", "shared.self_hosted", "cluster.selfHosted"),
+    LikeRole("schedulableControlPlanes", "shared.schedulable", "cluster.schedulableControlPlanes"),
     LikeRole("probes", "shared", "cluster.probes"),
     LikeRole("leases", "shared.leases", "cluster.leases"),
     LikeRole("exposeCAKeys", "shared.expose_ca_keys", "cluster.exposeCAKeys"),

@@ -111,6 +111,33 @@ static const struct field_section map_node_engine = {.fields = (const struct fie
 	{.key = "sandboxImage", .type = FIELD_TEXT, .check = value_image, .offset = offsetof(struct role_node, sandbox_image)},
 	{.key = NULL}}};
 
+static const struct field_section map_node_runtime_containerd = {.fields = (const struct field[]){
+	{.key = "url", .type = FIELD_TEXT, .check = value_url, .hidden = true, .max = 8, .required = true, .offset = offsetof(struct role_runtime, containerd.url)},
+	{.key = "sha256", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .required = true, .offset = offsetof(struct role_runtime, containerd.sha256)},
+	{.key = NULL}}};
+
+static const struct field_section map_node_runtime_runc = {.fields = (const struct field[]){
+	{.key = "url", .type = FIELD_TEXT, .check = value_url, .hidden = true, .max = 8, .required = true, .offset = offsetof(struct role_runtime, runc.url)},
+	{.key = "sha256", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .required = true, .offset = offsetof(struct role_runtime, runc.sha256)},
+	{.key = NULL}}};
+
+static const struct field_section map_node_runtime_crictl = {.fields = (const struct field[]){
+	{.key = "url", .type = FIELD_TEXT, .check = value_url, .hidden = true, .max = 8, .required = true, .offset = offsetof(struct role_runtime, crictl.url)},
+	{.key = "sha256", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .required = true, .offset = offsetof(struct role_runtime, crictl.sha256)},
+	{.key = NULL}}};
+
+static const struct field_section map_node_runtime_kubectl = {.fields = (const struct field[]){
+	{.key = "url", .type = FIELD_TEXT, .check = value_url, .hidden = true, .max = 8, .required = true, .offset = offsetof(struct role_runtime, kubectl.url)},
+	{.key = "sha256", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .required = true, .offset = offsetof(struct role_runtime, kubectl.sha256)},
+	{.key = NULL}}};
+
+static const struct field_section map_node_runtime = {.fields = (const struct field[]){
+	{.key = "containerd", .type = FIELD_SECTION, .section = &map_node_runtime_containerd},
+	{.key = "runc", .type = FIELD_SECTION, .section = &map_node_runtime_runc},
+	{.key = "crictl", .type = FIELD_SECTION, .section = &map_node_runtime_crictl},
+	{.key = "kubectl", .type = FIELD_SECTION, .section = &map_node_runtime_kubectl},
+	{.key = NULL}}, .has_present = true};
+
 static const struct field_section map_node_files = {.fields = (const struct field[]){
 	{.key = "path", .type = FIELD_TEXT, .check = value_path, .required = true, .offset = offsetof(struct role_file, path)},
 	{.key = "content", .type = FIELD_TEXT, .check = value_content, .hidden = true, .lines = true, .scope = ROLE_SLIP_FILE, .required = true, .offset = offsetof(struct role_file, content)},
@@ -137,6 +164,7 @@ static const struct field_section map_node_kubelet = {.fields = (const struct fi
 static const struct field_section map_node = {.fields = (const struct field[]){
 	{.key = "swap", .type = FIELD_CHOICE, .absent = ROLE_SWAP_DISABLED, .choices = (const struct field_choice[]){{"disabled", ROLE_SWAP_DISABLED}, {"keep", ROLE_SWAP_KEEP}, {NULL, 0}}, .offset = offsetof(struct role_node, swap)},
 	{.key = "engine", .type = FIELD_SECTION, .section = &map_node_engine},
+	{.key = "runtime", .type = FIELD_SECTION, .since = 3, .section = &map_node_runtime, .offset = offsetof(struct role_node, runtime)},
 	{.key = "pinAddress", .type = FIELD_BOOL, .absent = true, .offset = offsetof(struct role_node, pin_address)},
 	{.key = "installAgent", .type = FIELD_BOOL, .absent = true, .offset = offsetof(struct role_node, install_agent)},
 	{.key = "sysctl", .type = FIELD_PAIRS, .check_key = value_sysctl_key, .check = value_line, .scope = ROLE_SLIP_LINE, .max = 256, .takes_int = true, .offset = offsetof(struct role_node, sysctl)},
@@ -397,6 +425,7 @@ static const struct field_section map_cluster = {.fields = (const struct field[]
 	{.key = "update", .type = FIELD_SECTION, .section = &map_cluster_update, .offset = offsetof(struct role_cluster, update)},
 	{.key = "backup", .type = FIELD_SECTION, .section = &map_cluster_backup, .offset = offsetof(struct role_cluster, backup)},
 	{.key = "recover", .type = FIELD_SECTION, .section = &map_cluster_recover, .offset = offsetof(struct role_cluster, recover)},
+	{.key = "schedulableControlPlanes", .type = FIELD_BOOL, .since = 3, .offset = offsetof(struct role_cluster, schedulable)},
 	{.key = "selfHosted", .type = FIELD_BOOL, .offset = offsetof(struct role_cluster, self_hosted)},
 	{.key = "leave", .type = FIELD_SECTION, .section = &map_cluster_leave, .offset = offsetof(struct role_cluster, leave)},
 	{.key = "probes", .type = FIELD_SECTION, .section = &map_cluster_probes},
@@ -446,6 +475,9 @@ static const struct field_section map_serve_dhcp = {.fields = (const struct fiel
 static const struct field_section map_serve_sources = {.fields = (const struct field[]){
 	{.key = "kubernetes", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://dl.k8s.io/release", .offset = offsetof(struct cluster_serve, kubernetes_url)},
 	{.key = "cni", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://github.com/containernetworking/plugins/releases/download/v1.9.1/cni-plugins-linux-amd64-v1.9.1.tgz", .offset = offsetof(struct cluster_serve, cni_url)},
+	{.key = "containerd", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://github.com/containerd/containerd/releases/download/v2.4.3/containerd-static-2.4.3-linux-amd64.tar.gz", .offset = offsetof(struct cluster_serve, containerd_url)},
+	{.key = "runc", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://github.com/opencontainers/runc/releases/download/v1.5.4/runc.amd64", .offset = offsetof(struct cluster_serve, runc_url)},
+	{.key = "crictl", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://github.com/kubernetes-sigs/cri-tools/releases/download/v1.37.0/crictl-v1.37.0-linux-amd64.tar.gz", .offset = offsetof(struct cluster_serve, crictl_url)},
 	{.key = NULL}}};
 
 static const struct field_section map_serve = {.fields = (const struct field[]){
@@ -461,6 +493,8 @@ static const struct field_section map_serve = {.fields = (const struct field[]){
 	{.key = "kernel", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_serve, kernel)},
 	{.key = "initramfs", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_serve, initramfs)},
 	{.key = "image", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_serve, image)},
+	{.key = "nodeOS", .type = FIELD_BOOL, .offset = offsetof(struct cluster_serve, node_os)},
+	{.key = "runtime", .type = FIELD_BOOL, .offset = offsetof(struct cluster_serve, runtime)},
 	{.key = "sources", .type = FIELD_SECTION, .section = &map_serve_sources},
 	{.key = NULL}}};
 
@@ -526,6 +560,7 @@ const struct field_section cluster_fields = {.fields = (const struct field[]){
 	{.key = "resolveEndpoint", .type = FIELD_BOOL, .offset = offsetof(struct cluster_document, resolve_endpoint)},
 	{.key = "virtualAddress", .type = FIELD_SECTION, .section = &map_cluster_virtualAddress, .offset = offsetof(struct cluster_document, shared.virtual_address)},
 	{.key = "selfHosted", .type = FIELD_BOOL, .offset = offsetof(struct cluster_document, shared.self_hosted)},
+	{.key = "schedulableControlPlanes", .type = FIELD_BOOL, .since = 3, .offset = offsetof(struct cluster_document, shared.schedulable)},
 	{.key = "probes", .type = FIELD_SECTION, .section = &map_cluster_probes, .offset = offsetof(struct cluster_document, shared)},
 	{.key = "leases", .type = FIELD_SECTION, .section = &map_cluster_leases, .offset = offsetof(struct cluster_document, shared.leases)},
 	{.key = "exposeCAKeys", .type = FIELD_BOOL, .offset = offsetof(struct cluster_document, shared.expose_ca_keys)},

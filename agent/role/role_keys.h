@@ -85,6 +85,14 @@ struct role_os {
 	bool fsck; /* os.fsck */
 };
 
+struct role_runtime {
+	bool present;
+	struct role_source containerd; /* url and sha256 */
+	struct role_source runc; /* url and sha256 */
+	struct role_source crictl; /* url and sha256 */
+	struct role_source kubectl; /* url and sha256 */
+};
+
 struct role_file {
 	char *path; /* node.files[].path */
 	char *content; /* node.files[].content */
@@ -116,6 +124,7 @@ struct role_node {
 	char *storage_driver; /* node.engine.storageDriver */
 	bool systemd_cgroup; /* node.engine.cgroupDriver */
 	char *sandbox_image; /* node.engine.sandboxImage */
+	struct role_runtime runtime; /* node.runtime */
 	bool pin_address; /* node.pinAddress */
 	bool install_agent; /* node.installAgent */
 	struct role_map sysctl; /* node.sysctl */
@@ -262,6 +271,7 @@ struct role_cluster {
 	struct role_update update; /* cluster.update */
 	struct role_backup backup; /* cluster.backup */
 	struct role_recover recover; /* cluster.recover */
+	bool schedulable; /* cluster.schedulableControlPlanes */
 	bool self_hosted; /* cluster.selfHosted */
 	struct role_leave leave; /* cluster.leave */
 	unsigned int probe_factor; /* cluster.probes.factor */

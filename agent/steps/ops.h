@@ -19,6 +19,7 @@ extern const struct step_ops step_identity_ops;
 extern const struct step_ops step_boot_entry_ops;
 extern const struct step_ops step_modules_ops;
 extern const struct step_ops step_swap_ops;
+extern const struct step_ops step_runtime_ops;
 extern const struct step_ops step_engine_ops;
 extern const struct step_ops step_artifacts_ops;
 extern const struct step_ops step_cni_ops;

@@ -183,7 +183,7 @@ json_t *objects_control_plane_marks(const struct cluster_params *params)
 			json_object_set_new(label_map, labels[i].key, json_string("")) <
 				0)
 			return NULL;
-	for (size_t i = 0; marks && i < ARRAY_LEN(taints); i++)
+	for (size_t i = 0; marks && !params->schedulable && i < ARRAY_LEN(taints); i++)
 		if (params_has(params, taints[i].feature, &known) &&
 			json_array_append_new(
 				taint_list, json_pack("{s:s, s:s}", "key", taints[i].key,

@@ -57,7 +57,8 @@ struct cluster_params {
 	char repository[PARAMS_IMAGE_SIZE], flannel_registry[PARAMS_IMAGE_SIZE];
 	char key_algorithm[16]; /* of kubeadm's v1beta4: ECDSA-P256, RSA-2048 */
 	struct cluster_images
-		images; /* "" before params_finish(): the version's default */
+		images;   /* "" before params_finish(): the version's default */
+	bool schedulable; /* a control plane gets no taint */
 	bool core_dns, kube_proxy, flannel; /* default true */
 	/* Of this control-plane machine. */
 	char node_name[64];

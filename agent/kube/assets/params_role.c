@@ -76,6 +76,7 @@ int params_from_role(const struct role *role, struct cluster_params *ret, struct
 		&params, role->cluster.version ? role->cluster.version : "none", err));
 	copy_cluster(&params, &role->cluster);
 	copy_param(params.node_name, sizeof(params.node_name), role->name);
+	params.schedulable = role->cluster.schedulable;
 	params.cgroupfs = !role->node.systemd_cgroup;
 	*ret = params;
 	return 0;

@@ -4,6 +4,10 @@
 #ifndef PROMENADE_KUBE_ASSETS_VERSIONS_H
 #define PROMENADE_KUBE_ASSETS_VERSIONS_H
 
+#define VERSION_KUBERNETES "v1.37.2" /* for `promenade new` */
+#define VERSION_CONTAINERD "v2.4.3"
+#define VERSION_RUNC "v1.5.4"
+#define VERSION_CRICTL "v1.37.0"
 #define VERSION_CNI_PLUGINS "v1.9.1"
 #define VERSION_FLANNEL "v0.28.10"
 #define VERSION_FLANNEL_CNI "v1.9.1-flannel3"

@@ -93,7 +93,8 @@ static int restore_marks(struct api *api, const struct role *role,
 	labels = json_object_get(json_object_get(node, "metadata"), "labels");
 	if (json_object_get(labels, ROLE_LABEL))
 		return 0;
-	with_taints = !has_any(labels, wanted) && !chooses_taints(&role->node.kubelet);
+	with_taints = !role->cluster.schedulable && !has_any(labels, wanted) &&
+		      !chooses_taints(&role->node.kubelet);
 	TRY(OOM_IF(
 		has_any(labels, wanted) && (json_object_clear(wanted) < 0 ||
 						   json_object_set_new(wanted, ROLE_LABEL,

@@ -14,9 +14,6 @@
 /* From this minor on, kubelet's failCgroupV1 defaults to true. */
 #define CGROUP_V2_MINOR 35U
 
-static const char *const directories[] = {"/usr/local/sbin", "/usr/local/bin",
-	"/usr/sbin", "/usr/bin", "/sbin", "/bin", "/opt/bin"};
-
 /* Some units are enabled by default, and filter nothing unless their configuration says so. */
 static const struct {
 	const char *unit, *config, *sign;
@@ -51,18 +48,6 @@ static bool file_has(int fd, const char *path, const char *text)
 	return false;
 }
 
-static bool has_program(const struct step_context *context, const char *name)
-{
-	for (size_t i = 0; i < context->role->artifact_count; i++)
-		if (strcmp(str_base_name(context->role->artifacts[i].path), name) == 0)
-			return true;
-	for (size_t i = 0; i < ARRAY_LEN(directories); i++)
-		if (fs_exists(
-			    context->env->target_fd, PATH("%s/%s", directories[i], name)))
-			return true;
-	return false;
-}
-
 static bool has_flag(const struct role *role, const char *name)
 {
 	for (size_t i = 0; i < role->node.kubelet.extra_args.count; i++)
@@ -93,7 +78,7 @@ static void check_runtime(const struct step_context *context, struct strlist *re
 	unsigned int version[3];
 
 	if (role->node.engine == ROLE_ENGINE_DOCKER &&
-		!has_program(context, "cri-dockerd") &&
+		!runtime_has_program(context, "cri-dockerd") &&
 		!has_flag(role, "container-runtime-endpoint"))
 		strlist_add(ret,
 			"the OS has no cri-dockerd, without which kubelet cannot start with Docker: install it, or set 'engine: {name: containerd}' to use the containerd that came with Docker");
@@ -105,7 +90,9 @@ static void check_runtime(const struct step_context *context, struct strlist *re
 			"no unit starts cri-dockerd, so kubelet has no CRI endpoint: install its cri-docker.socket and cri-docker.service");
 	if (!role->cluster.archive_count)
 		return;
-	if (!has_program(context, "ctr"))
+	if (runtime_brings_containerd(context, version))
+		return;
+	if (!runtime_has_program(context, "ctr"))
 		strlist_add(ret,
 			"the OS has no ctr, so the image archives cannot be imported: install it with containerd (on SUSE, the package containerd-ctr)");
 	/* The label is set after the import, which earlier versions miss (containerd issue 9328). */
@@ -191,7 +178,8 @@ void prerequisites_check(const struct step_context *context, struct strlist *ret
 		strlist_add(ret,
 			"the OS uses cgroup v1, on which kubelet 1.35 and later does not start: boot it with the kernel parameter " HIERARCHY
 			"1 (in os.cmdline if it keeps the netboot kernel), or use a newer OS");
-	if (!has_program(context, "iptables") && !has_program(context, "nft"))
+	if (!runtime_has_program(context, "iptables") &&
+		!runtime_has_program(context, "nft"))
 		strlist_add(ret,
 			"the OS has neither iptables nor nft, which the CNI plugin portmap needs: install iptables");
 	if (lacks_name_server(context))

@@ -18,6 +18,7 @@ static const struct step_ops *const ops[STEP_KIND_COUNT] = {
 	[STEP_KIND_VERSION] = &step_version_ops,
 	[STEP_KIND_MODULES] = &step_modules_ops,
 	[STEP_KIND_SWAP] = &step_swap_ops,
+	[STEP_KIND_RUNTIME] = &step_runtime_ops,
 	[STEP_KIND_ENGINE] = &step_engine_ops,
 	[STEP_KIND_ARTIFACTS] = &step_artifacts_ops,
 	[STEP_KIND_CNI] = &step_cni_ops,

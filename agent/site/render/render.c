@@ -118,17 +118,17 @@ static int read_pin(struct render *render)
 }
 
 /* The document is treated as a role, so that params_from_role() serves both. */
-static int make_params(struct render *render)
+int render_params(const struct cluster_document *document, struct cluster_params *ret,
+	struct err *err)
 {
-	const struct cluster_document *document = render->input->document;
 	struct role role = {.name = NULL, .cluster = document->shared};
 
 	role.node.systemd_cgroup = true;
 	role.cluster.name = document->name;
 	role.cluster.version = document->version;
 	role.cluster.endpoint = document->endpoint;
-	TRY(params_from_role(&role, &render->params, render->err));
-	return params_finish(&render->params, render->err);
+	TRY(params_from_role(&role, ret, err));
+	return params_finish(ret, err);
 }
 
 static int check_document(const struct cluster_document *document, struct err *err)
@@ -213,7 +213,7 @@ static int make_files(struct render *render)
 	if (!render->input->document->version)
 		return render_roles(render);
 	TRY(check_document(render->input->document, render->err));
-	TRY(make_params(render));
+	TRY(render_params(render->input->document, &render->params, render->err));
 	render->cluster_exists = cluster_record_exists(render->input->out_fd);
 	TRY(load_authorities(render));
 	TRY(read_pin(render));

@@ -81,4 +81,8 @@ void render_files_done(struct render_files *files);
  * bootstrap. */
 bool render_role_can_join(const json_t *role) MUST_USE;
 
+/* The settings that all machines of the cluster share. Errors: those of params_finish(). */
+int render_params(const struct cluster_document *document, struct cluster_params *ret,
+	struct err *err) MUST_USE;
+
 #endif

@@ -29,7 +29,7 @@ static const char *const shared_keys[] = {"endpoints", "networking", "images", "
 
 /* Those for control planes alone. A URL of the first two may have a key to all Secrets. */
 static const char *const control_plane_keys[] = {
-	"backup", "recover", "selfHosted", "virtualAddress"};
+	"backup", "recover", "selfHosted", "schedulableControlPlanes", "virtualAddress"};
 
 /* Copies an entry of a map of the document, if it is there. */
 static int copy_entry(json_t *into, const struct tree_node *map, const char *key)

@@ -64,8 +64,8 @@ int site_find_program(
 		if (*folder == '/' && access(ret, X_OK) == 0)
 			return 0;
 	}
-	return err_set(
-		err, E_NOT_FOUND, "%s is not installed: apt install %s", name, package);
+	return err_set(err, E_NOT_FOUND, "%s is not installed: %s", name,
+		site_install_command(package).text);
 }
 
 /* A link to a document elsewhere has its folder beside the link. */
@@ -192,6 +192,9 @@ static int check_settings(const struct cluster_serve *serve, struct err *err)
 	if (serve->secure_boot && serve->ipxe_drivers)
 		return err_set(err, E_ROLE,
 			"serve.secureBoot replaces iPXE with GRUB: remove serve.ipxeDrivers");
+	if (serve->node_os && serve->image)
+		return err_set(err, E_ROLE,
+			"serve.nodeOS and serve.image both name the OS: remove one of them");
 	if (serve->http_port == serve->https_port)
 		return err_set(
 			err, E_ROLE, "serve.httpPort and serve.httpsPort must differ");

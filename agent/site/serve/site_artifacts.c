@@ -35,7 +35,7 @@ struct artifact {
 	enum site_artifact kind;
 	char name[NAME_SIZE];
 	char source[PATH_MAX]; /* a URL, the name of an image, or a file */
-	bool has_digest;       /* at its URL, with .sha256 behind it */
+	bool has_digest;       /* beside it on the server */
 	/* Makes the file at path. NULL: it is downloaded. */
 	int (*make)(const struct artifact *artifact, const char *path,
 		struct site_attempt *ret, struct err *err);
@@ -115,12 +115,27 @@ static int request(const struct artifact *artifact, const struct fetch_request *
 	*ret = (struct site_attempt){answer.retry_after_s, !answer.status};
 	if (answer.status != 404)
 		return rc;
-	if (artifact->kind == SITE_KUBELET)
+	if (artifact->kind == SITE_KUBELET || artifact->kind == SITE_KUBECTL)
 		return err_set(err, E_NOT_FOUND,
 			"Kubernetes has no release %s at that source ('%s': HTTP status 404); correct 'version', or serve.sources.kubernetes",
 			artifact->site->document.version, what->url);
 	return err_set(
 		err, E_NOT_FOUND, "'%s' does not exist (HTTP status 404)", what->url);
+}
+
+/* Each project names the file with the digest in its own way. */
+static void name_digest(const struct artifact *artifact, char ret[PATH_MAX])
+{
+	const char *url = artifact->source, *query = url + strcspn(url, "?#");
+	const char *end = artifact->kind == SITE_RUNC
+				  ? memrchr(url, '/', (size_t)(query - url))
+				  : query;
+
+	(void)snprintf(ret, PATH_MAX, "%.*s%s%s", (int)(end - url), url,
+		artifact->kind == SITE_RUNC         ? "/runc.sha256sum"
+		: artifact->kind == SITE_CONTAINERD ? ".sha256sum"
+						    : ".sha256",
+		query);
 }
 
 /* Over HTTPS from a server that this host trusts: no digest is known before. */
@@ -132,13 +147,12 @@ static int download(const struct artifact *artifact, const char *path,
 	int fd CLEANUP(fd_close) =
 		open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
 	struct sink sink = {site, path, fd};
-	const int path_len = (int)strcspn(artifact->source, "?#");
-	char url[PATH_MAX + 8], digest[65];
+
+	char url[PATH_MAX], digest[65];
 
 	if (fd < 0)
 		return err_errno(err, errno, "make '%s'", path);
-	(void)snprintf(url, sizeof(url), "%.*s.sha256%s", path_len, artifact->source,
-		artifact->source + path_len);
+	name_digest(artifact, url);
 	if (artifact->has_digest)
 		TRY(request(artifact,
 			&(struct fetch_request){.url = url, .limit = FS_TEXT_MAX},
@@ -155,15 +169,16 @@ static int download(const struct artifact *artifact, const char *path,
 			.context = &sink},
 		NULL, ret, err));
 	TRY(hash_file(site, path, digest, err));
-	if (artifact->has_digest && strncasecmp(buf_text(&published), digest, 64) != 0)
+	if (artifact->has_digest && !strcasestr(buf_text(&published), digest))
 		return err_set(err, E_DIGEST,
 			"'%s' has not the digest that is published beside it: try again, or take another source",
 			artifact->source);
 	return 0;
 }
 
-/* The message has the last line that the program has written. */
-static int run(const struct site *site, const char *const *argv, bool say_output,
+/* The message has the last line that the program has written. ret_lacks_runtime is for os_image.py, whose other warnings
+ * are shown; or NULL. */
+static int run(const struct site *site, const char *const *argv, bool *ret_lacks_runtime,
 	struct err *err)
 {
 	const struct proc_spec spec = {
@@ -178,7 +193,9 @@ static int run(const struct site *site, const char *const *argv, bool say_output
 			strstr(line, "msg=\""); /* skopeo has the time before them */
 
 		last = words ? words + strlen("msg=") : *line ? line : last;
-		if (say_output && str_has_prefix(line, "warning: "))
+		if (ret_lacks_runtime && strstr(line, "neither containerd nor Docker"))
+			*ret_lacks_runtime = true;
+		else if (ret_lacks_runtime && str_has_prefix(line, "warning: "))
 			screen_say(site->screen, "%s", line);
 	}
 	proc_result_text(&result, how, sizeof(how));
@@ -229,7 +246,7 @@ static int pull_image(const struct artifact *artifact, const char *path,
 			    ("--override-arch=" ARCH_GO), "--tmpdir", folder, "copy",
 			    "--quiet", "--remove-signatures", from, to,
 			    ca ? "--src-cert-dir" : NULL, folder, NULL},
-		    false, err) < 0)
+		    NULL, err) < 0)
 		return classify_pull(ret, err);
 	return 0;
 }
@@ -238,6 +255,7 @@ static int convert_os(const struct artifact *artifact, const char *path,
 	struct site_attempt *ret UNUSED, struct err *err)
 {
 	char program[PATH_MAX], script[PATH_MAX], folder[PATH_MAX], made[PATH_MAX];
+	bool lacks_runtime = false;
 
 	TRY(site_find_program("python3", "python3 qemu-utils zstd", program, err));
 	if (!site_find_stock("os_image.py", script))
@@ -248,8 +266,21 @@ static int convert_os(const struct artifact *artifact, const char *path,
 	TRY(run(artifact->site,
 		(const char *[]){program, script, "--out", folder, "--name", "converted",
 			"--", artifact->source, NULL},
-		true, err));
+		&lacks_runtime, err));
+	if (lacks_runtime)
+		TRY(site_need_runtime(artifact->site, err));
 	return rename(made, path) < 0 ? err_errno(err, errno, "rename '%s'", made) : 0;
+}
+
+/* A copy, because an upgrade of the package must not change a file that a role names. */
+static int copy_os(const struct artifact *artifact, const char *path,
+	struct site_attempt *ret UNUSED, struct err *err)
+{
+	char program[PATH_MAX];
+
+	TRY(site_find_program("cp", "coreutils", program, err));
+	return run(artifact->site,
+		(const char *[]){program, artifact->source, path, NULL}, NULL, err);
 }
 
 /* The digest that the lock has for the artifact, "" without one. A person may have made it from another folder. */
@@ -306,7 +337,9 @@ static int bring(struct artifact *artifact, const char *locked, struct err *err)
 		return err_errno(err, errno, "make directory '%s" UNFINISHED "'", part);
 	path_of(site, UNFINISHED "/file", part);
 	screen_say(site->screen, "%s %s",
-		artifact->make == convert_os ? "converting" : "fetching",
+		artifact->make == convert_os ? "converting"
+		: artifact->make == copy_os  ? "copying"
+					     : "fetching",
 		artifact->source);
 	rc = site_retry(site, PATH("%s/artifacts/" UNFINISHED, site->folder), create,
 		artifact, err);
@@ -413,7 +446,12 @@ static int describe_os(struct artifact *artifact, struct err *err)
 	struct artifact original = {.site = artifact->site, .kind = SITE_OS};
 	int rc;
 
-	if (strstr(given, "://")) {
+	if (!given) {
+		if (!site_find_stock("node-os.raw.zst", original.path))
+			return err_set(err, E_NOT_FOUND,
+				"serve.nodeOS: the node OS is not installed: install the package promenade-node-os, which 'make deb' builds; or put its node-os.raw.zst beside Promenade's vmlinuz");
+		TRY(hash_file(artifact->site, original.path, original.digest, err));
+	} else if (strstr(given, "://")) {
 		TRY(verify_sha256_of(given, strlen(given), original.digest, err));
 		make_name(original.name, "original-%.16s", original.digest);
 		(void)str_copy(original.source, PATH_MAX, given);
@@ -426,7 +464,7 @@ static int describe_os(struct artifact *artifact, struct err *err)
 	}
 	make_name(artifact->name, "os-%.16s.raw.zst", original.digest);
 	(void)str_copy(artifact->source, PATH_MAX, original.path);
-	artifact->make = convert_os;
+	artifact->make = given ? convert_os : copy_os;
 	return 0;
 }
 
@@ -437,19 +475,25 @@ static int describe(struct artifact *artifact, enum site_artifact kind,
 	const char *base = document->serve.kubernetes_url, *tag;
 
 	artifact->kind = kind;
-	artifact->has_digest = kind == SITE_KUBELET || kind == SITE_CNI;
+	artifact->has_digest = kind != SITE_IMAGE && kind != SITE_OS;
 	switch (kind) {
 	case SITE_KUBELET:
-		make_name(artifact->name, "kubelet-v%s", document->version);
+	case SITE_KUBECTL:
+		tag = kind == SITE_KUBELET ? "kubelet" : "kubectl";
+		make_name(artifact->name, "%s-v%s", tag, document->version);
 		(void)snprintf(artifact->source, PATH_MAX,
-			"%s%sv%s/bin/linux/" ARCH_GO "/kubelet", base,
-			str_has_suffix(base, "/") ? "" : "/", document->version);
+			"%s%sv%s/bin/linux/" ARCH_GO "/%s", base,
+			str_has_suffix(base, "/") ? "" : "/", document->version, tag);
 		break;
+	case SITE_CONTAINERD:
+	case SITE_RUNC:
+	case SITE_CRICTL:
 	case SITE_CNI:
 		/* Many URLs end in the same name, and a query may hold a token. */
 		TRY(verify_sha256_of(source, strlen(source), artifact->digest, err));
 		tag = (const char *)memrchr(source, '/', strcspn(source, "?#")) + 1;
-		make_name(artifact->name, "cni-%.8s-%.*s", artifact->digest,
+		make_name(artifact->name, "%s-%.8s-%.*s",
+			kind == SITE_CNI ? "cni" : "runtime", artifact->digest,
 			(int)strcspn(tag, "?#"), tag);
 		(void)str_copy(artifact->source, PATH_MAX, source);
 		break;

@@ -23,17 +23,21 @@ enum { SNPONLY = 1, IPXE };
 
 /* Files of Debian's packages, in the order of looking. */
 static const struct loader {
-	const char *name, *package, *paths[2];
+	const char *name, *package, *paths[4];
 	bool for_secure_boot;
 } loaders[] = {
 	{"undionly.kpxe", "ipxe",
 		{"/usr/lib/ipxe/undionly.kpxe", "/usr/share/ipxe/undionly.kpxe"}, false},
 	[SNPONLY] = {"snponly.efi", "ipxe",
 		{"/usr/lib/ipxe/snponly.efi",
-			"/usr/share/ipxe/ipxe-snponly-" ARCH_MACHINE ".efi"},
+			("/usr/share/ipxe/ipxe-snponly-" ARCH_MACHINE ".efi"),
+			("/usr/share/ipxe/snp-" ARCH_MACHINE ".efi"),
+			("/usr/share/ipxe/" ARCH_MACHINE "/snponly.efi")},
 		false},
 	[IPXE] = {"ipxe.efi", "ipxe",
-		{"/usr/lib/ipxe/ipxe.efi", "/usr/share/ipxe/ipxe-" ARCH_MACHINE ".efi"},
+		{"/usr/lib/ipxe/ipxe.efi", ("/usr/share/ipxe/ipxe-" ARCH_MACHINE ".efi"),
+			("/usr/share/ipxe/" ARCH_MACHINE "/ipxe.efi"),
+			("/usr/lib/ipxe/ipxe-" ARCH_DEBIAN ".efi")},
 		false},
 	{"shim" ARCH_EFI ".efi", "shim-signed",
 		{"/usr/lib/shim/shim" ARCH_EFI ".efi.signed"}, true},
@@ -158,8 +162,9 @@ static int write_loader(
 			strcmp(loader->name, choose_uefi_loader(site)) != 0)
 			return 0;
 		screen_say_once(site->screen,
-			"warning: machines that need %s do not boot: apt install %s, or put that file into '%s/loaders'",
-			loader->name, loader->package, site->folder);
+			"warning: machines that need %s do not boot: %s, or put that file into '%s/loaders'",
+			loader->name, site_install_command(loader->package).text,
+			site->folder);
 		return 0;
 	}
 	TRY(read_path(path, &bytes, err));

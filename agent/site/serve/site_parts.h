@@ -50,10 +50,19 @@ int site_make_roles(
 int site_put_roles(
 	struct site *site, const struct render_files *files, struct err *err) MUST_USE;
 
-enum site_artifact { SITE_KUBELET, SITE_CNI, SITE_IMAGE, SITE_OS };
+enum site_artifact {
+	SITE_KUBELET,
+	SITE_KUBECTL,
+	SITE_CNI,
+	SITE_CONTAINERD,
+	SITE_RUNC,
+	SITE_CRICTL,
+	SITE_IMAGE,
+	SITE_OS
+};
 
 /* {url, sha256} of an artifact as the role is to have it; caller json_decref()s. source is the name of a container image, or the URL
- * of the CNI plugins. What is not in the folder is fetched. Blocks. Errors: E_DIGEST; E_NOT_FOUND; that of the download; errno. */
+ * of the CNI plugins or of a part of the runtime. What is not in the folder is fetched. Blocks. Errors: E_DIGEST; E_NOT_FOUND; that of the download; errno. */
 int site_artifact(struct site *site, enum site_artifact kind, const char *source,
 	json_t **ret, struct err *err) MUST_USE;
 
@@ -83,5 +92,24 @@ struct site_attempt {
 int site_retry(struct site *site, const char *directory,
 	int (*fetch)(const void *context, struct site_attempt *ret, struct err *err),
 	const void *context, struct err *err) MUST_USE;
+
+/* The `complete` of struct render_input; context is the site. Errors: as site_artifact(). */
+int site_complete_role(void *context, struct cluster_params *params, json_t *role,
+	struct err *err) MUST_USE;
+
+/* Fetches what a control plane needs before any machine is adopted, if serve.nodeOS or serve.runtime is set. Errors: as site_artifact(). */
+int site_prefetch(struct site *site, struct err *err) MUST_USE;
+
+/* Records that the site's OS has no container runtime. Errors: errno. */
+int site_need_runtime(const struct site *site, struct err *err) MUST_USE;
+
+/* Fills in node.runtime if the site serves the runtime. Errors: as site_artifact(). */
+int site_add_runtime(struct site *site, json_t *role, struct err *err) MUST_USE;
+
+/* Writes the operator's kubectl script if the site has fetched kubectl. Errors: errno. */
+int site_write_kubectl(struct site *site, struct err *err) MUST_USE;
+
+/* The command that installs these Debian packages, in the terms of this host's distribution. */
+struct str_path site_install_command(const char *packages) MUST_USE;
 
 #endif

@@ -498,7 +498,8 @@ int engine_containerd(struct step_context *context, const struct exec_flags *fla
 	struct work work CLEANUP(work_done) = {.context = context};
 	struct edit *own;
 
-	if (!engine_package_version(context->env, packages, work.engine))
+	if (!runtime_brings_containerd(context, work.engine) &&
+		!engine_package_version(context->env, packages, work.engine))
 		work.engine[0] = work.engine[1] = 0;
 	/* It lacks CRI's RuntimeConfig. 1.38.0-rc.0 still starts without
 	 * (getCgroupDriverFromCRI() in cmd/kubelet/app/server.go). */

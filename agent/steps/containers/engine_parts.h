@@ -93,4 +93,11 @@ int engine_try_overlay(struct env *env, const char *data_root, struct err *err) 
 bool engine_package_version(
 	const struct env *env, const char *const *packages, unsigned int ret[3]) MUST_USE;
 
+/* True if the OS or the role's artifacts have this binary. */
+bool runtime_has_program(const struct step_context *context, const char *name) MUST_USE;
+
+/* True if the node runs the containerd of node.runtime, whose version is then in ret. */
+bool runtime_brings_containerd(
+	const struct step_context *context, unsigned int ret[3]) MUST_USE;
+
 #endif
