@@ -46,7 +46,7 @@ SRC_fetch/artifact := \
 SRC_fetch/unpack := \
 	unpack unpack_child unpack_confine unpack_member unpack_ring unpack_rules
 SRC_report := \
-	events journal phone_home syslog wait_news
+	events inventory journal phone_home syslog wait_news
 SRC_check := \
 	check codes inventory kernel machine report report_json source source_capture
 SRC_check/log := \
@@ -116,7 +116,7 @@ SRC_pid1 := \
 	console init rescue spcr switch_root
 SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network boot_options \
-	boot_role
+	boot_role boot_watch
 SRC_site := \
 	cluster_file loop
 SRC_site/ask := \

@@ -97,7 +97,20 @@ static void add_outlook(const struct boot_attempts *attempts,
 	}
 }
 
-void boot_end_attempt(struct boot_attempts *attempts, const struct boot_role *asked,
+/* The label is the default of `promenade serve`, whose operator has never written it. A missing driver has its own message. */
+static bool lacks_os(const struct boot_role *asked, const struct err *err)
+{
+	const struct facts *facts = &asked->network->machine->facts;
+	const struct role_os *os = &asked->role.os;
+
+	return err->code == -E_ROOT && asked->network->options->source &&
+	       !os->install.present && os->root.label &&
+	       strcmp(os->root.label, "root") == 0 &&
+	       !asked->network->machine->prepared.found && !facts->unclaimed_count &&
+	       !storage_has_refused(facts) && !plan_sees_root(facts, &os->root);
+}
+
+void boot_end_attempt(struct boot_attempts *attempts, struct boot_role *asked,
 	const struct err *err, struct backoff *backoff)
 {
 	struct boot_network *network = asked->network;
@@ -118,8 +131,17 @@ void boot_end_attempt(struct boot_attempts *attempts, const struct boot_role *as
 		pause_ms = patience_ms > 1000 ? patience_ms : 1000;
 	wait.next_ms = now_ms + pause_ms;
 	add_outlook(attempts, machine, &wait, end);
+	if (lacks_os(asked, err)) {
+		IGNORE_RESULT(err_set(&why, E_ROOT,
+			"this machine has no operating system on a file system labelled 'root': set 'serve: {nodeOS: true}' in %s to install one, or name an existing one in os.root",
+			network->options->source));
+		err = &why;
+	}
 	report_finish(asked->report, "prepare", REPORT_FAIL, err->text);
+	boot_watch_begin(asked);
 	boot_hold(network, &wait, err, &attempts->refusals);
+	if (boot_watch_end(asked))
+		attempts->failures = 0;
 	wait_end(&machine->env->waits, wait.step);
 }
 

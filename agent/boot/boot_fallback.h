@@ -43,7 +43,7 @@ void boot_begin_attempt(struct boot_attempts *attempts, const struct boot_role *
 
 /* Counts the attempt as failed and waits until it is time for the next one. Shows what
  * happened meanwhile, and when a prepared machine enters its OS anyway. */
-void boot_end_attempt(struct boot_attempts *attempts, const struct boot_role *asked,
+void boot_end_attempt(struct boot_attempts *attempts, struct boot_role *asked,
 	const struct err *err, struct backoff *backoff);
 
 /* Says on the console, in the journal, the events and phoneHome that the machine was not

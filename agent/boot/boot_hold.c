@@ -48,19 +48,49 @@ static void describe_machine(const struct facts *facts, char *text, size_t size)
 		(void)snprintf(text + len, size - (size_t)len, "no address");
 }
 
+/* The operator of `promenade serve` edits a cluster file, and has never seen a role. */
+static void name_source(const char *source, const char *text, char *ret, size_t size)
+{
+	static const char *const phrases[][2] = {{"out of the role", "out of"},
+		{"of the role", "in"}, {"in the role", "in"}, {"to the role", "to"},
+		{"from the role", "from"}, {"orrect the role", "orrect"},
+		{"ive the role", "ive"}, {"in the cluster file", "in"}};
+	size_t len = 0;
+
+	while (*text && len + 1 < size) {
+		size_t i = 0;
+
+		while (i < ARRAY_LEN(phrases) &&
+			!(str_has_prefix(text, phrases[i][0]) &&
+				strchr(" ,.;:", text[strlen(phrases[i][0])])))
+			i++;
+		if (!source || i == ARRAY_LEN(phrases)) {
+			ret[len++] = *text++;
+			continue;
+		}
+		(void)snprintf(ret + len, size - len, "%s %s", phrases[i][1], source);
+		len += strlen(ret + len);
+		text += strlen(phrases[i][0]);
+	}
+	ret[len] = '\0';
+}
+
 void boot_hold(struct boot_network *network, struct wait *wait, const struct err *err,
 	const struct strlist *evidence)
 {
-	char seen[ERR_TEXT_MAX + 40], machine[512];
+	char seen[ERR_TEXT_MAX + 40], machine[512], advice[512];
 
-	(void)snprintf(seen, sizeof(seen), "%s (%s)", err->text, err_name(err->code));
+	name_source(network->options->source,
+		PATH("%s (%s)", err->text, err_name(err->code)), seen, sizeof(seen));
+	name_source(
+		network->options->source, remedy_of(err->code), advice, sizeof(advice));
 	describe_machine(&network->machine->facts, machine, sizeof(machine));
 	wait->held = true;
 	wait->code = err_name(err->code);
 	wait->seen = seen;
 	wait->machine = machine;
 	wait->evidence = evidence;
-	wait->advice = remedy_of(err->code);
+	wait->advice = advice;
 	if (!wait->next)
 		wait->next = "tries again";
 	if (!wait->end)

@@ -233,6 +233,8 @@ void boot_wait(struct boot_network *network, uint64_t until_ms, const struct wai
 			wait_show(&env->waits, wait, now);
 		else if (wait) /* for the network alone, which shows its own */
 			wait_end(&env->waits, wait->step);
+		if (network->wakes && network->wakes(network->wakes_context))
+			return;
 		if (left == 0 || left > TURN_MS)
 			left = TURN_MS;
 		if (network->net)

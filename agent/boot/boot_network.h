@@ -13,11 +13,14 @@
 #include "net/net.h"
 #include "report/journal.h"
 
-/* All but the first three is boot_network.c's. */
+/* All but the first block is boot_network.c's. */
 struct boot_network {
 	struct boot_machine *machine; /* its facts get the lease */
 	const struct boot_options *options;
 	struct journal *journal;
+	/* Ends boot_wait() early by returning true; or NULL. */
+	bool (*wakes)(void *context);
+	void *wakes_context;
 	struct net *net;
 	struct net_request request;
 	uint64_t usb_due_ms;         /* when USB NICs are tried; 0: they are not needed */

@@ -51,6 +51,9 @@ static int read_words(
 	options->report_url = strdup(report ? report : "");
 	TRY(OOM_IF(
 		!options->report_url ||
+			copy_last(cmdline, "promenade.revision", &options->revision_url) <
+				0 ||
+			copy_last(cmdline, "promenade.source", &options->source) < 0 ||
 			copy_last(cmdline, "promenade.proxy", &options->proxy) < 0 ||
 			copy_last(cmdline, "promenade.noproxy", &options->no_proxy) < 0,
 		err));
@@ -76,6 +79,8 @@ void boot_options_done(struct boot_options *options)
 	strlist_done(&options->role_urls);
 	strlist_done(&options->ntp);
 	str_free(&options->report_url);
+	str_free(&options->revision_url);
+	str_free(&options->source);
 	str_free(&options->proxy);
 	str_free(&options->no_proxy);
 }

@@ -15,8 +15,9 @@
 struct boot_options {
 	struct strlist role_urls;
 	struct strlist ntp;
-	char *report_url;       /* "" when not given */
-	char *proxy, *no_proxy; /* for struct env; NULL when not given */
+	char *report_url;            /* "" when not given */
+	char *proxy, *no_proxy;      /* for struct env; NULL when not given */
+	char *revision_url, *source; /* NULL when not given */
 	unsigned int rolewait_s;
 	struct cmdline_network network;
 };

@@ -42,7 +42,7 @@ bool boot_sync_by_all(struct boot_role *asked)
 	       boot_sync_clock(asked->clock, &servers);
 }
 
-static int ask_once(struct boot_role *asked, struct role_text *ret, struct err *err)
+int boot_ask_once(struct boot_role *asked, struct role_text *ret, struct err *err)
 {
 	const struct boot_network *network = asked->network;
 	struct role_request request = {.urls = &network->options->role_urls,
@@ -62,7 +62,7 @@ static int ask_by_claim(struct boot_role *asked, struct role_text *ret, struct e
 
 	if (!claimed_s)
 		return -E_TLS; /* err has the cause already */
-	rc = ask_once(asked, ret, err);
+	rc = boot_ask_once(asked, ret, err);
 	boot_judge_claim(asked->clock, claimed_s, ret);
 	return rc;
 }
@@ -77,7 +77,7 @@ static int ask_anew(
 	int rc = boot_open_client(asked->client, asked->network, asked->policy, &why);
 
 	if (rc == 0)
-		rc = ask_once(asked, &second, &why);
+		rc = boot_ask_once(asked, &second, &why);
 	if (first_rc == 0 && rc < 0 && second.dated)
 		return 0;
 	role_text_done(ret);
@@ -93,10 +93,10 @@ static int ask(struct boot_role *asked, struct role_text *ret, struct err *err)
 	int rc;
 
 	TRY(boot_follow_network(asked->client, asked->network, asked->policy, err));
-	rc = ask_once(asked, ret, err);
+	rc = boot_ask_once(asked, ret, err);
 	/* Perhaps by the fault of this machine's clock. */
 	if (rc == -E_TLS && boot_sync_by_all(asked))
-		rc = ask_once(asked, ret, err);
+		rc = boot_ask_once(asked, ret, err);
 	if (rc == -E_TLS)
 		rc = ask_by_claim(asked, ret, err);
 	if (boot_confirm_clock(clock, ret))
@@ -190,6 +190,8 @@ static int try_role(
 	strlist_done(&asked->mistakes);
 	rc = ask(asked, &text, err);
 	*ret_retry_after_s = text.retry_after_s;
+	buf_done(&asked->watch.offered);
+	buf_add_str(&asked->watch.offered, buf_text(&text.bytes));
 	if (rc == 0)
 		rc = read_role(asked, &text, &role, err);
 	if (rc == 0)
@@ -337,8 +339,11 @@ static int ask_until_answered(struct boot_role *asked, struct err *err)
 		pause_ms = boot_pause_ms(env, rc, &backoff);
 		if (retry_after_s && err_class(rc) == ERR_CLASS_RETRY)
 			pause_ms = retry_after_s * 1000U + env_jitter(env, 1000U);
+		if (rc == -E_NOT_YET)
+			boot_introduce(asked);
+		boot_watch_begin(asked);
 		wait_for_next_try(asked, tries, pause_ms, &last);
-		if (env->now_ms() < boot_role_deadline(asked))
+		if (boot_watch_end(asked) || env->now_ms() < boot_role_deadline(asked))
 			continue;
 		kept = use_kept_role(asked, &last, err);
 		if (kept >= 0)
@@ -370,6 +375,9 @@ int boot_get_role(struct boot_role *asked, struct err *err)
 
 void boot_role_done(struct boot_role *asked)
 {
+	buf_done(&asked->watch.offered);
+	buf_done(&asked->watch.revision);
+	buf_done(&asked->watch.inventory.sent);
 	role_done(&asked->role);
 	role_text_done(&asked->text);
 	strlist_done(&asked->mistakes);

@@ -15,6 +15,7 @@
 #include "boot/boot_network.h"
 #include "fetch/role_source.h"
 #include "report/events.h"
+#include "report/inventory.h"
 #include "role/role.h"
 
 struct boot_role {
@@ -23,6 +24,14 @@ struct boot_role {
 	bool is_stale;           /* the last accepted one, because no server answered */
 	uint64_t since_ms;       /* when asking for it began */
 	struct strlist mistakes; /* of the last refusal */
+	struct {
+		struct buf offered; /* the server's last answer, even if it was refused */
+		struct buf revision;
+		uint64_t poll_ms;
+		bool has_changed;
+		struct report_inventory inventory;
+	} watch; /* for boot_watch.c */
+
 	/* What it takes to ask. */
 	struct boot_network *network;
 	struct boot_client *client;
@@ -55,5 +64,18 @@ void boot_role_done(struct boot_role *asked);
  * on that disk. Errors: those of boot_find_named() and role_check_fresh(). */
 int boot_check_fresh(
 	struct boot_machine *machine, const struct role *role, struct err *err) MUST_USE;
+
+/* Asks each source once, and judges only by the policy. Errors: those of role_source_get(). */
+int boot_ask_once(
+	struct boot_role *asked, struct role_text *ret, struct err *err) MUST_USE;
+
+/* With promenade.revision=, makes boot_wait() end within seconds after the server has another role for this machine. */
+void boot_watch_begin(struct boot_role *asked);
+
+/* Reverts that. Returns true if the role has changed. */
+bool boot_watch_end(struct boot_role *asked);
+
+/* With promenade.revision=, reports the hardware of a machine that has no role, so that it can be adopted. Blocks on the disks. */
+void boot_introduce(struct boot_role *asked);
 
 #endif

@@ -313,19 +313,28 @@ static bool is_named_by(const struct facts *facts, const char *id)
 	return count == 1 && !strpbrk(id, " '");
 }
 
+/* Returns the key of os.install.disk that names this disk alone; *ret_id is "" if there is none. */
+static const char *find_key(
+	const struct facts *facts, const struct fact_disk *disk, const char **ret_id)
+{
+	*ret_id = is_named_by(facts, disk->serial) ? disk->serial
+		  : is_named_by(facts, disk->wwn)  ? disk->wwn
+						   : disk->by_path;
+	return *ret_id == disk->serial ? "serial"
+	       : *ret_id == disk->wwn  ? "wwn"
+				       : "byPath";
+}
+
 /* With the key of the role that names it and no other. */
 static void name_disk(
 	const struct facts *facts, const struct fact_disk *disk, char *text, size_t size)
 {
 	bool is_small = disk->size_bytes >> 30 < 2;
 	char key[144] = "without a name of its own";
+	const char *id, *name = find_key(facts, disk, &id);
 
-	if (is_named_by(facts, disk->serial))
-		(void)snprintf(key, sizeof(key), "{serial: '%s'}", disk->serial);
-	else if (is_named_by(facts, disk->wwn))
-		(void)snprintf(key, sizeof(key), "{wwn: '%s'}", disk->wwn);
-	else if (disk->by_path[0])
-		(void)snprintf(key, sizeof(key), "{byPath: '%s'}", disk->by_path);
+	if (*id)
+		(void)snprintf(key, sizeof(key), "{%s: '%s'}", name, id);
 	(void)snprintf(text, size, "disk %s (%llu %s, %s)", key,
 		(unsigned long long)disk->size_bytes >> (is_small ? 20 : 30),
 		is_small ? "MiB" : "GiB", disk->path);
@@ -695,4 +704,26 @@ void install_list(const struct facts *facts, const struct role_install *install,
 				rank_disk(facts, install, disk) == best.rank))
 			list_disk(facts, disk, ret);
 	}
+}
+
+bool install_describe(const struct facts *facts, const struct fact_disk *disk,
+	struct install_offer *ret)
+{
+	struct contents contents CLEANUP(contents_done) = {.shared = NULL};
+	const struct mark mark = read_mark(facts, disk);
+
+	if (!is_candidate(facts, disk) ||
+		(!is_blank(disk) && read_contents(facts, disk, &contents, NULL) < 0))
+		return false;
+	*ret = (struct install_offer){.obstacle = find_obstacle(disk),
+		.generation = mark.is_own ? mark.generation : 0};
+	ret->key = find_key(facts, disk, &ret->id);
+	if (!ret->obstacle)
+		ret->obstacle = contents.shared || strcmp(disk->kind, "san") == 0
+					? "may be shared with other machines"
+				: *ret->id ? ""
+					   : "has no name of its own";
+	memcpy(ret->contents, contents.summary, sizeof(ret->contents));
+	memcpy(ret->hash, contents.hash, sizeof(ret->hash));
+	return true;
 }

@@ -83,4 +83,16 @@ int install_make_guid(const struct facts *facts, const struct fact_disk *written
 	unsigned int generation, unsigned int root, char ret[GPT_GUID_SIZE],
 	struct err *err) MUST_USE;
 
+/* What an operator needs in order to choose a disk. The pointers are into the facts, or static. */
+struct install_offer {
+	const char *key, *id;                        /* that name it in os.install.disk */
+	const char *obstacle;                        /* why it cannot be chosen, or "" */
+	char contents[160], hash[INSTALL_HASH_SIZE]; /* "" for a blank disk */
+	unsigned int generation; /* that this machine has installed there, or 0 */
+};
+
+/* False for a volume, for a second path to a disk, and without memory. */
+bool install_describe(const struct facts *facts, const struct fact_disk *disk,
+	struct install_offer *ret) MUST_USE;
+
 #endif

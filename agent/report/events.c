@@ -16,7 +16,7 @@
 
 /* Events kept before the URL is known, and longest one sent. */
 #define KEPT_MAX 128
-#define EVENT_MAX 4096
+#define EVENT_MAX 15000
 #define POST_MS 5000
 #define POST_TRIES 3
 /* For the events that an earlier URL still gets. */

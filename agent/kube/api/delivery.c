@@ -13,7 +13,7 @@
 #define RESERVED "promenade/reserved-%s"
 
 #define PAUSE_MS 2000U
-#define PAUSE_MAX_MS 30000U
+#define PAUSE_MAX_MS 8000U
 
 /* 1: nothing was injected. */
 static int read_injected(const struct delivery *delivery, struct buf *ret, char *from,

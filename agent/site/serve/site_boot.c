@@ -354,7 +354,7 @@ static int write_cmdline(
 	char script[PATH_MAX];
 
 	holes_expand(
-		"panic=30 promenade.role=@roles@ promenade.report=@https@/events @cmdline@",
+		"panic=30 promenade.role=@roles@ promenade.revision=@http@/revision promenade.source=@source@ promenade.report=@https@/events @cmdline@",
 		holes, &text);
 	TRY(site_put(site, "serve/www/cmdline", &text, err));
 	if (fs_read(site->fd, "serve/www/promenade.efi", FILE_BYTES_MAX, &image, NULL) ==
@@ -373,8 +373,9 @@ static int write_cmdline(
 static int write_texts(struct site *site, const struct texts *texts, struct err *err)
 {
 	const struct cluster_serve *serve = &site->document.serve;
-	const char *uefi = choose_uefi_loader(site);
+	const char *uefi = choose_uefi_loader(site), *source = str_base_name(site->path);
 	const struct hole holes[] = {{"folder", site->served_folder},
+		{"source", value_link_name(source) ? "the-cluster-file" : source},
 		{"link", site->link.name}, {"host", site->host},
 		{"listen", serve->listen ? serve->listen : site->host},
 		{"http", site->http}, {"https", site->https},

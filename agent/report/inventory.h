@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: MIT */
+/* The event "promenade/inventory": the processors, memory, NICs and disks of a machine that has no role. */
+#ifndef PROMENADE_REPORT_INVENTORY_H
+#define PROMENADE_REPORT_INVENTORY_H
+
+#include "report/events.h"
+
+/* Zeroed it is ready. The owner buf_done()s sent. */
+struct report_inventory {
+	struct buf sent;
+	uint64_t repeat_ms;
+};
+
+/* Sends the event if it has changed or has not been sent for some minutes. */
+void report_inventory(struct report *report, const struct facts *facts, uint64_t now_ms,
+	struct report_inventory *last);
+
+#endif
