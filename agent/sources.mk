@@ -17,8 +17,8 @@ SRC_role/rack := \
 SRC_role/tree := \
 	nodes syntax
 SRC_model := \
-	cmdline cmdline_network cmdline_os facts facts_text install lvm nic_ids plan plan_root raid storage \
-	template
+	cmdline cmdline_network cmdline_os facts facts_text install install_contents lvm nic_ids plan plan_root \
+	raid storage template
 SRC_record := \
 	format record
 SRC_host := \

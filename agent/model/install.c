@@ -6,11 +6,8 @@
 #include <string.h>
 
 #include "crypto/verify.h"
+#include "model/install_contents.h"
 #include "model/storage.h"
-
-/* LVM on an array of arrays. The facts of a file may have volumes that hold each other. */
-#define DEPTH_MAX 4U
-#define LINES_MAX 100000U
 
 /* The type of the partition in which GRUB keeps its code, and writes it anew at each update. */
 #define TYPE_OF_BIOS_BOOT "21686148-6449-6e6f-744e-656564454649"
@@ -21,47 +18,12 @@ static const char *const common_uuids[] = {"03000200-0400-", "00020003-0004-",
 	"03020100-0504-", "00010203-0405-", "12345678-1234-", "78563412-3412-",
 	"4c4c4544-0000-", "44454c4c-0000-"};
 
-/* Other machines may be using these at this moment. They are types of libblkid, and the type of
- * partitions of GPFS (util-linux, include/pt-gpt-partnames.h). */
-static const char *const shared_types[] = {"gfs", "gfs2", "ocfs", "ocfs2", "oracleasm",
-	"37affc90-ef7d-4e96-91c3-2d7ae055b174"};
-/* VMFS and vSAN. ESXi also puts these on its local disks, so they count as shared only on external storage. */
-static const char *const esxi_types[] = {"VMFS", "aa31e02a-400f-11db-9590-000c2911d1b8",
-	"381cfccc-7288-11e0-92ee-000c2911d0b2"};
-
 /* What the GUID of a disk says. */
 struct mark {
 	bool is_own;    /* this machine has written it */
 	bool is_intact; /* and the disk has nothing but what was written then */
 	unsigned int generation, root; /* generation 0: the GUID is no mark */
 };
-
-/* What is on a disk. */
-struct contents {
-	struct strlist lines;
-	char summary[160];
-	bool is_external;   /* other machines can reach the disk */
-	const char *shared; /* the path of what other machines may be using */
-	char hash[INSTALL_HASH_SIZE];
-};
-
-static void contents_done(struct contents *contents)
-{
-	strlist_done(&contents->lines);
-}
-
-/* The machine is part of each hash, so that no hash counts on a clone of it. */
-static int hash_lines(const struct facts *facts, const struct strlist *lines,
-	char ret[65], struct err *err)
-{
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
-
-	buf_printf(&text, "promenade install %s\n",
-		facts->uuid[0] ? facts->uuid : facts->serial);
-	buf_add_list(&text, lines, "\n");
-	TRY(OOM_IF(text.failed || lines->failed, err));
-	return verify_sha256_of(text.bytes, text.len, ret, err);
-}
 
 /* Sizes and labels are left out: an OS changes them without adding anything. The disk's names are
  * in it, because a copy on another disk may be somebody's backup. Only its content shows that a
@@ -73,7 +35,7 @@ int install_make_guid(const struct facts *facts, const struct fact_disk *written
 	struct strlist lines CLEANUP(strlist_done) = STRLIST_INIT;
 	char machine[65], layout[65];
 
-	TRY(hash_lines(facts, &lines, machine, err));
+	TRY(contents_hash(facts, &lines, machine, err));
 	strlist_printf(&lines, "%s %s", written->wwn, written->serial);
 	for (size_t i = 0; i < written->partition_count; i++) {
 		const struct fact_partition *part = &written->partitions[i];
@@ -83,7 +45,7 @@ int install_make_guid(const struct facts *facts, const struct fact_disk *written
 			part->type, part->uuid, is_code ? "" : part->content,
 			part->devices);
 	}
-	TRY(hash_lines(facts, &lines, layout, err));
+	TRY(contents_hash(facts, &lines, layout, err));
 	(void)snprintf(ret, GPT_GUID_SIZE, "%.8s-%04x-8%03x-b007-%.12s", machine,
 		generation, root, layout);
 	return 0;
@@ -135,110 +97,6 @@ bool install_is_made_of(const struct fact_disk *other, const struct fact_partiti
 		return len && strncmp(other->name, part->group, len) == 0 &&
 		       other->name[len] == '/';
 	return part->holder[0] && strcmp(other->path, part->holder) == 0;
-}
-
-static void add_word(struct buf *line, const char *name, const char *value)
-{
-	if (value[0])
-		buf_printf(line, " %s=%s", name, value);
-}
-
-static void add_line(struct buf *line, struct contents *ret)
-{
-	strlist_add(&ret->lines, buf_text(line));
-	ret->lines.failed |= line->failed;
-	buf_done(line);
-}
-
-/* A storage array has several paths or a wide SAS port, which udev names by its address. */
-static bool is_external(const struct facts *facts, const struct fact_disk *disk)
-{
-	size_t paths = 0;
-
-	for (size_t d = 0; d < facts->disk_count; d++)
-		paths += install_is_path(disk, &facts->disks[d]);
-	return paths > 1 || strcmp(disk->kind, "san") == 0 ||
-	       strstr(disk->by_path, "-sas-0x");
-}
-
-static bool has_shared(const struct contents *contents, const char *types)
-{
-	return str_contains_any(types, shared_types, ARRAY_LEN(shared_types)) ||
-	       (contents->is_external &&
-		       str_contains_any(types, esxi_types, ARRAY_LEN(esxi_types)));
-}
-
-static void add_partition(const struct fact_disk *disk, const struct fact_partition *part,
-	bool is_volume, struct contents *ret)
-{
-	struct buf line = BUF_INIT;
-
-	if (is_volume)
-		buf_printf(
-			&line, "volume %s ", storage_is_lv(disk) ? disk->name : disk->id);
-	if (part->number)
-		buf_printf(&line, "partition %u ", part->number);
-	else if (!is_volume)
-		buf_add_str(&line, "whole disk ");
-	buf_printf(&line, "size=%lluMiB", (unsigned long long)part->size_bytes >> 20);
-	add_word(&line, "type", part->type);
-	add_word(&line, "label", part->label);
-	add_word(&line, "uuid", part->uuid);
-	add_word(&line, "member", part->uuid_sub);
-	add_word(&line, "content", part->content);
-	add_word(&line, "partuuid", part->partuuid);
-	add_word(&line, "vg", part->group);
-	add_line(&line, ret);
-	if (part->group[0])
-		str_add_item(ret->summary, sizeof(ret->summary), "VG %s", part->group);
-	else if (part->type[0])
-		str_add_item(ret->summary, sizeof(ret->summary),
-			part->label[0] ? "%s '%s'" : "%s%s", part->type, part->label);
-	if (has_shared(ret, part->type) || has_shared(ret, part->part_type) ||
-		strstr(part->group, FACT_GROUP_SHARED))
-		ret->shared = part->path;
-}
-
-static void add_partitions(const struct facts *facts, const struct fact_disk *disk,
-	unsigned int depth, struct contents *ret)
-{
-	for (size_t i = 0; i < disk->partition_count && ret->lines.count < LINES_MAX;
-		i++) {
-		add_partition(disk, &disk->partitions[i], depth > 0, ret);
-		for (size_t d = 0; d < facts->disk_count && depth < DEPTH_MAX; d++)
-			if (install_is_made_of(&facts->disks[d], &disk->partitions[i]))
-				add_partitions(facts, &facts->disks[d], depth + 1, ret);
-	}
-}
-
-/* No line has a name that changes from one boot to the next, as /dev/sda does. */
-static int read_contents(const struct facts *facts, const struct fact_disk *disk,
-	struct contents *ret, struct err *err)
-{
-	struct buf line = BUF_INIT;
-	char hex[65];
-
-	buf_printf(
-		&line, "disk size=%lluMiB", (unsigned long long)disk->size_bytes >> 20);
-	add_word(&line, "wwn", disk->wwn);
-	add_word(&line, "serial", disk->serial);
-	add_word(&line, "byPath", disk->wwn[0] || disk->serial[0] ? "" : disk->by_path);
-	add_word(&line, "table", disk->table);
-	add_word(&line, "content", disk->content);
-	add_word(&line, "signatures", disk->signatures);
-	add_line(&line, ret);
-	(void)str_copy(ret->summary, sizeof(ret->summary), disk->signatures);
-	ret->is_external = is_external(facts, disk);
-	if (has_shared(ret, disk->signatures))
-		ret->shared = disk->path;
-	add_partitions(facts, disk, 0, ret);
-	if (!ret->summary[0])
-		(void)str_copy(
-			ret->summary, sizeof(ret->summary), "data of no known format");
-	strlist_sort(&ret->lines);
-	TRY(hash_lines(facts, &ret->lines, hex, err));
-	(void)str_copy(ret->hash, sizeof(ret->hash), hex);
-	return 0;
 }
 
 static bool is_begun(const struct fact_disk *disk)
@@ -397,7 +255,7 @@ static bool is_inherited(const struct facts *facts, const struct role_install *i
 
 	return install->inherits && !mark.is_own &&
 	       mark.generation >= install->generation && !find_obstacle(disk) &&
-	       read_contents(facts, disk, &contents, NULL) == 0 && !contents.shared &&
+	       contents_read(facts, disk, &contents, NULL) == 0 && !contents.shared &&
 	       !is_given_up(install, disk, &contents) &&
 	       str_copy(ret_hash, INSTALL_HASH_SIZE, contents.hash);
 }
@@ -440,7 +298,7 @@ static enum rank rank_disk(const struct facts *facts, const struct role_install 
 		return RANK_NONE;
 	if (is_blank(disk))
 		return is_begun(disk) ? RANK_BEGUN : RANK_BLANK;
-	if (install->destroy && read_contents(facts, disk, &contents, NULL) == 0 &&
+	if (install->destroy && contents_read(facts, disk, &contents, NULL) == 0 &&
 		is_given_up(install, disk, &contents))
 		return RANK_GIVEN_UP;
 	return mark.generation ? RANK_FOREIGN : RANK_USED;
@@ -616,7 +474,7 @@ static int judge(const struct facts *facts, const struct role *role,
 	if (why)
 		return err_set(err, E_INSTALL,
 			"%s %s; name another one in os.install.disk", choice->name, why);
-	TRY(read_contents(facts, choice->disk, &contents, err));
+	TRY(contents_read(facts, choice->disk, &contents, err));
 	if (contents.shared)
 		return err_set(err, E_INSTALL,
 			"%s has shared storage on %s, which other machines may be using; name another disk in os.install.disk, or, once none does, back up what you need and run `wipefs -a --backup` on this one in an OS",
@@ -675,7 +533,7 @@ static void list_disk(
 		strlist_printf(ret, "%s is blank: kind=%s wwn=%s byPath=%s%s%s", name,
 			disk->kind, disk->wwn, disk->by_path,
 			disk->model[0] ? " model=" : "", disk->model);
-	else if (read_contents(facts, disk, &contents, NULL) == 0)
+	else if (contents_read(facts, disk, &contents, NULL) == 0)
 		strlist_printf(ret,
 			contents.shared ? "%s is shared%.0s:" : "%s has the hash '%s':",
 			name, contents.hash);
@@ -713,7 +571,7 @@ bool install_describe(const struct facts *facts, const struct fact_disk *disk,
 	const struct mark mark = read_mark(facts, disk);
 
 	if (!is_candidate(facts, disk) ||
-		(!is_blank(disk) && read_contents(facts, disk, &contents, NULL) < 0))
+		(!is_blank(disk) && contents_read(facts, disk, &contents, NULL) < 0))
 		return false;
 	*ret = (struct install_offer){.obstacle = find_obstacle(disk),
 		.generation = mark.is_own ? mark.generation : 0};

@@ -107,7 +107,7 @@ SITE = [
     Row("SITE_ARTIFACTS", "artifacts/", PUBLIC, "downloads", "", "kubelet, CNI plugins and images, pinned by `SHA256SUMS`."),
     Row("SITE_RUNTIME", "artifacts/runtime", PUBLIC, "lines", "",
         "The site serves the container runtime. Each line is the default URL of one part, from the time that this began."),
-    Row("SITE_KUBECTL", "kubectl", 0o755, "shell", "", "Runs kubectl with `admin.conf`."),
+    Row("SITE_KUBECTL", "kubectl", PROGRAM, "shell", "", "Runs kubectl with `admin.conf`."),
     Row("SITE_POLICY", "policy/", PUBLIC, "PEM, lines", "", "What the machines trust."),
     Row("SITE_PASSWORD", "page-password", PRIVATE, "one value", "", "The password of [the page](page.md)."),
     Row("SITE_SERVE", "serve/", PUBLIC, "various", "",

@@ -11,6 +11,7 @@
 #include "formats/holes.h"
 #include "formats/json.h"
 #include "formats/url.h"
+#include "record/record.h"
 #include "site/serve/site_parts.h"
 #include "templates.h"
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fs.h"
 #include "steps/artifact_step.h"
 #include "steps/containers/engine_parts.h"
 #include "steps/edit/own_units.h"

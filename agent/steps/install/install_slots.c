@@ -4,14 +4,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/le.h
-site / cluster_file.h "
+#include "base/le.h"
 #include "base/log.h"
 #include "steps/install/install_parts.h"
 
 #define SLOT_BYTES (4ULL << 30)
 
-	static const char *const slots[INSTALL_SLOTS] = {
+static const char *const slots[INSTALL_SLOTS] = {
 	"promenade-a", "promenade-b", "promenade-var"};
 
 /* The fields of a FAT16 boot sector that count sectors: per cluster, reserved, in all, per FAT, hidden, and in all if there are many. */
