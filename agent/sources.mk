@@ -13,7 +13,7 @@ SRC_role := \
 	cluster_document cluster_review role role_address role_check role_decode role_keys role_mistake \
 	role_network role_scalar role_slip role_spelling role_tree role_value role_value_k8s yaml yaml_write
 SRC_role/rack := \
-	inventory merge
+	append inventory merge
 SRC_role/tree := \
 	nodes syntax
 SRC_model := \
@@ -119,6 +119,8 @@ SRC_boot := \
 	boot_role boot_watch
 SRC_site := \
 	cluster_file loop
+SRC_site/adopt := \
+	adopt candidates terminal
 SRC_site/ask := \
 	ask ask_explain pxe
 SRC_site/rack := \
@@ -140,6 +142,6 @@ FOLDERS := \
 	kube/assets kube/etcd kube/images kube/pki steps steps/containers steps/edit steps/install steps/kernel \
 	steps/network steps/root steps/swap member/bootstrap member/control member/data member/etcd \
 	member/identity member/kubelet member/running member/steps member/upgrade member/worker pid1 boot site \
-	site/ask site/rack site/render site/seal site/serve command
+	site/adopt site/ask site/rack site/render site/seal site/serve command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.
 OPERATOR := site/% command/command_render.o command/command_seal.o command/command_serve.o

@@ -10,7 +10,7 @@
 #include "formats/json.h"
 #include "report/events.h"
 
-#define STRANGERS_MAX 256U
+#define STRANGERS_MAX 1024U
 /* A DHCP client pauses for 65 s at most (RFC 2131, 4.1). What comes later is of another boot. */
 #define ASKING_S 70
 #define TIME_MAX_S 1e12
@@ -49,6 +49,7 @@ int rack_set_document(struct rack *rack, const struct cluster_document *document
 {
 	const size_t count = document->machine_count;
 	struct rack_machine *all = calloc(count + STRANGERS_MAX, sizeof(*all));
+	size_t total = count;
 
 	if (!all)
 		return -ENOMEM;
@@ -57,16 +58,24 @@ int rack_set_document(struct rack *rack, const struct cluster_document *document
 		enum rack_key key = rack_key_of(&document->machines[i].match, &value);
 
 		for (size_t old = 0; old < rack->count; old++)
-			if (strcmp(rack->machines[old].ids[key], value) == 0)
+			if (strcmp(rack->machines[old].ids[key], value) == 0) {
 				all[i] = rack->machines[old];
+				rack->machines[old].number = 0;
+				(void)json_object_del(
+					rack->inventories, all[i].ids[RACK_MAC]);
+			}
 		all[i].key = key;
 		(void)str_copy(all[i].ids[key], RACK_ID_SIZE, value);
 		(void)str_copy(
 			all[i].name, sizeof(all[i].name), document->machines[i].name);
 	}
+	for (size_t old = rack->named_count; old < rack->count; old++)
+		if (rack->machines[old].number)
+			all[total++] = rack->machines[old];
 	free(rack->machines);
 	rack->machines = all;
-	rack->count = rack->named_count = count;
+	rack->named_count = count;
+	rack->count = total;
 	return 0;
 }
 
@@ -187,7 +196,8 @@ static struct rack_machine *add_stranger(struct rack *rack)
 		for (size_t i = rack->named_count; i < rack->count; i++)
 			if (rack->machines[i].heard < place->heard)
 				place = &rack->machines[i];
-	*place = (struct rack_machine){.state = RACK_UNSEEN};
+	(void)json_object_del(rack->inventories, place->ids[RACK_MAC]);
+	*place = (struct rack_machine){.state = RACK_UNSEEN, .number = ++rack->arrivals};
 	return place;
 }
 
@@ -506,6 +516,19 @@ static const char *take_fetch(struct rack_machine *machine, const struct sender 
 	return "role";
 }
 
+static void take_inventory(
+	struct rack *rack, struct rack_machine *machine, json_t *inventory)
+{
+	if (machine->name[0] ||
+		json_equal(json_object_get(rack->inventories, machine->ids[RACK_MAC]),
+			inventory))
+		return;
+	if (!rack->inventories)
+		rack->inventories = json_object();
+	machine->has_new_inventory = json_object_set(rack->inventories,
+					     machine->ids[RACK_MAC], inventory) == 0;
+}
+
 struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 {
 	json_t *event CLEANUP(json_done) =
@@ -548,7 +571,9 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 		set_state(machine, RACK_WORKING, "runs");
 	if (*product)
 		(void)str_show(machine->product, sizeof(machine->product), product);
-	if (*json_text_at(request, "running"))
+	if (json_object_get(event, "inventory"))
+		take_inventory(rack, machine, json_object_get(event, "inventory"));
+	else if (*json_text_at(request, "running"))
 		take_running(machine);
 	else
 		stage = event ? take_event(machine, event) : take_fetch(machine, &sender);
@@ -563,6 +588,7 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 
 void rack_done(struct rack *rack)
 {
+	json_decref(rack->inventories);
 	free(rack->machines);
 	memset(rack, 0, sizeof(*rack));
 }

@@ -33,6 +33,8 @@ struct rack_nic {
 
 struct rack_machine {
 	char name[64];                     /* "": it is in no document */
+	unsigned int number;               /* by which the terminal adopts it */
+	bool has_new_inventory;            /* whoever has shown it clears this */
 	enum rack_key key;                 /* which of its ids the document has */
 	char ids[RACK_KEYS][RACK_ID_SIZE]; /* "" where unknown */
 	char address[46], product[128];
@@ -72,10 +74,12 @@ struct rack_asker {
 	double first_s, last_s;
 };
 
-/* Those of the document in its order, then at most 256 that have asked for a role and are in none. */
+/* Those of the document in its order, then at most 1,024 that have asked for a role and are in none. */
 struct rack {
 	struct rack_machine *machines;
 	size_t count, named_count;
+	unsigned int arrivals; /* the highest number */
+	json_t *inventories; /* of those that are in no document, by MAC address; as they were reported */
 	struct expiry
 		expiries[EXPIRY_FILES]; /* of the site directory; set by the caller */
 	struct rack_asker askers[1024]; /* the oldest gives way */

@@ -5,10 +5,12 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/fs.h"
 #include "crypto/password.h"
 #include "crypto/secret.h"
+#include "formats/json.h"
 #include "formats/json_text.h"
 #include "record/record.h"
 #include "site/rack/rack_view.h"
@@ -52,7 +54,8 @@ int page_write(const struct site *site, struct err *err)
 		const char *path, *text;
 	} files[] = {{FOLDER "index.html", template_rack_html},
 		{FOLDER "rack.css", template_rack_css},
-		{FOLDER "rack.js", template_rack_js}};
+		{FOLDER "rack.js", template_rack_js},
+		{FOLDER "adopt.js", template_adopt_js}};
 
 	TRY(write_password(site, err));
 	for (size_t i = 0; i < ARRAY_LEN(files); i++)
@@ -74,14 +77,45 @@ static int replace(const struct site *site, const char *path, const struct buf *
 	return rc < 0 ? err_errno(err, -rc, "write '%s/%s'", site->folder, path) : 0;
 }
 
-int page_write_view(const struct site *site, const json_t *view, struct err *err)
+static off_t offset_after(const struct buf *text, const char *words)
+{
+	const char *at = strstr(text->bytes, words) + strlen(words);
+
+	return at + strspn(at, " ") - text->bytes;
+}
+
+/* The time has ten digits until the year 2286. */
+static bool patch_time(
+	const struct site *site, const char *path, off_t offset, const json_t *now)
+{
+	int fd CLEANUP(fd_close) =
+		openat(site->fd, path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+	const struct str_path digits = str_path("%lld", json_integer_value(now));
+
+	return strlen(digits.text) == 10 && pwrite(fd, digits.text, 10, offset) == 10;
+}
+
+int page_write_view(
+	const struct site *site, json_t *view, struct page_state *state, struct err *err)
 {
 	struct buf data CLEANUP(buf_done) = BUF_INIT,
 			metrics CLEANUP(buf_done) = BUF_INIT;
+	json_t *now = json_object_get(view, "now");
 
+	if (json_integer_value(json_object_get(state->view, "now")) >= 1000000000 &&
+		json_object_set(state->view, "now", now) == 0 &&
+		json_equal(state->view, view) &&
+		patch_time(site, RECORD_SITE_VIEW, state->time_offsets[0], now) &&
+		patch_time(site, FOLDER "metrics", state->time_offsets[1], now))
+		return 0;
+	json_done(&state->view);
 	TRY(OOM_IF(!view || json_add_line(&data, view) < 0 ||
 			   rack_add_metrics(view, &metrics) < 0,
 		err));
 	TRY(replace(site, RECORD_SITE_VIEW, &data, err));
-	return replace(site, FOLDER "metrics", &metrics, err);
+	TRY(replace(site, FOLDER "metrics", &metrics, err));
+	*state = (struct page_state){json_incref(view),
+		{offset_after(&data, "\"now\":"),
+			offset_after(&metrics, "\npromenade_updated_timestamp_seconds")}};
+	return 0;
 }

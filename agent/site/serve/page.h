@@ -13,9 +13,15 @@
  * Errors: errno. */
 int page_write(const struct site *site, struct err *err) MUST_USE;
 
+/* What was written last. Zeroed it is ready; the owner json_decref()s view. */
+struct page_state {
+	json_t *view;
+	off_t time_offsets[2]; /* in rack.json and in the metrics */
+};
+
 /* Writes rack.json and the metrics of a rack_view(). They are made anew at each start, and so not flushed to the
- * disk. Errors: errno. */
-int page_write_view(
-	const struct site *site, const json_t *view, struct err *err) MUST_USE;
+ * disk. If only the time has changed, only that is written. Errors: errno. */
+int page_write_view(const struct site *site, json_t *view, struct page_state *state,
+	struct err *err) MUST_USE;
 
 #endif

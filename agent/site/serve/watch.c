@@ -13,6 +13,7 @@
 #include "formats/json.h"
 #include "formats/json_text.h"
 #include "record/record.h"
+#include "site/adopt/adopt.h"
 #include "site/loop.h"
 #include "site/rack/rack_view.h"
 #include "site/render/cluster_record.h"
@@ -47,6 +48,9 @@ struct watch {
 	/* The request that tells the first machine's address. It counts once a turn, however many there are. */
 	char address[ADDRESS_TEXT_MAX];
 	bool is_proven;
+	json_t *proposal; /* an adoption that waits for its confirmation in the terminal */
+	json_t *adopted;  /* the answer to the page's last adoption */
+	struct page_state page;
 	sigset_t ending;
 };
 
@@ -54,6 +58,9 @@ static void watch_done(struct watch *watch)
 {
 	seal_follower_done(&watch->seals);
 	json_done(&watch->request);
+	json_done(&watch->proposal);
+	json_done(&watch->adopted);
+	json_done(&watch->page.view);
 	nodes_done(&watch->nodes);
 	rack_done(&watch->rack);
 	strlist_done(&watch->readmitted);
@@ -113,7 +120,32 @@ static void take_typed_code(void *context, const char *line)
 	struct watch *watch = context;
 
 	screen_typed(watch->site->screen);
-	seal_take_code(&watch->seals, line);
+	if (!adopt_take_line(watch->site, &watch->rack, line, &watch->proposal))
+		seal_take_code(&watch->seals, line);
+}
+
+/* nginx writes the member "adopt" as it writes "code". A line from before this process started must not erase a disk. */
+static void take_page_adoption(void *context, const char *line UNUSED, bool is_live)
+{
+	struct watch *watch = context;
+	const json_t *request = watch->request;
+	json_t *choices CLEANUP(json_done) = NULL;
+	struct err err = ERR_INIT;
+	int rc;
+
+	if (!is_live || !watch->keeps_folder || !json_object_get(request, "adopt") ||
+		json_integer_value(json_object_get(request, "status")) != 204)
+		return;
+	screen_say(watch->site->screen, "an adoption was sent from the page, by %s",
+		json_text_at(request, "from"));
+	choices = json_loads(json_text_at(request, "adopt"), 0, NULL);
+	rc = adopt_machines(watch->site, &watch->rack, choices, false, &err);
+	if (rc < 0)
+		screen_say(watch->site->screen, "nothing was adopted: %s", err.text);
+	json_done(&watch->adopted);
+	watch->adopted = json_pack("{s:o, s:o*}", "request",
+		json_text(json_text_at(request, "request")), "error",
+		rc < 0 ? json_text(err.text) : NULL);
 }
 
 static void note_address(struct watch *watch, const json_t *request, bool is_proven)
@@ -202,7 +234,7 @@ static void track_machine(void *context, const char *line UNUSED, bool is_live)
 	const char *uri = json_text_at(request, "uri");
 	struct rack_machine *machine;
 
-	if (json_object_get(request, "code"))
+	if (json_object_get(request, "code") || json_object_get(request, "adopt"))
 		return;
 	machine = rack_take(&watch->rack, request);
 	if (is_live && machine && machine->name[0] && machine->has_new_warning)
@@ -220,7 +252,8 @@ static void add_line(const struct rack_machine *machine, const char *text, int w
 	struct strlist *ret)
 {
 	strlist_printf(ret, "%-*s  %-15s  %s", width,
-		machine->name[0] ? machine->name : "?", machine->address, text);
+		machine->name[0] ? machine->name : PATH("?%u", machine->number),
+		machine->address, text);
 }
 
 /* A machine that waits learns of its release only when it asks again. */
@@ -243,6 +276,25 @@ static struct rack_scene scene_of(const struct site *site)
 		is_awaited ? site->first.name : NULL, (int64_t)time(NULL)};
 }
 
+static bool is_usable(const struct rack *rack)
+{
+	for (size_t i = 0; i < rack->named_count; i++)
+		if (strcmp(rack->machines[i].node, "Ready") == 0)
+			return true;
+	return false;
+}
+
+static struct str_path next_command(const struct site *site)
+{
+	const char *quote = strpbrk(site->folder, " \"$&;()<>|*?`\\") ? "'" : "";
+
+	return str_path(fs_exists(site->fd, RECORD_SITE_KUBECTL)
+				? "sudo %s%s/" RECORD_SITE_KUBECTL "%s get nodes"
+				: "sudo kubectl --kubeconfig %s%s/" RECORD_SITE_ADMIN
+				  "%s get nodes",
+		quote, site->folder, quote);
+}
+
 static void write_page(struct watch *watch)
 {
 	const struct site *site = watch->site;
@@ -254,7 +306,13 @@ static void write_page(struct watch *watch)
 		(void)json_object_set_new(view, "answer",
 			json_pack("{s:s, s:o}", "request", watch->code_id, "text",
 				json_text(watch->answer)));
-	if (page_write_view(site, view, &err) < 0)
+	(void)json_object_set_new(view, "adoption", adopt_view(site, &watch->rack));
+	(void)json_object_set(
+		json_object_get(view, "adoption"), "answer", watch->adopted);
+	if (is_usable(&watch->rack))
+		(void)json_object_set_new(
+			view, "next", json_text(next_command(site).text));
+	if (page_write_view(site, view, &watch->page, &err) < 0)
 		screen_say_once(site->screen,
 			"error: %s. The page stands still, and on a full disk no machine is heard or gets its credential",
 			err.text);
@@ -438,6 +496,11 @@ static int refresh_views(void *context, struct err *err UNUSED)
 	nodes_turn(&watch->nodes, site, &watch->rack);
 	certificates_turn(&watch->certificates, site, &watch->rack);
 	note_releases(watch);
+	adopt_announce(site, &watch->rack);
+	if (is_usable(&watch->rack))
+		screen_say_once(site->screen,
+			"The cluster is up. In another terminal, type: %s",
+			next_command(site).text);
 	show(watch);
 	if (watch->keeps_folder && site->env->now_ms() >= watch->page_ms)
 		write_page(watch);
@@ -449,6 +512,7 @@ static const struct loop_part parts[] = {
 	{.line = track_machine},
 	{.line = seal_on_request, .typed = take_typed_code},
 	{.line = take_page_code, .caught_up = answer_page},
+	{.line = take_page_adoption},
 	{.tick = update_folder},
 	{.tick = tend_servers},
 	{.tick = refresh_views},

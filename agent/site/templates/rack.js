@@ -162,7 +162,7 @@ function draw() {
     ["held", "silent", "working"].map(state => machines.find(machine => machine.state === state)).find(Boolean) ?? machines[0];
   const warnings = expiryWarnings(certificates), needy = counts.held + counts.silent + warnings.length;
   document.title = `${needy ? `(${needy}) ` : ""}${counts.ready}/${machines.length} ready: ${rack.name}`;
-  show("done", machines.length ? `${counts.ready} of ${machines.length} machines are ready` : "The document has no machine yet");
+  show("done", machines.length ? `${counts.ready} of ${machines.length} machines are ready` : "No machine has been adopted yet");
   show("site", rack.name, rack.version && `, Kubernetes ${rack.version}`);
   show("bar", states.map(state => make("i", { class: state, style: { "flex-grow": counts[state] } })));
   show("legend", states.map(state => make("li", {}, square(state), make("b", {}, counts[state]), ` ${WORDS[state]}`)));
@@ -172,8 +172,12 @@ function draw() {
   show("detail", chosen ? detail(chosen) : []);
   show("certificates", expiries(certificates));
   show("nics", nics());
-  show("strangers", rack.strangers.length ? [make("p", {}, "Copy these lines below ", make("code", {}, "machines:"),
-    ", and choose the names. Anybody on the network can appear here."), make("pre", { tabindex: 0 }, rack.strangers.join("\n"))] : []);
+  drawAdoption();
+  show("next", "The cluster is up. On the boot server, type: ", make("code", {}, rack.next));
+  byId("next").hidden = !rack.next;
+  const strangers = rack.strangers.filter(line => !candidates.has(line.match(/"(.*?)"/)[1]));
+  show("strangers", strangers.length ? [make("p", {}, "Copy these lines below ", make("code", {}, "machines:"),
+    ", and choose the names. Anybody on the network can appear here."), make("pre", { tabindex: 0 }, strangers.join("\n"))] : []);
   if (asked && rack.answer?.request === asked)
     show("answer", rack.answer.text);
   byId("release").hidden = !asked && !rack.causes.some(cause => cause.code === "RELEASE");
@@ -254,4 +258,5 @@ addEventListener("click", event => {
     choose();
 });
 
+setUpAdoption();
 refresh();
