@@ -134,8 +134,9 @@ SRC_site/serve := \
 	site_retry site_roles site_runtime site_trust site_versions watch
 SRC_command := \
 	command_certificates command_check command_etcd command_first_boot command_leases command_network \
-	command_node command_parts command_promote command_render command_role command_seal command_self_host \
-	command_serve command_settle command_status command_update first_boot_notice main node service
+	command_new command_node command_parts command_promote command_render command_role command_seal \
+	command_self_host command_serve command_settle command_status command_update first_boot_notice main node \
+	service
 FOLDERS := \
 	base formats crypto role role/rack role/tree model record host host/module host/probe host/volume units \
 	net net/ipv6 net/wire fetch fetch/artifact fetch/unpack report check check/log check/nic kube/api \
@@ -144,4 +145,4 @@ FOLDERS := \
 	member/identity member/kubelet member/running member/steps member/upgrade member/worker pid1 boot site \
 	site/adopt site/ask site/rack site/render site/seal site/serve command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.
-OPERATOR := site/% command/command_render.o command/command_seal.o command/command_serve.o
+OPERATOR := site/% command/command_new.o command/command_render.o command/command_seal.o command/command_serve.o

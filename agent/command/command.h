@@ -96,4 +96,7 @@ command_run command_self_host;
 /* Gives the etcd of a control plane that has joined its vote. Blocks. */
 command_run command_promote;
 
+/* Writes a first cluster file. */
+command_run command_new;
+
 #endif

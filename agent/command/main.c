@@ -40,6 +40,7 @@ static const struct command commands[] = {
 	{"facts", command_facts, MAY_HAVE_ROLE, NO_LOG,
 		{"--root", "--facts", "--out", "--ca"}},
 	{"status", command_status, NO_ROLE, NO_LOG, {"--root", "--json", "--svg"}},
+	{"new", command_new, MAY_HAVE_ROLE, NO_LOG, {NULL}},
 	{"serve", command_serve, NEEDS_FILE, NO_LOG,
 		{"--write", "--watch", "--install", "--ask", "--key", "--ca"}},
 	{"render", command_render, NO_ROLE, NO_LOG,
@@ -57,8 +58,10 @@ static const struct command commands[] = {
 	{"network", command_network, NAME_AND_KEY, JOURNAL, {NULL}},
 };
 
-static const char *const help_general[] = {HELP_GENERAL};
-static const char *const help_role[] = {HELP_ROLE};
+/* The lines of each topic end with NULL. */
+static const struct {
+	const char *name, *const *lines;
+} topics[] = {HELP_TOPICS};
 
 static int PRINTF(2, 3) usage(struct err *err, const char *fmt, ...)
 {
@@ -71,20 +74,18 @@ static int PRINTF(2, 3) usage(struct err *err, const char *fmt, ...)
 	return err_set(err, E_USAGE, "%s; see 'promenade --help'", text);
 }
 
-/* topic NULL: the commands. */
+/* topic NULL: the summary. */
 static int help(const char *topic, struct err *err)
 {
-	bool role = topic && strcmp(topic, "role") == 0;
-	const char *const *lines = role ? help_role : help_general;
-	size_t count = role ? ARRAY_LEN(help_role) : ARRAY_LEN(help_general);
-
-	if (topic && !role)
-		return usage(err,
-			"there is help on the commands and on 'role', not on '%s'",
-			topic);
-	for (size_t i = 0; i < count; i++)
-		(void)puts(lines[i]);
-	return command_flush(err);
+	for (size_t i = 0; i < ARRAY_LEN(topics); i++) {
+		if (strcmp(topics[i].name, topic ? topic : "") != 0)
+			continue;
+		for (const char *const *line = topics[i].lines; *line; line++)
+			(void)puts(*line);
+		return command_flush(err);
+	}
+	return usage(
+		err, "there is help on the commands and on 'role', not on '%s'", topic);
 }
 
 static const struct command *find_command(const char *name)
@@ -218,7 +219,8 @@ static int run(int argc, char **argv, struct err *err)
 	}
 	if (argc < 2)
 		return usage(err, "no command given");
-	if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "help") == 0)
+	if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0 ||
+		strcmp(argv[1], "help") == 0)
 		return help(argv[2], err);
 	if (strcmp(argv[1], "--version") == 0) {
 		(void)printf("promenade %s\n", BUILD_VERSION);
@@ -228,8 +230,12 @@ static int run(int argc, char **argv, struct err *err)
 	if (!command)
 		return usage(err, "unknown command '%s'", argv[1]);
 	for (int i = 2; i < argc; i++)
-		if (strcmp(argv[i], "--help") == 0)
-			return help(argv[i + 1], err);
+		if (strcmp(argv[i], "--help") == 0 ||
+			(i == 2 && strcmp(argv[i], "-h") == 0))
+			return help(argv[i + 1] && strcmp(argv[i + 1], "role") == 0
+					    ? "role"
+					    : command->name,
+				err);
 	TRY(parse_options(argc - 2, argv + 2, command, &options, err));
 	if (command->log != NO_LOG) {
 		struct log_sink sink = log_sink_stderr();

@@ -23,3 +23,8 @@ int command_seal(const struct options *options, struct err *err)
 {
 	return command_serve(options, err);
 }
+
+int command_new(const struct options *options, struct err *err)
+{
+	return command_serve(options, err);
+}

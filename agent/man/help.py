@@ -3,8 +3,7 @@
 
 usage: help.py promenade.8 promenade-role.5
 
-    HELP_GENERAL    lines of --help, from promenade(8)
-    HELP_ROLE       lines of --help role, from promenade-role(5)
+    HELP_TOPICS     {topic, lines} of --help: the summary, each command and "all" from promenade(8), "role" from promenade-role(5)
     HELP_REMEDIES   {code, what to do} of each code in promenade(8), ERROR CODES
 
 Knows the few macros and escapes that the pages use; any other in those sections is an error."""
@@ -116,6 +115,19 @@ def remedies(text):
         yield found.group(1), plain(found.group(2))
 
 
+def commands(text):
+    """Each command with its synopsis, its paragraph and the options that it takes."""
+    def entries(section, separator):
+        body = re.search(rf"^\.SH {section}\n(.*?)^\.SH", text, re.M | re.S)[1]
+        return [render([".SH X", *(separator + entry).splitlines()], ("X",))[1:] for entry in body.split(separator) if entry]
+
+    paragraphs, options = ({lines[0].split()[0]: lines for lines in entries(section, ".TP\n")} for section in ("COMMANDS", "OPTIONS"))
+    for synopsis in entries("SYNOPSIS", ".br\n"):
+        name, taken = synopsis[0].split()[1], re.findall(r"--[a-z]+", " ".join(synopsis))
+        yield name, ["Usage:", *synopsis, "", *paragraphs[name], *["", "Options:"] * bool(taken),
+                     *(line for option in taken for line in options[option])]
+
+
 def quoted(text):
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'
 
@@ -131,8 +143,11 @@ def main():
         with open(path, encoding="utf-8") as page:
             pages.append(page.read())
     print("/* Made by agent/man/help.py from the manual pages. */")
-    define("HELP_GENERAL", map(quoted, render(pages[0].splitlines(), GENERAL)))
-    define("HELP_ROLE", map(quoted, render(pages[1].splitlines(), ROLE)))
+    general = pages[0].splitlines()
+    topics = {"": [line[4:] for line in render(general, ("SUMMARY",))[1:]], "all": render(general, GENERAL),
+              "role": render(pages[1].splitlines(), ROLE), **dict(commands(pages[0]))}
+    define("HELP_TOPICS", (f"{{{quoted(name)}, (const char *const[]){{{', '.join(map(quoted, lines))}, NULL}}}}"
+                           for name, lines in topics.items()))
     define("HELP_REMEDIES", (f"{{{quoted(code)}, {quoted(text)}}}" for code, text in remedies(pages[0])))
 
 

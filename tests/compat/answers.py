@@ -19,7 +19,8 @@ def disguise(prefix=()):
 
 def synopsis():
     """Each command of the agent, and each pair of a command and an option."""
-    lines = " ".join(promenade("--help").partition("\nCOMMANDS\n")[0].split()).split("promenade ")[1:]
+    topic = ["all"] if "--help all" in promenade("--help") else []
+    lines = " ".join(promenade("--help", *topic).partition("\nCOMMANDS\n")[0].split()).split("promenade ")[1:]
     return {f"{line.split()[0]} {option}".strip() for line in lines for option in ["", *re.findall(r"--[a-z-]+", line)]}
 
 

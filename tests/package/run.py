@@ -204,7 +204,7 @@ class Completion(unittest.TestCase):
         self.check(["zsh", "-f"], f"fpath+=({ROOT}/usr/share/zsh/vendor-completions); autoload compinit; compinit -u -D")
 
     def test_each_command_of_the_manual(self):
-        commands = set(re.findall(r"^ +promenade ([a-z-]+)", run(ROOT / "usr/bin/promenade", "--help"), re.M)) - {"init"}
+        commands = set(re.findall(r"^ +promenade ([a-z-]+)", run(ROOT / "usr/bin/promenade", "--help", "all"), re.M)) - {"init"}
         text = (ROOT / "usr/share/bash-completion/completions/promenade").read_text()
         self.assertGreater(len(commands), 9)
         self.assertLessEqual(commands, set(re.findall(r"([a-z-]+)\) words=", text)))
