@@ -99,6 +99,8 @@ find_keyring() {
 	[ ! -e "/usr/share/keyrings/debian-archive-$suite-automatic.gpg" ] || return 0
 	host_suite=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release | tr -d '"')
 	[ "$suite" != "$host_suite" ] || return 0
+	grep -qx ID=debian /etc/os-release || [ "$suite" != bookworm ] || return 0
+	grep -qx ID=debian /etc/os-release || host_suite=bookworm
 	newer=$top/keyring/usr/share/keyrings
 	if [ ! -e "$newer/debian-archive-keyring.gpg" ]; then
 		mkdir -p "$top/keyring"
@@ -109,7 +111,19 @@ find_keyring() {
 	keyring=$newer/debian-archive-keyring.gpg
 }
 
+# Ubuntu's own mirrors and keys do not cover Debian's archive.
+check_host() {
+	! grep -qx ID=debian /etc/os-release || return 0
+	command -v apt-get >/dev/null ||
+		die "the build needs apt: run it in a Debian 13 container, and copy the result of 'make install DESTDIR=DIR' to this host"
+	if [ -z "${APT_SH_MIRROR:-}" ] || [ ! -e /usr/share/keyrings/debian-archive-keyring.gpg ]; then
+		[ -n "$(host_uris 'bookworm|trixie|forky|sid|stable|testing|unstable')" ] ||
+			die "this host is not Debian: install debian-archive-keyring, and export APT_SH_MIRROR with the URL of a Debian mirror"
+	fi
+}
+
 update_locked() {
+	check_host
 	mkdir -p "$top/state/lists/partial" "$top/cache/archives/partial"
 	: >"$top/state/status"
 	find_keyring

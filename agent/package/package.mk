@@ -2,8 +2,15 @@
 # What is given to others: packages.md.
 PACKAGE = PYTHONDONTWRITEBYTECODE=1 $(PYTHON) agent/package/package.py --build $(BUILD)
 
-deb: initramfs $(BUILD)/musl/sources ## make the Debian package, build/promenade_VERSION_amd64.deb, with its kernel's source beside it
+PREFIX ?= /usr/local
+
+deb: node-os initramfs $(BUILD)/musl/sources ## set up and build both Debian packages, promenade and promenade-node-os, in build/
 	$(Q)$(PACKAGE) deb
+	$(Q)$(PACKAGE) node-os
+node-os: agent $(BUILD)/kernel ## build the node OS, build/node-os.raw.zst
+	$(Q)image=$$(initramfs/node-os/cached.sh) && ln -sfn "$$image" $(BUILD)/node-os.raw.zst
+install: initramfs $(BUILD)/musl/sources ## install without a package: PREFIX=/usr/local DESTDIR=
+	$(Q)$(PACKAGE) install --prefix '$(DESTDIR)$(PREFIX)'
 release: initramfs $(BUILD)/musl/sources ## make build/release: package, archive, sources, SHA256SUMS and its signature: KEY=file
 	@agent/deps/need.sh release
 	$(Q)$(PACKAGE) release $(call option,--key,KEY)
@@ -19,4 +26,4 @@ release-corpus: agent ## record what this release accepts and stores, in tests/c
 $(BUILD)/musl/sources: $(DEPS_STAMP_musl) always
 	+@$(DEPS_DRY) $(MAKE) --no-print-directory -f $(DEPS_DIR)/build.mk sources VARIANT=musl \
 		DEPS_DIR=$(DEPS_DIR) CACHE=$(DEPS_CACHE) CC='$(DEPS_CC_musl)' OUT=$(@D)
-.PHONY: deb release release-corpus
+.PHONY: node-os install deb release release-corpus

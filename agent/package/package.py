@@ -26,9 +26,12 @@ from architectures import DEFAULT as ARCH  # noqa: E402
 
 TIME = int(os.environ.get("SOURCE_DATE_EPOCH", "0"))
 DOC = "usr/share/doc/promenade"
+BUILDER = "usr/bin/promenade-node-os"
 # Files of the tree -> their folder. The pages keep their places, so that the links between them work.
 COPIED = {
     **{f"initramfs/{name}.py": "usr/lib/promenade" for name in ("os_image", "image_files", "uki", "policy", "contents", "newc", "architectures")},
+    **dict.fromkeys(("initramfs/node-os/*.py", "initramfs/node-os/configure.sh", "initramfs/node-os/packages", "agent/deps/apt.sh"),
+                    "usr/lib/promenade/node-os"),
     "ipxe/*": "usr/share/promenade/ipxe",
     "agent/*.schema.json": "usr/share/promenade",
     "README.md": DOC,
@@ -99,8 +102,9 @@ class Parts:
         return head + "".join(f"======== {name} ========\n\n{text_of(path)}\n" for name, path in sections.items())
 
     def files(self):
-        """{path in the package: (mode, bytes)}"""
+        """{path in the package: (mode, bytes)}. A link has the mode None."""
         files = {"usr/bin/promenade": (0o755, (self.build / "promenade").read_bytes())}
+        files[BUILDER] = (None, "../lib/promenade/node-os/build.py")
         for pattern, folder in COPIED.items():
             files.update({f"{folder}/{path.name}": read_file(path) for path in TOP.glob(pattern)})
         plain = {f"usr/lib/promenade/{name}": (self.build / name).read_bytes() for name in ("vmlinuz", "initramfs.cpio.zst")}
@@ -127,28 +131,64 @@ def completion(shell):
                   fill(text_of(HERE / f"completion.{shell}"), commands=" ".join(commands))).encode()
 
 
-def write_deb(parts, files, out):
+def node_os_files(parts):
+    image, doc = (parts.build / "node-os.raw.zst").resolve(), f"{DOC}-node-os"
+    return {"usr/lib/promenade/node-os.raw.zst": (0o644, image.read_bytes()),
+            f"{doc}/packages": (0o644, Path(f"{image}.packages").read_bytes()),
+            f"{doc}/copyright": read_file(HERE / "node-os.copyright"),
+            f"{doc}/changelog.gz": (0o644, squeeze((HERE / "changelog").read_bytes()))}
+
+
+def write_tree(root, files):
+    """A binary that is running cannot be overwritten, but it can be replaced."""
+    os.umask(0o022)
+    for name, (mode, data) in files.items():
+        path, fresh = root / name, root / f"{name}.new"
+        path.parent.mkdir(parents=True, exist_ok=True)
+        fresh.unlink(missing_ok=True)
+        if mode is None:
+            fresh.symlink_to(data)
+        else:
+            fresh.write_bytes(data)
+            fresh.chmod(mode)
+        fresh.replace(path)
+
+
+def write_deb(parts, files, out, control="control"):
     pins = re.findall(r"^([a-z]\S*) (\S+) ", text_of(TOP / "agent/deps/pins"), re.M)
     sources = sorted({*pins, ("linux", parts.kernel_version)})
-    control = fill(text_of(HERE / "control"), arch=ARCH.debian, version=parts.build_version, maintainer=parts.maintainer,
+    control = fill(text_of(HERE / control), arch=ARCH.debian, version=parts.build_version, maintainer=parts.maintainer,
                    size=sum(len(data) // 1024 + 1 for _, data in files.values()),
                    sources=", ".join(f"{name} (= {version})" for name, version in sources))
-    sums = "".join(f"{hashlib.new('md5', data).hexdigest()}  {path}\n" for path, (_, data) in sorted(files.items()))
+    sums = "".join(f"{hashlib.new('md5', data).hexdigest()}  {path}\n" for path, (mode, data) in sorted(files.items()) if mode)
     files = {**files, "DEBIAN/control": (0o644, control.encode()), "DEBIAN/md5sums": (0o644, sums.encode()),
              "DEBIAN/postinst": (0o755, (HERE / "postinst").read_bytes())}
-    deb = out / f"promenade_{parts.version}_{ARCH.debian}.deb"
+    name = control.split()[1]
+    deb = out / f"{name}_{parts.version}_{ARCH.debian}.deb"
     with tempfile.TemporaryDirectory(prefix="deb-") as scratch:
         root = Path(scratch)
-        for path, (_, data) in files.items():
-            (root / path).parent.mkdir(parents=True, exist_ok=True)
-            (root / path).write_bytes(data)
+        root.chmod(0o755)
+        write_tree(root, files)
         for path in (root, *root.rglob("*")):
-            path.chmod(0o755 if path.is_dir() else files[str(path.relative_to(root))][0])
-            os.utime(path, (TIME, TIME))
+            os.utime(path, (TIME, TIME), follow_symlinks=False)
         # Nearly all of it is compressed already: xz would take a minute for 2 %.
-        run("dpkg-deb", "--root-owner-group", "-Zgzip", "-z6", "--build", root, deb,
+        run("dpkg-deb", "--root-owner-group", *(("-Zgzip", "-z6") if name == "promenade" else ("-Znone",)), "--build", root, deb,
             env={**os.environ, "SOURCE_DATE_EPOCH": str(TIME)})
     return deb
+
+
+def write_node_os_deb(parts, _files, _options):
+    print(write_deb(parts, node_os_files(parts), parts.build, "node-os.control"))
+
+
+def install(parts, files, options):
+    if (parts.build / "node-os.raw.zst").exists():
+        files = {**files, **node_os_files(parts)}
+    else:
+        print("warning: the node OS is not built, and is left out: run 'make node-os' first", file=sys.stderr)
+    files["usr/lib/sysusers.d/promenade.conf"] = (0o644, b'u _promenade - "Promenade boot server"\n')
+    write_tree(options.prefix, {path.removeprefix("usr/"): file for path, file in files.items()})
+    print(f"Installed in {options.prefix}. On that host, run 'systemd-sysusers' as root to create the user _promenade.")
 
 
 def write_tar(path, top, files):
@@ -168,7 +208,7 @@ def write_tar(path, top, files):
 def side_by_side(files):
     """The program finds kernel and initramfs in its own folder."""
     return {re.sub(r"^usr/(bin/|lib/promenade/|share/promenade/|share/)", "", path.replace(DOC, "doc")): file
-            for path, file in files.items()}
+            for path, file in {**files, BUILDER: (None, "node-os/build.py")}.items()}
 
 
 def source_files(parts):
@@ -234,7 +274,9 @@ def write_release(parts, files, options):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("what", choices=("deb", "release"))
+    actions = {"deb": write_deb_with_source, "node-os": write_node_os_deb, "release": write_release, "install": install}
+    parser.add_argument("what", choices=actions)
+    parser.add_argument("--prefix", type=Path, default="/usr/local", metavar="DIR", help="for install")
     parser.add_argument("--build", type=Path, required=True, metavar="DIR", help="has the parts, and gets the result")
     parser.add_argument("--key", metavar="FILE", help="signs SHA256SUMS")
     parser.add_argument("--kernel-source", type=Path, metavar="DIR", help="has that source package; default: apt fetches it")
@@ -242,7 +284,7 @@ def main():
     try:
         parts = Parts(options.build)
         parts.check_stock()
-        (write_deb_with_source if options.what == "deb" else write_release)(parts, parts.files(), options)
+        actions[options.what](parts, parts.files(), options)
     except (Error, OSError) as error:
         sys.exit(f"package: {error}")
 
