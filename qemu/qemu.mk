@@ -22,8 +22,9 @@ test-join: need-qemu need-cluster initramfs ## netboot a VM that joins a control
 	$(Q)$(call confined,images artifacts guest-kubelet) qemu/join.py --quiet
 test-cloud: need-qemu need-cluster agent initramfs ## boot cloud images that become nodes by user-data: CLOUD="server disk join"
 	$(Q)$(call confined,images artifacts cloud-13 cloud-12) qemu/cloud.py --quiet $(CLOUD)
-demo-cluster: need-qemu need-cluster initramfs ## netboot two VMs with blank disks that become a cluster, shown live (40 minutes)
-	$(Q)$(PYTHON) qemu/cluster.py
+demo-cluster: need-qemu need-cluster deb ## run README's quick start on a VM, from the built packages to a pod, shown live; needs root or sudo
+	@agent/deps/need.sh quickstart
+	$(Q)$(PYTHON) tests/qemu/quickstart.py
 need-qemu:
 	@agent/deps/need.sh build qemu
 need-cluster:

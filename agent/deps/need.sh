@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
 # Installs Debian's packages that a purpose needs and that are missing; silent and quick when all are
-# there. usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|volumes|cluster...   Debian 12 and 13 name them alike; a
+# there. usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|quickstart|volumes|cluster...   Debian 12 and 13 name them alike; a
 # purpose whose package has two names gets both on one line, joined by '|': any of them will do. It does
 # nothing where there is no dpkg to ask.
 set -eu
@@ -54,6 +54,11 @@ cpio dnsmasq-base dosfstools e2fsprogs fakeroot fdisk ipxe-qemu mmdebstrap mtool
 openssh-client openssl ovmf procps qemu-system-x86 qemu-utils seabios swtpm uidmap
 "
 
+# `make demo-cluster` downloads images, and uses the page.
+quickstart="
+chromium-headless-shell mount python3-yaml skopeo
+"
+
 # What the tests run in small virtual machines to create and read volumes.
 volumes="
 cryptsetup-bin dmsetup lvm2 mdadm
@@ -71,7 +76,7 @@ ca-certificates dpkg gpg gpg-agent iproute2 libseccomp-dev musl-tools openssl pk
 "
 
 usage() {
-	echo "usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|volumes|cluster..." >&2
+	echo "usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|quickstart|volumes|cluster..." >&2
 	exit 2
 }
 
@@ -145,6 +150,7 @@ for purpose; do
 	release) wanted="$wanted $release" ;;
 	uki) wanted="$wanted $uki" ;;
 	qemu) wanted="$wanted $qemu" ;;
+	quickstart) wanted="$wanted $quickstart" ;;
 	cluster) wanted="$wanted $cluster" ;;
 	*) usage ;;
 	esac

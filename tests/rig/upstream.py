@@ -6,6 +6,7 @@ import hashlib
 import json
 import pathlib
 import re
+import tarfile
 import time
 
 from . import versions, web, x509
@@ -35,11 +36,18 @@ class Handler(web.Handler):
         if re.search(self.server.absent, url):
             return 404, {"Content-Type": "application/json"}, b'{"errors": [{"code": "MANIFEST_UNKNOWN", "message": "manifest unknown"}]}'
         if "/manifests/" in url or self.path == "/v2/":
-            return 200, {"Content-Type": OCI + "manifest.v1+json"}, MANIFEST
+            return 200, {"Content-Type": OCI + "manifest.v1+json"}, self.server.manifests.get(url, MANIFEST)
         if not url.startswith("cdn.example"):
             return 307, {"Location": f"https://cdn.example{self.path}"}, b""
-        data = CONFIG if url.endswith(digest(CONFIG)) else LAYER
-        return 200, {}, digest(data).removeprefix("sha256:").encode() if url.endswith(".sha256") else data
+        file = next((path for pattern, path in self.server.files.items() if re.search(pattern, url)), None)
+        data = pathlib.Path(file).read_bytes() if file else self.server.blobs.get(url.rpartition("/")[2], LAYER)
+        if suffix := re.search(r"\.sha256(sum)?$", url):
+            if bool(suffix[1]) != bool(re.search(r"/containerd-static-|/runc\.sha", url)):
+                return 404, {}, b""
+            data = digest(data).removeprefix("sha256:").encode()
+        if url.endswith("/runc.sha256sum"):
+            data = b"-----BEGIN PGP SIGNED MESSAGE-----\n\n%s  runc.arm64\n%s  runc.amd64\n" % (b"0" * 64, data)
+        return 200, {}, data
 
     def do_GET(self):
         url = self.headers["Host"] + self.path
@@ -55,6 +63,17 @@ class Handler(web.Handler):
         self.wfile.write(body[:-5] if fault == "cut" else body)
 
 
+class Server(web.Server):
+    def publish(self, files, images):
+        """Serves real files, by a pattern of their URL, and real images, from their OCI archives."""
+        self.files = files
+        for name, path in images.items():
+            with tarfile.open(path) as archive:
+                self.blobs.update({f"sha256:{one.name[-64:]}": archive.extractfile(one).read() for one in archive if one.isfile()})
+                manifest = json.load(archive.extractfile("index.json"))["manifests"][0]["digest"]
+            self.manifests[name.replace("/", "/v2/", 1).replace(":", "/manifests/")] = self.blobs[manifest]
+
+
 def start(folder, root="/"):
     """Makes the system at root resolve and trust the hosts. The server's `absent` is a pattern of URLs that do not
     exist. `faults` maps a pattern to what its first request gets: "cut", (status, body), or a 503 with that Retry-After."""
@@ -66,6 +85,6 @@ def start(folder, root="/"):
         if not target.exists():
             target.touch()
         run("mount", "--bind", own, target)
-    server = web.Server(Handler, "127.0.0.2", 443, pem=certificate.pem)
-    vars(server).update(absent="^$", faults={}, asked=[])
+    server = Server(Handler, "127.0.0.2", 443, pem=certificate.pem)
+    vars(server).update(absent="^$", faults={}, asked=[], files={}, manifests={}, blobs={digest(CONFIG): CONFIG})
     return server

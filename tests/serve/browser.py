@@ -16,8 +16,8 @@ KEYS = {"Enter": 13, "Escape": 27, "ArrowRight": 39}
 class Browser:
     """Shows the rack's page, and fails on each error that a page logs."""
 
-    def __init__(self, host=HOST):
-        self.host = host
+    def __init__(self, host=HOST, lab=LAB, work=WORK):
+        self.host, self.lab = host, lab
         theirs_in, self.out = os.pipe()
         ours_in, theirs_out = os.pipe()
         ends = [fcntl.fcntl(fd, fcntl.F_DUPFD_CLOEXEC, 10) for fd in (theirs_in, theirs_out)]
@@ -27,7 +27,7 @@ class Browser:
                 os.dup2(fd, number)
         self.process = subprocess.Popen(
             ["chromium-headless-shell", "--no-sandbox", "--disable-gpu", "--no-proxy-server", "--ignore-certificate-errors",
-             "--hide-scrollbars", "--remote-debugging-pipe", f"--user-data-dir={WORK}/browser"],
+             "--hide-scrollbars", "--remote-debugging-pipe", f"--user-data-dir={work}/browser"],
             preexec_fn=connect, close_fds=False, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         for fd in (theirs_in, theirs_out, *ends):
             os.close(fd)
@@ -37,7 +37,7 @@ class Browser:
         self.call("Runtime.enable")
 
     def __enter__(self):
-        password = (LAB / "page-password").read_text().strip()
+        password = (self.lab / "page-password").read_text().strip()
         self.size(1280, 900)
         # On a busy host the first load has once left the page blank.
         until(lambda: self.opens(f"https://operator:{password}@{self.host}:8443/rack/"), lambda: "the page does not load")

@@ -1,0 +1,210 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""README's quick start, from the built packages: three commands, a VM with an old OS, and a pod behind a Service.
+
+The commands run on a clean Debian 13 in a private network, which needs root or sudo. Kubernetes' releases are downloaded
+beforehand if they can be reached. Otherwise they are built from source, and a stand-in serves them under their usual URLs."""
+import argparse
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+from testrig import TOP, namespace, tally, upstream, wait
+from testrig.commands import run
+
+sys.path += [str(TOP / name) for name in ("qemu", "tests/cluster/images")]
+import accel  # noqa: E402
+import artifacts  # noqa: E402
+import images  # noqa: E402
+import laptop  # noqa: E402
+import machine  # noqa: E402
+import rig  # noqa: E402
+from scenario import Terminal  # noqa: E402
+from sealing import CODE  # noqa: E402
+
+sys.path.append(str(TOP / "tests/serve"))
+from browser import Browser  # noqa: E402
+
+CACHE = images.CACHE / "quickstart"
+# An emulated CPU needs longer timeouts and less housekeeping; qemu/cluster.yaml.in and qemu/rig.py give the reasons.
+EMULATION = {
+    "^serve:$": "timeouts: {api: 3600, certificate: 1200, etcd: 1200}\nprobes: {factor: 12}\n"
+                "leases: {durationSeconds: 630, renewDeadlineSeconds: 600, retryPeriodSeconds: 30}\n"
+                "serve:\n  cmdline: console=ttyS0 quiet no_timer_check mitigations=off norandmaps highres=off",
+    "^defaults:$": "defaults:\n  node: {kubelet: {extraArgs: {housekeeping-interval: 60s, node-status-update-frequency: 30s}}}"}
+
+
+def fetch_releases():
+    """Returns the directory of downloads, or None if `serve` cannot get them."""
+    agent, file = TOP / "build/promenade", CACHE / "fetch.yaml"
+    file.unlink(missing_ok=True)
+    run(agent, "new", file)
+    file.write_text(re.sub("nodeOS: true.*", "runtime: true\n  address: 127.0.0.1", file.read_text()).partition("defaults:")[0] + "machines: []\n")
+    return None if subprocess.call([agent, "serve", "--write", file], stdin=subprocess.DEVNULL) else str(CACHE / "fetch/artifacts")
+
+
+def build_releases():
+    """Returns the files by a pattern of their URL, and the image archives by name."""
+    kube, runtime, cni = (Path(subprocess.check_output([TOP / "tests/cluster/kube/build.sh", name], text=True).strip())
+                          for name in ("previous", "runtime", "cni"))
+
+    def pack(name, directory, *members):
+        archive = CACHE / f"{name}-{runtime.parent.name}-{cni.parent.name}.tar.gz"
+        if not archive.exists():
+            run("tar", "-C", directory, "-czf", f"{archive}.part", *members)
+            os.rename(f"{archive}.part", archive)
+        return archive
+    files = {"/kubelet": kube / "kubelet", "/kubectl": kube / "kubectl", r"/runc\.": runtime / "runc",
+             "/cni-plugins": pack("cni", cni, "."), "/crictl-": pack("crictl", runtime, "crictl"),
+             "/containerd-static-": pack("containerd", runtime.parent, "bin/containerd", "bin/ctr", "bin/containerd-shim-runc-v2")}
+    return {"files": {pattern: str(path) for pattern, path in files.items()},
+            "images": {one["image"]: str(one["path"]) for one in images.make(kube, compress="none")}}
+
+
+def prepare(options):
+    """Everything that needs a network, as the calling user."""
+    CACHE.mkdir(parents=True, exist_ok=True)
+    released = None if options.built else fetch_releases()
+    print("Using Kubernetes' releases." if released else "Using Kubernetes built from source.", flush=True)
+    return {**({"released": released} if released else build_releases()),
+            "old": f"{rig.guest_disk('cloud=trixie', 'image=yes')}/disk.raw",
+            "accel": accel.choose(f"{artifacts.kernel_folder()}/vmlinuz", CACHE)}
+
+
+def make_stock_image(source, work, target):
+    """The rig's cloud image has containerd, which published ones lack."""
+    run("cp", "--sparse=always", source, work / "stock.raw")
+    paths = ("usr/bin/containerd", "usr/bin/containerd-shim-runc-v2", "usr/bin/ctr", "usr/bin/runc", "usr/sbin/runc", "etc/containerd/config.toml",
+             "usr/lib/systemd/system/containerd.service", "etc/systemd/system/multi-user.target.wants/containerd.service")
+    run("debugfs", "-w", "-f", "-", f"{work}/stock.raw?offset={128 << 20}", input="".join(f"rm /{path}\n" for path in paths))
+    run("qemu-img", "convert", "-O", "qcow2", work / "stock.raw", target)
+
+
+def adopt_on_page(host, terminal, console, decisions):
+    with Browser(laptop.HOST, host.home / "lab", host.root.parent) as browser:
+        browser.shows("ext4", "#candidates")
+        for selector, decision in (("#approve", "approve erasing"), ("#adopt-button", "accept name, role and disk")):
+            browser.value(f"document.querySelector('{selector}').click()")
+            decisions.append(decision)
+        browser.shows("Added 1 machine")
+        code = read_code(terminal, console)
+        browser.shows("Release the keys")
+        browser.value(f"byId('code').value = '{code}'; byId('release').requestSubmit()")
+        decisions.append("type the console's code")
+        browser.shows("The code is right")
+
+
+def adopt_in_terminal(host, terminal, console, decisions):
+    def decide(line):
+        host.answer(line)
+        decisions.append(line)
+    decide(terminal.says("for example: (.*)")[1])
+    terminal.says("ERASES.*ext4")
+    decide("erase")
+    decide(read_code(terminal, console))
+
+
+def read_code(terminal, console):
+    terminal.says("asks for the cluster's keys", unless="HELD")
+    return console.says(CODE.pattern)[1]
+
+
+def check_service(host, kubectl):
+    """The pod is a CoreDNS that only answers health checks, so it needs no further image. It tolerates no taint."""
+    def get(path):
+        return host.run(f"{kubectl} get --raw {path}", status=None)
+    image = re.search(r'image: "?([^"\s]*coredns[^"\s]*)', (host.home / "lab/review/objects.yaml").read_text())[1]
+    objects = {
+        "ConfigMap": {"data": {"Corefile": ".:1053 {\nhealth :8080\nwhoami\n}\n"}},
+        "Service": {"spec": {"selector": {"app": "web"}, "ports": [{"port": 80, "targetPort": 8080}]}},
+        "Pod": {"spec": {"volumes": [{"name": "web", "configMap": {"name": "web"}}], "containers": [{
+            "name": "web", "image": image, "args": ["-conf", "/web/Corefile"], "volumeMounts": [{"name": "web", "mountPath": "/web"}]}]}}}
+    base = "/api/v1/namespaces/default"
+    wait.until("CoreDNS is ready", lambda: '"readyReplicas"' in get("/apis/apps/v1/namespaces/kube-system/deployments/coredns"), 3600, pause=20)
+    for kind, body in objects.items():
+        host.run(f"{kubectl} create --raw {base}/{kind.lower()}s -f -",
+                 input=json.dumps({"apiVersion": "v1", "kind": kind, "metadata": {"name": "web", "labels": {"app": "web"}}, **body}))
+    wait.until(lambda: "the pod answers: " + get(f"{base}/pods/web"), lambda: get(f"{base}/services/web:80/proxy/health") == "OK", 1800, pause=10)
+    address = json.loads(get(f"{base}/services/web"))["spec"]["clusterIP"]
+    request = f"exec 3<>/dev/tcp/{address}/80 && printf 'GET /health HTTP/1.0\\r\\n\\r\\n' >&3 && cat <&3"
+    wait.until("the Service's address answers", lambda: "200 OK" in host.ssh(request, status=None), 600, pause=10)
+
+
+def check_tools(host):
+    said = host.ssh("crictl version && readlink /proc/$(pidof containerd)/exe && kubectl get --raw /version")
+    assert re.search(r"RuntimeVersion: +v?2\.[^/]*/opt/promenade/(.|\n)*gitVersion", said), said
+
+
+def start_serving(options, inputs, host, work):
+    install, new, serve = re.search(r"^(sudo apt install .*)\n(promenade new \S+).*\n(sudo promenade serve \S+)",
+                                    (TOP / "README.md").read_text(), re.M).groups()
+    host.type(install, input="y\n")
+    host.type(new)
+    if options.stock:
+        make_stock_image(inputs["old"], work, host.home / "cloud.qcow2")
+        host.edit("nodeOS: true", "image: cloud.qcow2")
+    for old, text in EMULATION.items() if inputs["accel"] != "kvm" else ():
+        host.edit(old, text)
+    if "released" in inputs:
+        shutil.copytree(inputs["released"], host.home / "lab/artifacts")
+    else:
+        upstream.start(work, host.root).publish(inputs["files"], inputs["images"])
+    return host.serve(serve)
+
+
+def follow_readme(options, inputs, work):
+    screen, began, decisions = Terminal(False), time.monotonic(), []
+    logs = laptop.reset(TOP / "build/qemu" / ("quickstart-stock" if options.stock else "quickstart"))
+    laptop.start_network(logs)
+    host = laptop.Laptop(inputs["tree"], work, lambda text: screen.line(None, text))
+    terminal = start_serving(options, inputs, host, work)
+    machine.make_overlay(inputs["old"], work / "server.qcow2")
+    run("qemu-img", "resize", work / "server.qcow2", "32G")
+    speed = {"accel": "kvm"} if inputs["accel"] == "kvm" else {"accel": "paced", "cpus": 1}
+    with laptop.Server(logs, lambda text: screen.line(None, f"    console: {text}"), disk=f"{work}/server.qcow2", memory_mib=4096, **speed) as console:
+        console.says("step=role")
+        terminal.says("new machine 1 ")
+        (adopt_in_terminal if options.stock else adopt_on_page)(host, terminal, console, decisions)
+        command = terminal.says("The cluster is up.*type: (.*)", unless="HELD")[1]
+        figures = f"{len(host.typed)} commands, {len(decisions)} decisions ({'; '.join(decisions)}), {time.monotonic() - began:.0f} s to Ready"
+        tally.add("the printed command lists the node", not re.search(r"node-01 +Ready +control-plane", host.type(command)) and "it does not")
+        tally.call("a pod answers behind a Service", check_service, host, command.removesuffix(" get nodes"))
+        tally.call("crictl and kubectl work on the node", check_tools, host)
+        host.type(command.replace("nodes", "pods --all-namespaces"))
+    print(f"{figures}, {time.monotonic() - began:.0f} s in all")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--stock", action="store_true", help="install a cloud image without containerd, and adopt in the terminal")
+    parser.add_argument("--built", action="store_true", help="do not try Kubernetes' download hosts")
+    parser.add_argument("--prepare", action="store_true", help="only download or build")
+    parser.add_argument("--inputs", type=json.loads, help=argparse.SUPPRESS)
+    options = parser.parse_args()
+    os.environ["PATH"] += ":/usr/sbin:/sbin"
+    if namespace.is_entered():
+        follow_readme(options, options.inputs, Path(options.inputs["work"]))
+        tally.finish()
+    again = [sys.executable, "-B", __file__, *["--stock"] * options.stock, "--inputs"]
+    inputs = options.inputs or prepare(options)
+    if options.prepare:
+        return 0
+    if os.geteuid():
+        return subprocess.call(["sudo", *again, json.dumps(inputs)])
+    with tempfile.TemporaryDirectory(prefix="quickstart-", dir="/var/tmp") as work:
+        try:
+            return subprocess.call([TOP / "tests/rig/confine.sh", *namespace.new("mount", "proc"), *again,
+                                    json.dumps({**inputs, "tree": laptop.clean_tree(), "work": work})],
+                                   env={**os.environ, namespace.ENTERED: namespace.PROGRAM})
+        finally:
+            run("chown", "-Rh", f"--reference={TOP}/build", TOP / "build/qemu", status=None)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
