@@ -418,10 +418,7 @@ int plan_make(const struct facts *facts, const struct role *role,
 	struct install_choice install = {.action = INSTALL_KEEP};
 	const struct fact_partition *root = NULL;
 
-	/* Two machines that both bootstrap would be two clusters of one name. */
-	if (role->cluster.action == ROLE_CLUSTER_BOOTSTRAP && !role->match.present)
-		return err_set(err, E_ROLE,
-			"a bootstrap must name its machine: add match (uuid, serial or mac) to the role, or a second machine that gets it makes a second cluster");
+	TRY(role_check_bootstrap(role, err));
 	if (end == PLAN_END_PIVOT && role->os.install.present)
 		TRY(install_choose(facts, role, &install, err));
 	if (end == PLAN_END_PIVOT && install.action == INSTALL_KEEP)

@@ -734,7 +734,7 @@ CLUSTER = [
     *part_of_role("groups[]", "own"),
     Key("inventory", TEXT, "inventory", """
         A CSV *file* with more machines, relative to the cluster file. Its columns are `name`, at least one of `mac`, `serial` and
-        `uuid`, and optionally `role`, `groups` and `advertiseAddress`."""),
+        `uuid`, and optionally `role`, `groups`, `advertiseAddress` and `destroy`."""),
     Key("machines", maps("cluster_machine", 1024), "machines", """
         The machines. One of them creates the cluster: see `bootstrap`. Required without `inventory`.
 

@@ -191,3 +191,12 @@ bool role_is_self_hosted(const struct role *role)
 {
 	return role_runs_control_plane(role) && role->cluster.self_hosted;
 }
+
+int role_check_bootstrap(const struct role *role, struct err *err)
+{
+	/* Two machines that both bootstrap would be two clusters of one name. */
+	if (role->cluster.action == ROLE_CLUSTER_BOOTSTRAP && !role->match.present)
+		return err_set(err, E_ROLE,
+			"a bootstrap must name its machine: add match (uuid, serial or mac) to the role, or a second machine that gets it makes a second cluster");
+	return 0;
+}

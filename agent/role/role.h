@@ -99,4 +99,7 @@ void role_done(struct role *role);
 /* os.pivot, or its default if the key is omitted or role is NULL. */
 enum role_pivot role_pivot_of(const struct role *role) MUST_USE;
 
+/* A role that bootstraps must have match. Errors: E_ROLE. */
+int role_check_bootstrap(const struct role *role, struct err *err) MUST_USE;
+
 #endif

@@ -171,6 +171,8 @@ static const struct field *find_field(
 /* False if the value shows that this is another key of the same name, as in kubelet's "config: {maxPods: 250}". */
 static bool could_hold(const struct field *field, const struct tree_node *entry)
 {
+	if (field->type == FIELD_TEXT && entry->kind == TREE_SCALAR && *entry->text)
+		return field->check != value_url_https || strstr(entry->text, "://");
 	if (field->type != FIELD_SECTION)
 		return true;
 	if (entry->kind == TREE_SCALAR)

@@ -15,6 +15,8 @@ def main():
     kubernetes = re.search(r'^version: "(.*)"', read("README.md"), re.M)[1]
     for path, wanted in (
             ("kube/cni/go.mod", f"containernetworking/plugins {versions.CNI_PLUGINS}"),
+            ("kube/containerd/go.mod", f"containerd/v2 {versions.CONTAINERD}"), ("kube/runc/go.mod", f"runc {versions.RUNC}"),
+            ("kube/crictl/go.mod", f"cri-tools {versions.CRICTL}"), ("kube/kubernetes-previous/go.mod", f"kubernetes {versions.KUBERNETES}"),
             ("kube/flannel/go.mod", "flannel-io/flannel " + versions.FLANNEL.partition(":")[2]),
             ("kube/kubernetes-previous/go.mod", f"k8s.io/kubernetes v{kubernetes}"),
             ("images/images.py", versions.FLANNEL), ("images/images.py", versions.FLANNEL_CNI)):

@@ -409,6 +409,28 @@ class Step(Site):
         self.role(self.image, rest=f"cni: {{plugins: {{url: '{self.servers.base}/absent', sha256: '{sha(b'')}'}}}}")
         self.check_refused("404")
 
+    def test_the_node_os_is_spread_over_either_kind_of_disk(self):
+        sys.path += [f"{netboot.TOP}/initramfs", f"{netboot.TOP}/initramfs/node-os"]
+        import node_disk
+        esp, root, var, image = (WORK / f"node-{name}" for name in ("esp", "root", "var", "disk"))
+        node_disk.format_esp(esp, 32)
+        run("mcopy", "-i", esp, __file__, "::file")
+        for path in (root, var):
+            run("mkfs.ext4", "-q", "-b", "4096", "-d", os.path.dirname(__file__), path, "9M")
+        node_disk.write_disk(image, esp, root, var)
+        for sector, generation in ((512, 1), (4096, 1), (4096, 2)):
+            if generation == 1:
+                self.use(self.new_disk(20 << 10, sector, f"node{sector}"))
+            self.role(zstd(image.read_bytes()), f"generation: {generation}")
+            said, table, part = self.install(), self.disk.table(), self.disk.loop + "p"
+            self.assertIn(f"-000{generation}-8003-", table["id"], said)
+            self.assertEqual([one["size"] * sector // MIB for one in table["partitions"]], [3, 32, 4096, 4096, 12251])
+            self.assertIn("No errors", run("sfdisk", "--verify", self.disk.loop))
+            self.assertIn(f"{sector} bytes per logical sector", run("fsck.fat", "-nv", part + "2"))
+            self.assertEqual(run("mtype", "-i", part + "2", "::file"), pathlib.Path(__file__).read_text())
+            for path, number in ((root, "3"), (var, "5")):
+                run("cmp", "-n", 9 * MIB, path, part + number)
+
     def test_sectors_of_4096(self):
         image = disks.make_image(WORK / "made", sector=4096)
         self.role(image)

@@ -9,6 +9,7 @@ with the I-th; the shares wait more than they work and run beside each other."""
 import gzip
 import json
 import os
+import pathlib
 import random
 import re
 import shutil
@@ -364,6 +365,22 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         log = os.path.join(self.servers.folder, "access.log")
         wait.until("no event came", lambda: commands.tail(log, 1000).count("POST /events-of-a-refusal") >= 2, 30)
         boot.cut()
+
+    def test_a_waiting_machine_reports_its_hardware_and_follows_the_revision(self):
+        files, base = pathlib.Path(self.servers.files), self.servers.base
+        good = (files / "role.yaml").read_text()
+        (files / "role.yaml").unlink()
+        (files / "revision").write_text("1")
+        boot = self.boot(f"promenade.revision={base}/revision", f"promenade.report={base}/kept-events", "promenade.source=lab.yaml",
+                         "promenade.rolewait=9000", speed=2)
+        wait.until("an inventory", lambda: '"memoryMiB"' in commands.tail(f"{self.servers.folder}/events.log"))
+        (files / "role.yaml").write_text("kind: Rolle\n")
+        self.assertTrue(boot.await_text("what to do: Correct lab.yaml where"), boot.console)
+        (files / "role.yaml").write_text(good)
+        (files / "revision").write_text("2")
+        boot.finish()
+        held, accepted = (float(re.search(rf"step=role state={state} t=([\d.]+)", boot.console)[1]) for state in ("held", "accepted"))
+        self.assertLess(accepted - held, 110, "it has sat out its pause")
 
     def events(self):
         """The events about the role that nginx has kept, in the console's words. One event is all lines of a hold."""

@@ -6,10 +6,12 @@ showing them. Needs root.
 
 usage: crowd.py [MACHINES]"""
 import collections
+import http.client
 import json
 import os
 import pathlib
 import re
+import resource
 import shutil
 import statistics
 import subprocess
@@ -17,6 +19,7 @@ import sys
 import tempfile
 import time
 
+import adoption
 import stage
 from browser import Browser
 from stage import DOCUMENT, LAB, WORK
@@ -83,10 +86,41 @@ def crowd(count):
     assert "REFUSED" not in serve.said() and (LAB / "serve/nginx.log").read_text() == ""
 
 
+def deliver(count):
+    """So many machines wait and poll as the agent does, on connections that stay open. Then the page adopts them all."""
+    shutil.rmtree(LAB)
+    stage.write(serve={"link": "lo", "nodeOS": True, "runtime": False})
+    with stage.Serve() as serve, Browser("127.0.0.1") as browser:
+        machines = [stage.Machine("", 256 + i) for i in range(count)]
+        for i, machine in enumerate(machines):
+            machine.address, machine.host = f"127.1.{i // 250}.{i % 250 + 1}" if i else "10.9.0.11", "127.0.0.1"
+            machine.request(f"/roles/uuid/{machine.uuid}.yaml")
+            adoption.report(machine, adoption.USED, adoption.STICK)
+        stage.until(lambda: browser.value("candidates.size") == count)
+        servers = [pid for pid, name in stage.processes().items() if name in ("nginx", "promenade")]
+        pollers = [http.client.HTTPConnection("127.0.0.1", 8480, source_address=(one.address, 0)) for one in machines]
+        began, before_s, logged = time.monotonic(), sum(map(cpu_s, servers)), (LAB / "serve/machines.jsonl").stat().st_size
+        for number, poller in enumerate(pollers * 4):
+            time.sleep(max(0, began + number * 4 / count - time.monotonic()))
+            poller.request("GET", "/revision")
+            assert len(poller.getresponse().read()) == 64
+        print(f"{count} waiting machines take {(sum(map(cpu_s, servers)) - before_s) / (time.monotonic() - began):.2f} cores")
+        assert (LAB / "serve/machines.jsonl").stat().st_size == logged
+        began = time.monotonic()
+        browser.value("['adopt-all', 'approve', 'adopt-button'].forEach(id => byId(id).click())")
+        for done in (*range(64, count, 64), count):
+            stage.until(lambda done=done: browser.value("rack.machines.length") >= done, lambda: serve.said()[-2000:])
+        print(f"the page has adopted them in {time.monotonic() - began:.0f} s")
+        assert machines[-1].role()["os"]["install"]["destroy"] == adoption.USED["hash"]
+
+
 def main():
     if sys.argv[1:2] == ["--inside"]:
         stage.enter(pathlib.Path(sys.argv[2]))
-        return crowd(int(sys.argv[3]) if sys.argv[3:] else 1000)
+        count = int(sys.argv[3]) if sys.argv[3:] else 1000
+        resource.setrlimit(resource.RLIMIT_NOFILE, (4096, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
+        crowd(count)
+        return deliver(count)
     tally.require(os.geteuid() == 0, "DHCP and TFTP need root")
     with tempfile.TemporaryDirectory(prefix="serve-") as programs:
         stage.install(pathlib.Path(programs), stage.TOP / "build/promenade")

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: MIT
 """The default download hosts and mirrors of them, when they fail or have another layout."""
 import json
+import re
 import tarfile
 
 from artifacts import ARTIFACTS, role_of
-from stage import DOCUMENT, LAB, WORK, has, pair, promenade, write
+from stage import DOCUMENT, LAB, WORK, Machine, has, pair, promenade, write
 from testrig import upstream, versions
+from testrig.commands import run
 
 
 def fetch(status=0, **keys):
@@ -93,3 +95,37 @@ def case_a_site_keeps_the_defaults_of_an_earlier_release():
     assert role_of("w1")["cluster"]["images"] == {**images, "mirror": "mirror.example"}
     fetch(serve={"sources": {"cni": plugins.format(versions.CNI_PLUGINS)}})
     assert versions.CNI_PLUGINS in role_of("w1")["cni"]["plugins"][0]["url"]
+
+
+def case_the_runtime_is_served_on_request_and_then_kept():
+    server = upstream.start(WORK)
+    (WORK / "kubectl").write_text('#!/bin/sh\necho "$KUBECONFIG" "$@"\n[ "$1" != --server=https://10.9.0.11:6443 ]\n')
+    server.publish({"/kubectl": WORK / "kubectl"}, {})
+    fetch()
+    assert "runtime" not in role_of("cp")["node"] and "install" not in role_of("cp")["os"]
+    assert not [url for _, url in server.asked if re.search("containerd|runc|crictl|kubectl", url)]
+    has(fetch(serve={"nodeOS": True}), "nobody can log in")
+    runtime = role_of("cp")["node"]["runtime"]
+    assert set(runtime) == {"kubectl", *role_of("w1")["node"]["runtime"]} == {"containerd", "runc", "crictl", "kubectl"}
+    assert run(LAB / "kubectl", "get", "nodes") == f"{LAB}/admin.conf get nodes\n"
+    assert "fetching" not in fetch() and role_of("cp")["node"]["runtime"] == runtime
+    record = ARTIFACTS / "runtime"
+    record.write_text(record.read_text().replace(versions.CONTAINERD[1:], "2.1.0"))
+    has(fetch(), "this site keeps")
+    assert "-2.1.0-" in role_of("w1")["node"]["runtime"]["containerd"]["url"]
+    write(pair()[0], Machine("cp2", 12, role="control-plane", advertiseAddress="10.9.0.12"), endpoint="https://api.internal:6443", resolveEndpoint=True)
+    promenade("serve", "--write", DOCUMENT)
+    has(run(LAB / "kubectl"), "--server=https://10.9.0.12:6443")
+    fetch(serve={"runtime": False})
+    assert "runtime" not in role_of("cp")["node"]
+
+
+def case_missing_packages_have_the_hosts_names():
+    write(*pair())
+    run("mount", "--bind", "/dev/null", "/usr/sbin/dnsmasq")
+    (WORK / "os-release").touch()
+    run("mount", "--bind", WORK / "os-release", "/etc/os-release")
+    for text, advice in (("ID=ubuntu", "apt install dnsmasq-base"), ('ID="rocky"\nID_LIKE="rhel centos"', "dnf install dnsmasq\n"),
+                         ("ID=arch", "pacman -S dnsmasq\n"), ("ID=other", ": install dnsmasq\n")):
+        (WORK / "os-release").write_text(text)
+        has(promenade("serve", DOCUMENT, status=1), advice)

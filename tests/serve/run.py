@@ -11,6 +11,7 @@ import re
 import sys
 import tempfile
 
+import adoption
 import artifacts
 import bootstrap
 import downloads
@@ -27,7 +28,7 @@ import terminal
 from testrig import namespace, tally
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
-         for module in (artifacts, bootstrap, downloads, expiry, folder, machines, page, policy_files, process, releases, safekeeping, terminal)
+         for module in (adoption, artifacts, bootstrap, downloads, expiry, folder, machines, page, policy_files, process, releases, safekeeping, terminal)
          for name, function in vars(module).items() if name.startswith("case_")}
 
 

@@ -38,6 +38,7 @@ def install(folder, agent):
     shutil.copy(TOP / "initramfs/os_image.py", folder)
     shutil.copy(TOP / "initramfs/image_files.py", folder)
     shutil.copy(TOP / "initramfs/architectures.py", folder)
+    (folder / "node-os.raw.zst").write_bytes(b"an OS\n")
     (folder / "vmlinuz").write_bytes(KERNEL)
     (folder / "initramfs.cpio.zst").write_bytes(INITRAMFS)
     sh(f"chmod -R a+rX {folder}")

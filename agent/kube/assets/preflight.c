@@ -41,6 +41,7 @@ int preflight_role(const struct role *role, struct strlist *warnings, struct err
 	struct cluster_params params;
 
 	TRY(params_check_role(role, err));
+	TRY(role_check_bootstrap(role, err));
 	TRY(preflight_kubelet_args(&role->node.kubelet.extra_args, err));
 	if (role_runs_control_plane(role)) {
 		TRY(params_from_role(role, &params, err));

@@ -15,6 +15,7 @@ enum column {
 	COLUMN_ROLE,
 	COLUMN_ADDRESS,
 	COLUMN_GROUPS,
+	COLUMN_DESTROY,
 	COLUMN_MAC,
 	COLUMN_SERIAL,
 	COLUMN_UUID,
@@ -30,6 +31,7 @@ static const struct {
 	[COLUMN_ROLE] = {"role", "role"},
 	[COLUMN_ADDRESS] = {"advertiseAddress", "advertiseaddress"},
 	[COLUMN_GROUPS] = {"groups", "groups group"},
+	[COLUMN_DESTROY] = {"destroy", "destroy"},
 	[COLUMN_MAC] = {"mac", "mac macaddress macaddr bootmac pxemac"},
 	[COLUMN_SERIAL] = {"serial", "serial serialnumber serialno sn servicetag"},
 	[COLUMN_UUID] = {"uuid", "uuid systemuuid"},
@@ -154,6 +156,11 @@ static int add_cell(
 	if (column == COLUMN_ROLE &&
 		role_has_word("controlplane master", fold(cell, word)))
 		return add_node(sheet, map, key, TREE_SCALAR, "control-plane");
+	if (column == COLUMN_DESTROY) {
+		TRY(add_node(sheet, map, "os", TREE_MAP, NULL));
+		TRY(add_node(sheet, map->last, "install", TREE_MAP, NULL));
+		map = map->last->last;
+	}
 	if (column != COLUMN_GROUPS)
 		return add_node(sheet, map, key, TREE_SCALAR, cell);
 	TRY(add_node(sheet, map, key, TREE_LIST, NULL));

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: MIT */
+/* The input as an inventory, as an SSH key, and as a cluster file to which a machine is added. */
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "crypto/ssh_key.h"
+#include "formats/json.h"
+#include "formats/text.h"
+#include "role/cluster_document.h"
+#include "role/rack/append.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
+
+static int read_inventory(const void *context, const char *name UNUSED, struct buf *ret,
+	struct err *err UNUSED)
+{
+	const struct buf *text = context;
+
+	return buf_add(ret, buf_text(text), text->len);
+}
+
+/* Returns the number of machines, or -1. */
+static int load(const struct buf *text, const struct buf *inventory)
+{
+	static struct role_mistakes mistakes;
+	struct cluster_document document CLEANUP(cluster_document_done) = {.name = NULL};
+	const struct cluster_source source = {
+		buf_text(text), text->len, read_inventory, inventory};
+	struct err err = ERR_INIT;
+
+	if (cluster_document_load(&source, &document, &mistakes, &err) == 0)
+		return (int)document.machine_count;
+	if (!mistakes.count || !mistakes.items[0].line || !mistakes.items[0].column)
+		abort();
+	return -1;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
+{
+	json_t *machines CLEANUP(json_done) = json_pack(
+		"[{s:s, s:{s:s}}]", "name", "added", "match", "serial", "added");
+	struct buf text CLEANUP(buf_done) = BUF_INIT, edited CLEANUP(buf_done) = BUF_INIT;
+	struct err err = ERR_INIT;
+	int before, after;
+
+	if (buf_add(&text, bytes, len) < 0 || text_decode_utf16(&text) < 0)
+		abort();
+	IGNORE_RESULT(ssh_key_is_intact(buf_text(&text)));
+	(void)load(BUF_OF("{inventory: a, groups: {g: {}}}"), &text);
+	before = load(&text, BUF_OF("name,mac"));
+	if (before < 0 || cluster_append_machines(&text, machines, &edited, &err) < 0)
+		return 0;
+	after = load(&edited, BUF_OF("name,mac"));
+	if (after >= 0 && after != before + 1)
+		abort();
+	return 0;
+}
