@@ -34,7 +34,7 @@ static bool role_has_changed(void *context)
 	if (rc < 0 || strcmp(buf_text(&revision), buf_text(&asked->watch.revision)) == 0)
 		return false;
 	rc = boot_ask_once(asked, &text, &err);
-	if (rc == -E_NET || rc == -E_TIMEOUT)
+	if (rc == -E_NET || rc == -E_TIMEOUT || rc == -E_TLS)
 		return false;
 	buf_done(&asked->watch.revision);
 	asked->watch.revision = buf_move(&revision);

@@ -173,6 +173,9 @@ int command_new(const struct options *options, struct err *err)
 	struct site site CLEANUP(site_done) = {.fd = -1};
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
+	if (str_has_suffix(path, ".json"))
+		return err_set(err, E_USAGE,
+			"the file is YAML with comments: choose a name that ends in .yaml");
 	TRY(site_open(&site, path, err));
 	from = find_keys(user ? user->pw_dir : home ? home : "", &keys);
 	write_text(str_base_name(site.folder), &keys, &text);

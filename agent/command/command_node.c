@@ -159,6 +159,10 @@ int command_validate(const struct options *options, struct err *err)
 
 	if (directory >= 0)
 		return validate_policy(options->role, directory, err);
+	if (str_has_suffix(options->role, ".csv"))
+		return err_set(err, E_USAGE,
+			"name an inventory in the cluster file, as 'inventory: %s', and validate that file",
+			str_base_name(options->role));
 	if (str_has_suffix(options->role, ".pem"))
 		return validate_cas(options->role, err);
 	if (strcmp(options->role, "-") != 0 && stat(options->role, &status) < 0)

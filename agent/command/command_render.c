@@ -87,6 +87,9 @@ static int review(const struct work *work, const char *path, struct err *err)
 		return err->code;
 	}
 	TRY(review_cluster(&work->document, NULL, &warnings, err));
+	if (work->document.serve.node_os || work->document.serve.runtime)
+		strlist_add(&warnings,
+			"only 'promenade serve' puts serve.nodeOS and serve.runtime into the roles");
 	for (size_t i = 0; i < warnings.count; i++)
 		(void)fprintf(stderr, "promenade: warning: %s\n", warnings.items[i]);
 	return 0;

@@ -119,6 +119,20 @@ static int open_site(
 	return read_document_as(&work->site, options->role, is_dry, err);
 }
 
+/* Only a warning, because the file may be validated on another host. */
+static void check_boot_file(const struct site *site, const char *key, const char *name)
+{
+	char path[PATH_MAX];
+
+	if (!name)
+		return;
+	site_path_beside(site, name, path);
+	if (access(path, F_OK) < 0)
+		screen_say(site->screen,
+			"warning: serve.%s: '%s' does not exist, and 'serve' needs it",
+			key, path);
+}
+
 int command_validate_cluster(const struct options *options, struct err *err)
 {
 	struct work work CLEANUP(work_done) = WORK_INIT;
@@ -128,6 +142,8 @@ int command_validate_cluster(const struct options *options, struct err *err)
 	/* Its CAs may be root's alone, and no role depends on which they are. */
 	fd_close(&work.site.fd);
 	TRY(site_check_roles(&work.site, err));
+	check_boot_file(&work.site, "kernel", work.site.document.serve.kernel);
+	check_boot_file(&work.site, "initramfs", work.site.document.serve.initramfs);
 	screen_say(&work.screen, "%s: the document of %zu machine(s) is good%s",
 		options->role, work.site.document.machine_count,
 		work.site.document.version

@@ -227,6 +227,9 @@ static int run(int argc, char **argv, struct err *err)
 		return command_flush(err);
 	}
 	command = find_command(argv[1]);
+	if (strcmp(argv[1], "adopt") == 0)
+		return usage(err,
+			"type 'adopt' in the terminal in which 'promenade serve' runs");
 	if (!command)
 		return usage(err, "unknown command '%s'", argv[1]);
 	for (int i = 2; i < argc; i++)

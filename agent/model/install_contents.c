@@ -93,6 +93,10 @@ static void add_partition(const struct fact_disk *disk, const struct fact_partit
 	else if (part->type[0])
 		str_add_item(ret->summary, sizeof(ret->summary),
 			part->label[0] ? "%s '%s'" : "%s%s", part->type, part->label);
+	else if (part->number && part->size_bytes >> 30)
+		str_add_item(ret->summary, sizeof(ret->summary),
+			"%llu GiB of no known format",
+			(unsigned long long)part->size_bytes >> 30);
 	if (has_shared(ret, part->type) || has_shared(ret, part->part_type) ||
 		strstr(part->group, FACT_GROUP_SHARED))
 		ret->shared = part->path;

@@ -176,7 +176,8 @@ static bool could_hold(const struct field *field, const struct tree_node *entry)
 	if (field->type != FIELD_SECTION)
 		return true;
 	if (entry->kind == TREE_SCALAR)
-		return !*entry->text;
+		return !*entry->text || (str_has_prefix(entry->text, "/dev/") &&
+						find_field(field->section, "pick"));
 	return !entry->first ||
 	       (entry->first->key && find_field(field->section, entry->first->key));
 }
@@ -230,6 +231,8 @@ static const char *nearest_key(const struct field_section *section, const char *
 	unsigned int best = 3;
 	const char *nearest = NULL;
 
+	if (role_has_word("nodes hosts", key) && find_field(section, "machines"))
+		return "machines";
 	/* The kernel and ifupdown call them so. */
 	if (role_has_word("slaves bond-slaves", key) && find_field(section, "interfaces"))
 		return "interfaces";
@@ -295,7 +298,7 @@ static void refuse_key(struct role_decoder *decoder, const struct field_section 
 	} else if (home.distance == 1 && !dot &&
 		   !section->ignored) { /* likelier than a slip of the pen */
 		role_mistake_add(decoder->mistakes, entry->key_place,
-			"unknown key '%s' here; it belongs into '%s'%s", shown.text,
+			"unknown key '%s' here; it belongs in '%s'%s", shown.text,
 			home.best, is_of_top ? ", or to the top level" : "");
 	} else if (nearest) {
 		role_mistake_add(decoder->mistakes, entry->key_place,
@@ -310,7 +313,7 @@ static void refuse_key(struct role_decoder *decoder, const struct field_section 
 	} else if (*home.best &&
 		   (!section->ignored || str_has_suffix(home.best, "network"))) {
 		role_mistake_add(decoder->mistakes, entry->key_place,
-			"unknown key '%s' here; it belongs into '%s'", shown.text,
+			"unknown key '%s' here; it belongs in '%s'", shown.text,
 			home.best);
 	} else {
 		list_keys(section, keys, sizeof(keys));

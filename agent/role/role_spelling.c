@@ -65,6 +65,10 @@ static int respell_scalar(
 	if (field->check == value_kube_version && *text == 'v' &&
 		!value_kube_version(text + 1))
 		text++;
+	if (field->check == value_endpoint && str_has_suffix(text, "/"))
+		text[len - 1] = '\0';
+	if (field->type == FIELD_NUMBER && node->plain && str_has_suffix(text, ".0"))
+		text[len - 2] = '\0';
 	if (field->check == value_ipv4_range && strstr(text, " - "))
 		remove_all(text, " ");
 	if (field->check == value_uuid && strlen(text) == 38 && *text == '{')

@@ -189,7 +189,7 @@ static int take_key(struct builder *builder, const yaml_event_t *event)
 			"a key of more than %u bytes", TREE_KEY_MAX);
 		return -E_TOO_BIG;
 	}
-	if (builder->format->api_version)
+	if (builder->format->api_version && strcmp(text, "$schema") != 0)
 		slip = role_slip_in_value(text, ROLE_SLIP_ANYWHERE);
 	if (builder->format->api_version && !slip.advice && strpbrk(text, "[{"))
 		slip = role_slip_of_colon(text);

@@ -194,6 +194,8 @@ const char *value_disk_hash(const char *text)
 /* A key begins with the length of its type, whose first three bytes are 0 (RFC 4253 6.6). */
 const char *value_ssh_key(const char *text)
 {
+	if (str_has_suffix(text, ".pub") && !strchr(text, ' '))
+		return "the line that is in the .pub file, not the file's name";
 	return !value_line(text) && strstr(text, " AAAA")
 		       ? NULL
 		       : "a public key in one line, as ~/.ssh/id_ed25519.pub has it";

@@ -12,7 +12,8 @@ mkdir -p "$cache"
 exec 9>"$cache/lock"
 flock 9
 if [ ! -e "$image" ]; then
-	"$here/../../agent/deps/apt.sh" run trixie apt-cache show "linux-image-$release" >/dev/null 2>&1 || {
+	offered=$("$here/../../agent/deps/apt.sh" run trixie apt-cache pkgnames "linux-image-$release")
+	[ -n "$offered" ] || {
 		echo "node OS: Debian has replaced the kernel $release; run 'make kernel-update', then try again" >&2
 		exit 1
 	}

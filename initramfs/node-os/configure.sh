@@ -40,7 +40,7 @@ uuid=$(cat /usr/lib/sysimage/packages "$0" | sha256sum | sed -E 's/^(.{8})(.{4})
 echo "$uuid" >/usr/lib/sysimage/uuid
 
 # update-grub needs the real disk. It replaces this menu when apt installs a kernel.
-parameters="rw panic=30 console=tty0 console=ttyS0,115200 quiet"
+parameters="rw panic=30 console=ttyS0,115200 console=tty0 quiet"
 printf 'GRUB_TIMEOUT=1\nGRUB_TERMINAL=console\nGRUB_CMDLINE_LINUX="%s"\n' "$parameters" >/etc/default/grub
 cat >/boot/grub/grub.cfg <<MENU
 set default=0

@@ -208,7 +208,7 @@ FOLLOW = {
     "a tab; indent with spaces": None,
     "put a text that holds .* in single quotes": None,
     "indent both alike": None,
-    "it belongs into '.*'": None,
+    "it belongs in '.*'": None,
     "write each part of it as a key of its own, indented below the one before": None,
     "indent this line like the text above": put(lambda old, _: 8 * " " + old),
     "did you mean '(.*)'": put(lambda old, match: match[1] + old[old.index(":"):]),

@@ -48,6 +48,15 @@ machines:
     assert re.findall(r"'(\S+)' of (\w) .* replaces", said) == [("ntp", "b")], said
 
 
+def case_overrides():
+    roles, said = render("""
+defaults: {ntp: [d], node: {files: [{path: /a, content: x}, {path: /b, content: x}]}}
+machines: [{name: a, match: {serial: A}, ntpp: null, node: {files+: [{path: /a, content: z}]}}]
+""")
+    assert [file["content"] for file in roles["a"]["node"]["files"]] == ["x", "z"] and "did you mean 'ntp'" in said, said
+    validate("serve: {nodeOS: true}\ndefaults: {os: {install: {}}}\nmachines: [{name: a, match: {serial: A}, os: {install: null}}]", "would still get")
+
+
 def case_anchors_mean_what_they_mean_elsewhere():
     text = """
 x-a: &a {ntp: [a], node: {swap: keep}}
@@ -67,7 +76,7 @@ def case_spellings():
     data = {"$schema": "x", "endpoint": None, "defaults": {"node": {"files": files}}, **yaml.safe_load(ONE)}
     for text in (json.dumps(data, indent="\t"), json.dumps(data, separators=",:"), json.dumps(data, ensure_ascii=False).encode("utf-16")):
         assert render(text)[0]["a"]["node"]["files"] == files
-    validate("version: v1.37.2\n" + ONE, "/v1.37.2/bin", 0)
+    validate("version: v1.37.2\nendpoint: https://a:6443/\nserve: {httpPort: 80.0}\n" + ONE, "/v1.37.2/bin", 0)
 
 
 def case_any_spreadsheet_gives_the_same_machines():
@@ -75,7 +84,7 @@ def case_any_spreadsheet_gives_the_same_machines():
     for _ in range(40):
         order = dice.sample(range(5), 5)
         rows = [[dice.choice((str.upper, str.title, str))(word) for word in ("host name", "mac_address", "serial number", "groups", "notes")],
-                ["A ", dice.choice((MAC, "B07B25D4E61A")), "", "G, h", 'caf\xe9; "new",\nline'], [""] * 5, ["b", "", dice.choice(("007", '="007"')), "", ""]]
+                ["A ", dice.choice((MAC, "B07B25D4E61A")), dice.choice(("", "N/A", "-")), "G, h", 'caf\xe9; "new",\nline'], [""] * 5, ["b", "", dice.choice(("007", '="007"')), "", ""]]
         out = io.StringIO()
         writer = csv.writer(out, delimiter=dice.choice(",;\t|"), lineterminator=dice.choice(("\n", "\r\n")), quoting=dice.randrange(2))
         writer.writerows(dice.choice(([], [["Rack 7, row B"], []])) + [[row[i] for i in order] for row in rows] + [[]])
@@ -105,6 +114,8 @@ def case_limits():
 def case_validate_finds_what_would_fail_later():
     for text, words in (("serve: {dhcp: {range: 10.0.0.9-10.0.0.1}}", "lower one first"), ("serve: {dhcp: {router: 10.0.0.1}}", "go with 'range'"),
                         ("serve: {httpPort: 8443}", "must differ"), ("sshKeys: []", "'defaults.os.install'"), ("cni: cilium", "known here"),
+                        ("serve: {nodeOS: true}\ndefaults: {os: {install: {userData: '#cloud-config'}}}", "no cloud-init"),
+                        ("defaults: {disk: /dev/sda}", "'defaults.os.install'"),
                         ("defaults: {node: {kubelet: {binary: /k, extraArgs: {v: a b}}}}", "white space")):
         validate(f"{text}\n{ONE}", words)
     validate("machine: []", "did you mean 'machines'")

@@ -41,12 +41,15 @@ EMULATION = {
 
 
 def fetch_releases():
-    """Returns the directory of downloads, or None if `serve` cannot get them."""
+    """Returns the directory of downloads, or None if Kubernetes' download host cannot be reached."""
+    if subprocess.call(["curl", "--silent", "--fail", "--location", "--max-time", "20", "--output", os.devnull, "https://dl.k8s.io/release/stable.txt"]):
+        return None
     agent, file = TOP / "build/promenade", CACHE / "fetch.yaml"
     file.unlink(missing_ok=True)
     run(agent, "new", file)
     file.write_text(re.sub("nodeOS: true.*", "runtime: true\n  address: 127.0.0.1", file.read_text()).partition("defaults:")[0] + "machines: []\n")
-    return None if subprocess.call([agent, "serve", "--write", file], stdin=subprocess.DEVNULL) else str(CACHE / "fetch/artifacts")
+    subprocess.check_call([agent, "serve", "--write", file], stdin=subprocess.DEVNULL)
+    return str(CACHE / "fetch/artifacts")
 
 
 def build_releases():

@@ -59,8 +59,8 @@ def case_terminal():
     os.chown(DOCUMENT, 1000, 1000)
     DOCUMENT.chmod(0o640)
     with Serve() as serve:
-        first, second, third = appear(31, STICK, USED), appear(32, USED, BLANK), appear(33, {**USED, "generation": 1})
-        serve.says(r"new machine 3 .*CZ33; 32 CPU\(s\), 128 GiB.*\n  disk sda: 558 GiB hdd, PERC H730.*VG data\n  NIC eno1")
+        first, second, third = appear(31, STICK, USED), appear(32, USED, BLANK), appear(33, BLANK, {**USED, "generation": 1})
+        serve.says(r"new machine 3 .*CZ33; 32 CPU\(s\), 128 GiB.*\n.*blank\n  disk sda: 558 GiB hdd, PERC H730.*VG data\)\n  NIC eno1")
         revision = first.request("/revision", port=8480)
         for line, answer in (("adopt 1", "type adopt NUMBER"), ("adopt 9 a", "no machine"), ("adopt 1 a worker", "no control plane"),
                              ("adopt 1 a: sda", "must be"), ("adopt 1 a sdb", "is removable"), ("adopt 1 a sdz", "choose one"),
@@ -79,10 +79,16 @@ def case_terminal():
         assert role["cluster"]["schedulableControlPlanes"] and first.request("/revision", port=8480) != revision
         first.name = "cp"
         first.is_released(serve)
-        serve.type("adopt all w-09\nerase")
+        Machine("", 34).role()
+        Machine("", 34).tells("inventory", "", inventory={"disks": [USED], "nics": [first.mac]})
+        serve.says("new machine 4 ")
+        serve.type("adopt all w")
+        serve.says("machine 3 is left out.*\n.*this is cp, which has netbooted from another NIC")
+        serve.type("adopt 2, 3 w-09.lab\nerase")
+        serve.says("ERASES the cluster data of cp")
         serve.says("has changed")
-        assert second.role()["name"] == "w-09" and "destroy" not in second.role()["os"]["install"]
-        assert third.role()["name"] == "w-10" and third.role()["os"]["install"]["generation"] == 2
+        assert second.role()["name"] == "w-09.lab" and "destroy" not in second.role()["os"]["install"]
+        assert third.role()["name"] == "w-10.lab" and third.role()["os"]["install"]["generation"] == 2
         assert "schedulableControlPlanes" not in first.role()["cluster"]
     assert (DOCUMENT.stat().st_uid, DOCUMENT.stat().st_mode & 0o777) == (1000, 0o640)
     assert "/revision" not in (LAB / "serve/machines.jsonl").read_text()

@@ -110,6 +110,8 @@ def case_the_runtime_is_served_on_request_and_then_kept():
     assert run(LAB / "kubectl", "get", "nodes") == f"{LAB}/admin.conf get nodes\n"
     assert "fetching" not in fetch() and role_of("cp")["node"]["runtime"] == runtime
     record = ARTIFACTS / "runtime"
+    record.unlink()
+    assert "fetching" not in fetch() and role_of("cp")["node"]["runtime"] == runtime
     record.write_text(record.read_text().replace(versions.CONTAINERD[1:], "2.1.0"))
     has(fetch(), "this site keeps")
     assert "-2.1.0-" in role_of("w1")["node"]["runtime"]["containerd"]["url"]

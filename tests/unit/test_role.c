@@ -264,8 +264,8 @@ static void lists_all_mistakes_in_order(void **state)
 		assert_true(mistakes.items[i].column >= 1);
 	}
 	assert_int_equal(mistakes.items[3].line, 6);
-	assert_string_equal(mistakes.items[2].text,
-		"unknown key 'swap' here; it belongs into 'node'");
+	assert_string_equal(
+		mistakes.items[2].text, "unknown key 'swap' here; it belongs in 'node'");
 	assert_non_null(strstr(err.text, "4 mistakes"));
 	assert_non_null(strstr(err.text, "line 2, column 7"));
 }

@@ -170,6 +170,15 @@ static int add_cell(
 	return 0;
 }
 
+static bool is_placeholder(const char *cell)
+{
+	char word[32];
+
+	return !cell[strspn(cell, "-?")] || strcasecmp(cell, "n/a") == 0 ||
+	       strcmp(cell, "#N/A") == 0 ||
+	       role_has_word("none unknown tbd", fold(cell, word));
+}
+
 static int add_row(struct sheet *sheet, struct tree_node *machines)
 {
 	struct tree_node *machine = NULL;
@@ -186,7 +195,7 @@ static int add_row(struct sheet *sheet, struct tree_node *machines)
 				     ? clean(sheet->row.items[position - 1])
 				     : NULL;
 
-		if (!cell || !*cell)
+		if (!cell || !*cell || (column >= COLUMN_MAC && is_placeholder(cell)))
 			continue;
 		if (!machine) {
 			TRY(add_node(sheet, machines, NULL, TREE_MAP, NULL));

@@ -9,6 +9,7 @@
 
 #define NODES_MAX 1500000U
 #define WARNINGS_MAX 32U
+#define KEYS_COMPARED_MAX 32U
 #define ROOT_NAMES "label uuid partuuid lv disk"
 
 static int merge_value(struct merge *merge, struct tree_node *parent,
@@ -75,6 +76,50 @@ static void warn_of_list(const struct merge *merge, const struct tree_node *over
 		start.text, merge->machine, over->key_place.line, over->key);
 }
 
+static bool has_same_path(const struct tree_node *list, const struct tree_node *item)
+{
+	const struct tree_node *path = tree_child(item, "path");
+
+	for (item = list->first; path && path->text && item; item = item->next) {
+		const struct tree_node *other = tree_child(item, "path");
+
+		if (other && other->text && strcmp(other->text, path->text) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* A null that does not remove what it was meant to remove. */
+static void check_null(const struct merge *merge, const struct tree_node *base,
+	const struct tree_node *over, const struct tree_node *entry)
+{
+	const struct tree_node *serve = tree_child(merge->tree->root, "serve");
+
+	if (strcmp(merge->path, ".os.install") == 0 && !has_value(over, "root") &&
+		!has_value(base, "root") &&
+		(has_value(serve, "nodeOS") || has_value(serve, "image")))
+		role_mistake_add(merge->mistakes, entry->key_place,
+			"'install: null': %s would still get the site's OS; to keep its own, name that in 'os.root'",
+			merge->machine);
+	if (tree_child(base, entry->key) || base->count > KEYS_COMPARED_MAX)
+		return;
+	for (const struct tree_node *near = base->first;
+		near && near->key && merge->warnings->count < WARNINGS_MAX;
+		near = near->next) {
+		struct str_path text;
+
+		if (role_word_distance(entry->key, near->key) > 1 ||
+			tree_child(over, near->key))
+			continue;
+		text = str_path(
+			"'%s: null' in line %u removes nothing; did you mean '%s'?",
+			role_show(entry->key).text, entry->key_place.line,
+			role_show(near->key).text);
+		if (!strlist_has(merge->warnings, text.text))
+			strlist_add(merge->warnings, text.text);
+	}
+}
+
 /* Handles "KEY+" in a map that already has its other entries. */
 static int append_list(
 	struct merge *merge, struct tree_node *map, const struct tree_node *over)
@@ -99,7 +144,8 @@ static int append_list(
 		map->last->last->key = NULL;
 	} else if (base) {
 		for (const struct tree_node *item = base->first; item; item = item->next)
-			TRY(add(merge, map->last, item, true));
+			if (!has_same_path(over, item))
+				TRY(add(merge, map->last, item, true));
 	}
 	for (const struct tree_node *item = over->first; item; item = item->next)
 		TRY(merge_value(merge, map->last, NULL, item));
@@ -119,6 +165,8 @@ static int merge_map(struct merge *merge, struct tree_node *map,
 	for (const struct tree_node *entry = over->first; entry; entry = entry->next) {
 		(void)snprintf(
 			merge->path + len, sizeof(merge->path) - len, ".%s", entry->key);
+		if (is_null(entry) && base)
+			check_null(merge, base, over, entry);
 		if (!is_null(entry) && !str_has_suffix(entry->key, "+"))
 			TRY(merge_value(merge, map, tree_child(base, entry->key), entry));
 	}

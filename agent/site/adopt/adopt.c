@@ -26,6 +26,10 @@ static int add_disk(const struct site *site, const json_t *candidate,
 	for (size_t i = 0; i < json_array_size(disks) && *id && !disk; i++)
 		if (strcmp(json_text_at(json_array_get(disks, i), "id"), id) == 0)
 			disk = json_array_get(disks, i);
+	if (!disk && !*json_text_at(candidate, "proposed"))
+		return err_set(err, E_USAGE,
+			"%s has no usable disk for the OS; its list of disks gives the reasons",
+			name);
 	if (!disk || !role_has_word("serial wwn byPath", json_text_at(disk, "key")))
 		return err_set(err, E_USAGE,
 			"%s: choose one of its usable disks for the OS", name);
@@ -55,6 +59,25 @@ static int add_disk(const struct site *site, const json_t *candidate,
 		err);
 }
 
+/* A listed machine that netboots from another port is not a new one. */
+static int check_unlisted(
+	const struct site *site, const json_t *candidate, struct err *err)
+{
+	const json_t *nics = json_object_get(candidate, "nics");
+
+	for (size_t i = 0; i < site->document.machine_count; i++) {
+		const struct cluster_machine *machine = &site->document.machines[i];
+
+		for (size_t k = 0; machine->match.mac && k < json_array_size(nics); k++)
+			if (strcasestr(json_string_value(json_array_get(nics, k)),
+				    machine->match.mac))
+				return err_set(err, E_CONFLICT,
+					"this is %s, which has netbooted from another NIC: change its match.mac to %s",
+					machine->name, json_text_at(candidate, "mac"));
+	}
+	return 0;
+}
+
 static int add_entry(const struct site *site, const struct rack *rack,
 	const json_t *choice, json_t *entries, struct err *err)
 {
@@ -68,6 +91,7 @@ static int add_entry(const struct site *site, const struct rack *rack,
 			candidate = adopt_describe(site, rack, &rack->machines[i]);
 	if (!candidate)
 		return err_set(err, E_CONFLICT, "%.17s is not waiting for adoption", mac);
+	TRY(check_unlisted(site, candidate, err));
 	if (value_host_name(name))
 		return err_set(err, E_USAGE, "the name '%.64s' must be %s", name,
 			value_host_name(name));
@@ -131,6 +155,10 @@ static void say_adopted(const struct site *site, const json_t *entry)
 		   *address = json_text_at(entry, "advertiseAddress");
 
 	screen_say(site->screen, "added %s to %s", name, str_base_name(site->path));
+	if (*address && site->document.resolve_endpoint && site->document.machine_count)
+		screen_say(site->screen,
+			"when %s is Ready, netboot the earlier machines one by one, so that they can fail over to it",
+			name);
 	if (*address && !site->document.serve.range)
 		screen_say(site->screen,
 			"%s keeps the address %s: reserve it for %s in your DHCP server",

@@ -28,21 +28,40 @@ static json_int_t number_at(const json_t *object, const char *key)
 	return json_integer_value(json_object_get(object, key));
 }
 
+/* A member of the cluster looks like a new machine once its NIC is replaced. */
+static struct str_path describe_contents(const struct site *site, const json_t *disk)
+{
+	const char *contents = json_text_at(disk, "contents");
+
+	if (!*json_text_at(disk, "hash"))
+		return str_path("blank");
+	if (!number_at(disk, "generation"))
+		return str_path("%s", *contents ? contents : "unknown data");
+	for (size_t i = 0; i < site->document.machine_count; i++) {
+		const struct cluster_machine *machine = &site->document.machines[i];
+		const struct role_install *install = &machine->own.os.install;
+		const char *id = install->wwn ? install->wwn : install->serial;
+
+		if (id && strcmp(id, json_text_at(disk, "id")) == 0)
+			return str_path(
+				"the cluster data of %s, which names this disk (%s)",
+				machine->name, contents);
+	}
+	return str_path("a node that Promenade has installed, with any cluster data (%s)",
+		contents);
+}
+
 static json_t *describe_disk(const struct site *site, const json_t *disk)
 {
 	static const char *const copied[] = {"name", "key", "id", "hash", "obstacle"};
-	const char *model = json_text_at(disk, "model"),
-		   *contents = json_text_at(disk, "contents");
+	const char *model = json_text_at(disk, "model");
 	json_t *view = json_pack("{s:o, s:o, s:I}", "text",
 		json_text(PATH("%s: %lld GiB %s, %s%s%s %s", json_text_at(disk, "name"),
 			number_at(disk, "gib"), json_text_at(disk, "kind"), model,
 			*model ? ", " : "", json_text_at(disk, "key"),
 			json_text_at(disk, "id"))),
-		"contents",
-		json_text(!*json_text_at(disk, "hash") ? "blank"
-			  : *contents                  ? contents
-						       : "unknown data"),
-		"generation", number_at(disk, "generation") & 0xffff);
+		"contents", json_text(describe_contents(site, disk).text), "generation",
+		number_at(disk, "generation") & 0xffff);
 
 	for (size_t i = 0; i < ARRAY_LEN(copied); i++)
 		(void)json_object_set_new(
@@ -55,11 +74,21 @@ static json_t *describe_disk(const struct site *site, const json_t *disk)
 	return view;
 }
 
-/* The smallest blank disk, otherwise the smallest one. */
+static const json_t *find_installed(const json_t *disks)
+{
+	for (size_t i = 0; i < json_array_size(disks); i++)
+		if (number_at(json_array_get(disks, i), "generation"))
+			return json_array_get(disks, i);
+	return NULL;
+}
+
+/* An earlier installation comes first, because a machine refuses to have one image on two disks. Then comes the smallest blank disk, and then the smallest one. */
 static const char *propose_disk(const json_t *disks)
 {
-	const json_t *best = NULL;
+	const json_t *best = NULL, *installed = find_installed(disks);
 
+	if (installed && !*json_text_at(installed, "obstacle"))
+		return json_text_at(installed, "id");
 	for (size_t i = 0; i < json_array_size(disks); i++) {
 		const json_t *disk = json_array_get(disks, i);
 
@@ -95,8 +124,9 @@ json_t *adopt_describe(const struct site *site, const struct rack *rack,
 		if (nic)
 			(void)json_array_append_new(nics, json_text(nic));
 	}
-	return json_pack("{s:s, s:s, s:o, s:o, s:s, s:o, s:o}", "mac", mac, "address",
-		machine->address, "model",
+	return json_pack("{s:b, s:s, s:s, s:o, s:o, s:s, s:o, s:o}", "wasNode",
+		find_installed(disks) != NULL, "mac", mac, "address", machine->address,
+		"model",
 		json_text(PATH("%s%s%s",
 			*machine->product ? machine->product : "Unknown model",
 			*serial ? ", serial " : "", serial)),

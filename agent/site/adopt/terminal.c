@@ -74,14 +74,16 @@ static int is_listed(const char *list, unsigned int number)
 /* node-08, node-09, node-10; or node, node-2, node-3. */
 static struct str_path count_up(const char *name, size_t index)
 {
-	int stem = (int)strlen(name), digits = 0;
+	const char *domain = strchrnul(name, '.');
+	int stem = (int)(domain - name), digits = 0;
 
 	for (; stem && digits < 9 && isdigit((unsigned char)name[stem - 1]); digits++)
 		stem--;
 	if (!digits)
-		return index ? str_path("%s-%zu", name, index + 1) : str_path("%s", name);
-	return str_path("%.*s%0*zu", stem, name, digits,
-		(size_t)strtoul(name + stem, NULL, 10) + index);
+		return index ? str_path("%.*s-%zu%s", stem, name, index + 1, domain)
+			     : str_path("%s", name);
+	return str_path("%.*s%0*zu%s", stem, name, digits,
+		(size_t)strtoul(name + stem, NULL, 10) + index, domain);
 }
 
 static json_t *choose(const struct site *site, const json_t *candidate,
@@ -140,10 +142,12 @@ static int propose(const struct site *site, const struct rack *rack, char *words
 	json_t *choices CLEANUP(json_done) = json_array();
 	struct order order = {.numbers = NULL};
 
+	for (char *comma; (comma = strstr(words, ", "));)
+		memmove(comma + 1, comma + 2, strlen(comma + 1));
 	for (char *rest = NULL, *word = strtok_r(words, " \t", &rest); word;
 		word = strtok_r(NULL, " \t", &rest)) {
 		const char **place = !order.numbers ? &order.numbers
-				     : role_has_word("control-plane worker", word)
+				     : role_has_word("control-plane master worker", word)
 					     ? &order.role
 				     : !order.name ? &order.name
 						   : &order.disk;
@@ -154,6 +158,8 @@ static int propose(const struct site *site, const struct rack *rack, char *words
 	}
 	if (!order.name || is_listed(order.numbers, 0) < 0)
 		return err_set(err, E_USAGE, "type " USAGE);
+	if (order.role && strcmp(order.role, "master") == 0)
+		order.role = "control-plane";
 	if (order.disk && !adopt_installs(site))
 		return err_set(
 			err, E_USAGE, "this site installs no OS, so it needs no disk");
@@ -163,7 +169,12 @@ static int propose(const struct site *site, const struct rack *rack, char *words
 				? adopt_describe(site, rack, &rack->machines[i])
 				: NULL;
 
-		if (candidate)
+		if (json_is_true(json_object_get(candidate, "wasNode")) &&
+			strcmp(order.numbers, "all") == 0)
+			screen_say(site->screen,
+				"machine %u is left out, because it may hold a cluster's data; to erase that, adopt it by its number",
+				rack->machines[i].number);
+		else if (candidate)
 			(void)json_array_append_new(
 				choices, choose(site, candidate, &order,
 						 json_array_size(choices)));
@@ -184,6 +195,9 @@ bool adopt_take_line(const struct site *site, const struct rack *rack, const cha
 	int rc;
 
 	*pending = NULL;
+	if (role_has_word("help ?", text))
+		screen_say(site->screen,
+			"type the code from a machine's console, or " USAGE);
 	if (str_has_prefix(text, "adopt"))
 		rc = propose(site, rack, text + strlen("adopt"), pending, &err);
 	else if (!choices)

@@ -108,4 +108,7 @@ int site_find_link(const struct env *env, const struct cluster_document *documen
 /* When the cluster file or its inventory was last changed. False if the cluster file is missing. */
 bool site_find_change(const struct site *site, struct timespec *ret);
 
+/* A file that the document names: relative to the document, unless it is absolute. */
+void site_path_beside(const struct site *site, const char *name, char ret[PATH_MAX]);
+
 #endif

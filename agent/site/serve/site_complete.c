@@ -39,6 +39,31 @@ static int append(
 		err);
 }
 
+static int check_node_os(const struct site *site, const json_t *role,
+	const json_t *install, struct err *err)
+{
+	const struct cluster_document *document = &site->document;
+	const json_t *engine = json_object_get(json_object_get(role, "node"), "engine");
+	const char *key = strcmp(json_text_at(engine, "name"), "docker") == 0
+				  ? "node.engine"
+			  : document->shared.virtual_address.address ? "virtualAddress"
+								     : NULL;
+
+	if (json_object_get(install, "userData"))
+		return err_set(err, E_ROLE,
+			"the node OS has no cloud-init for os.install.userData: use node.files and node.units, or a serve.image");
+	if (key)
+		screen_say_once(site->screen,
+			"warning: the node OS lacks a package that %s needs: build it with 'promenade-node-os --out FILE %s', and set serve.image to that file",
+			key,
+			strcmp(key, "virtualAddress") == 0 ? "keepalived" : "docker.io");
+	if (document->version && !document->serve.runtime &&
+		tree_child(tree_child(document->tree.root, "serve"), "runtime"))
+		screen_say_once(site->screen,
+			"warning: the node OS has no container runtime, and serve.runtime is false");
+	return 0;
+}
+
 static int complete_os(struct site *site, json_t *role, struct err *err)
 {
 	json_t *os = map_at(role, "os"), *install = json_object_get(os, "install"),
@@ -47,6 +72,8 @@ static int complete_os(struct site *site, json_t *role, struct err *err)
 	if (install ? json_object_get(install, "image") != NULL
 		    : json_object_get(os, "root") != NULL)
 		return 0;
+	if (site->document.serve.node_os)
+		TRY(check_node_os(site, role, install, err));
 	if (site->document.serve.image || site->document.serve.node_os) {
 		TRY(site_artifact(site, SITE_OS, NULL, &image, err));
 		return set_default(map_at(os, "install"), "image", image, err);
@@ -181,8 +208,7 @@ static void check_login(const struct site *site, const json_t *install)
 {
 	const json_t *keys = json_object_get(install, "sshKeys");
 
-	if (!install ||
-		(json_object_get(install, "userData") && !site->document.serve.node_os))
+	if (!install || json_object_get(install, "userData"))
 		return;
 	for (size_t i = 0; i < json_array_size(keys); i++)
 		if (ssh_key_is_intact(json_string_value(json_array_get(keys, i))))
@@ -193,17 +219,22 @@ static void check_login(const struct site *site, const json_t *install)
 		str_base_name(site->path));
 }
 
-/* A cluster that was created with the taint keeps it, and a site's own netboot image may not know the key. */
-static bool runs_pods_alone(const struct site *site)
+bool site_role_had(const struct site *site, const char *name, const char *text)
 {
 	struct buf before CLEANUP(buf_done) = BUF_INIT;
 
+	return fs_read(site->fd, PATH("roles/%s.yaml", name), ROLE_BYTES_MAX, &before,
+		       NULL) == 0 &&
+	       strstr(buf_text(&before), text);
+}
+
+/* A cluster that was created with the taint keeps it, and a site's own netboot image may not know the key. */
+static bool runs_pods_alone(const struct site *site)
+{
 	if (site->document.machine_count != 1 || site->document.serve.initramfs)
 		return false;
 	return !site->first.joins ||
-	       (fs_read(site->fd, PATH("roles/%s.yaml", site->first.name), FS_TEXT_MAX,
-			&before, NULL) == 0 &&
-		       strstr(buf_text(&before), SCHEDULABLE ": true"));
+	       site_role_had(site, site->first.name, SCHEDULABLE ": true");
 }
 
 int site_complete_role(

@@ -15,9 +15,6 @@
 int site_put(const struct site *site, const char *path, const struct buf *bytes,
 	struct err *err) MUST_USE;
 
-/* A file that the document names: relative to the document, unless it is absolute. */
-void site_path_beside(const struct site *site, const char *name, char ret[PATH_MAX]);
-
 /* Finds a file that came with this program: beside it, or where the package or the source tree has it. */
 bool site_find_stock(const char *name, char ret[PATH_MAX]) MUST_USE;
 
@@ -111,5 +108,8 @@ int site_write_kubectl(struct site *site, struct err *err) MUST_USE;
 
 /* The command that installs these Debian packages, in the terms of this host's distribution. */
 struct str_path site_install_command(const char *packages) MUST_USE;
+
+/* True if the role that was last written for this machine contains the text. */
+bool site_role_had(const struct site *site, const char *name, const char *text) MUST_USE;
 
 #endif

@@ -47,13 +47,6 @@ static bool is_recorded(const struct site *site)
 	return access(PATH("%s/" RECORD_SITE_RUNTIME, site->folder), F_OK) == 0;
 }
 
-static bool is_served(const struct site *site)
-{
-	return setting(site, "runtime")
-		       ? site->document.serve.runtime
-		       : site->document.serve.node_os || is_recorded(site);
-}
-
 /* The operator's own URLs are left out, because they may have tokens. */
 int site_need_runtime(const struct site *site, struct err *err)
 {
@@ -64,7 +57,7 @@ int site_need_runtime(const struct site *site, struct err *err)
 		(setting(site, "runtime") && !site->document.serve.runtime))
 		screen_say_once(site->screen,
 			"warning: the OS has neither containerd nor Docker, and gets none without 'version' and serve.runtime");
-	if (!site->fetch || is_recorded(site))
+	if (!site->fetch || is_recorded(site) || faccessat(directory, ".", W_OK, 0) < 0)
 		return 0;
 	for (const struct part *part = parts; part < parts + ARRAY_LEN(parts); part++)
 		if (!tree_child(setting(site, "sources"), part->name))
@@ -114,6 +107,34 @@ static bool brings_own(const json_t *role)
 		"containerd");
 }
 
+static bool is_served(const struct site *site, const json_t *role)
+{
+	if (setting(site, "runtime"))
+		return site->document.serve.runtime;
+	if (site->document.serve.node_os ||
+		site_role_had(site, json_text_at(role, "name"),
+			"/" RECORD_SITE_ARTIFACTS "/runtime-"))
+		return true;
+	if (!is_recorded(site)) {
+		for (const struct part *part = parts; part < parts + ARRAY_LEN(parts);
+			part++)
+			if (tree_child(setting(site, "sources"), part->name) &&
+				!site->document.serve.image)
+				screen_say_once(site->screen,
+					"warning: serve.sources.%s has no effect without 'serve: {runtime: true}'",
+					part->name);
+		return false;
+	}
+	if (!site->document.serve.initramfs && !brings_own(role))
+		return true;
+	screen_say_once(site->screen,
+		"warning: the OS has no container runtime, and gets none because %s: set serve.runtime to true or false",
+		site->document.serve.initramfs
+			? "the agent in serve.initramfs may be too old"
+			: "your userData or units seem to install containerd");
+	return false;
+}
+
 static int add_source(struct site *site, json_t *runtime, const struct part *part,
 	const char *url, struct err *err)
 {
@@ -130,12 +151,9 @@ int site_add_runtime(struct site *site, json_t *role, struct err *err)
 	json_t *node = json_object_get(role, "node");
 	char url[PATH_MAX];
 
-	if (!is_served(site) ||
-		strcmp(json_text_at(json_object_get(node, "engine"), "name"),
-			"containerd") != 0)
-		return 0;
-	if (!setting(site, "runtime") && !site->document.serve.node_os &&
-		brings_own(role))
+	if (strcmp(json_text_at(json_object_get(node, "engine"), "name"), "containerd") !=
+			0 ||
+		!is_served(site, role))
 		return 0;
 	TRY(OOM_IF(
 		json_object_update_missing_new(node, json_pack("{s:{}}", "runtime")) < 0,

@@ -3,6 +3,7 @@
 "use strict";
 
 const BATCH = 64; // so many choices fit into one request
+const ANSWER_MS = 120000;
 const candidates = new Map(); // by MAC address: what was drawn, and its row
 let sending; // { request, choices, count } while the server's answer is awaited
 
@@ -40,7 +41,7 @@ function summarize() {
   show("approve-text", `Permanently erase ${counted(erased.length, "disk")}`);
   show("adopt-button", `Adopt ${counted(chosen.length, "machine")}`);
   byId("adopt-button").disabled = !chosen.length || Boolean(sending);
-  byId("adopt-all").checked = chosen.length === candidates.size;
+  byId("adopt-all").checked = chosen.length > 0 && [...candidates.values()].every(one => one.machine.wasNode || fieldOf(one.row, "take").checked);
   byId("adopt-all").parentNode.hidden = candidates.size < 2;
   byId("adopt-actions").hidden = !candidates.size;
   byId("adoption").hidden = !candidates.size && !byId("adopt-answer").textContent;
@@ -55,6 +56,7 @@ function finish(...words) {
 async function sendBatch(choices, count) {
   const request = crypto.randomUUID(), batch = choices.slice(0, BATCH);
   sending = { request, choices, count };
+  setTimeout(() => sending?.request === request && finish("There is no answer yet. Check the terminal of promenade serve."), ANSWER_MS);
   show("adopt-answer", `Adding to ${rack.adoption.file}...`);
   summarize();
   const answer = await fetch(urlOf("adopt"), { method: "POST", headers: { "X-Promenade-Request": request }, body: JSON.stringify(batch) })
@@ -71,7 +73,8 @@ function takeAnswer({ answer, file }) {
     finish(count ? `Stopped after ${counted(count, "machine")}: ` : "Nothing was adopted: ", answer.error);
   else if (choices.length <= BATCH)
     finish(`Added ${counted(count + batch.length, "machine")} to ${file}.`, batch.some(one => one.role !== "worker") &&
-      " A control plane keeps its present address: if you have a DHCP server of your own, reserve the address there.");
+      " A control plane keeps its present address: if you have a DHCP server of your own, reserve the address there." +
+      " Machines that run already learn of it at their next netboot.");
   else if (!candidates.has(batch[0].mac)) // the server has read the file again
     sendBatch(choices.slice(BATCH), count + BATCH);
 }
@@ -92,7 +95,7 @@ function drawAdoption() {
     if (old?.drawn === drawn)
       continue;
     const row = makeRow(machine, old ? { name: fieldOf(old.row, "host").value, role: fieldOf(old.row, "role").value, isTaken: false }
-      : { name: freeName(), role: needsControlPlane && !candidates.size ? "control-plane" : "worker", isTaken: machines.length === 1 });
+      : { name: freeName(), role: needsControlPlane && !candidates.size ? "control-plane" : "worker", isTaken: machines.length === 1 && !machine.wasNode });
     old ? old.row.replaceWith(row) : byId("candidates").append(row);
     candidates.set(machine.mac, { machine, drawn, row });
   }
@@ -103,7 +106,7 @@ function drawAdoption() {
 function setUpAdoption() {
   byId("adopt").addEventListener("change", ({ target }) => {
     if (target.id === "adopt-all")
-      candidates.forEach(({ row }) => { fieldOf(row, "take").checked = target.checked; });
+      candidates.forEach(({ machine, row }) => { fieldOf(row, "take").checked = target.checked && !machine.wasNode; });
     summarize();
   });
   byId("adopt").addEventListener("submit", event => {
