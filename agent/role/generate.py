@@ -229,6 +229,8 @@ def schema_of_document(document, **head):
     shared |= {inside(row).removesuffix("[]"): schema_of_map(origin, inside(row), origin is document.role)
                for origin in filter(None, (document.role, document)) for row in origin.keys.values() if is_map(row) and row.value.names}
     schema["patternProperties"] = {r"^(\$schema$|x-)" if document.role else r"^\$schema$": {}}
+    if document.role:
+        schema["anyOf"] = [{"required": [key]} for key in ("machines", "inventory")]
     text = json.dumps([schema, shared])
     schema["$defs"] = {**shared, **{name: value for name, value in known.items() if f'"#/$defs/{name}"' in text}}
     return json.dumps(schema, indent=2) + "\n"

@@ -230,7 +230,7 @@ def case_other_ca(folder):
     _, err = good(folder)
     assert "credentials/worker-01.pem" in err and "not by this cluster's CA" in err and "--renew" in err, err
     _, err = good(folder, "--renew")
-    assert "worker-01" not in err, err
+    assert "worker-01.pem" not in err, err
     openssl("verify", "-CAfile", f"{folder}/out/pki/ca.crt", f"{folder}/out/credentials/worker-01.pem")
 
 

@@ -61,6 +61,20 @@ def write_site(program, name, document=DOCUMENT):
     return run(program, "serve", "--write", WORK / f"{name}.yaml")
 
 
+class Install(unittest.TestCase):
+    def test_an_installed_tree_serves_from_any_prefix(self):
+        package(WORK / "build", "install", "--prefix", WORK / "staged/opt")
+        (WORK / "staged/opt").rename(WORK / "opt")
+        write_site(WORK / "opt/bin/promenade", "prefixed")
+        self.assertTrue(list((WORK / "prefixed").rglob("vmlinuz*")))
+
+    def test_only_an_upgrade_restarts_the_units(self):
+        script = """mount -t tmpfs none /run; mkdir -p /run/systemd/system
+            getent() { :; }; systemctl() { echo "$@"; }; . "$0" """
+        for before, expected in (("", ""), ("0.1.0", "try-restart promenade-serve-*.service\n")):
+            self.assertEqual(run("unshare", "-rm", "sh", "-ec", script, TOP / "agent/package/postinst", "configure", before), expected)
+
+
 class Release(unittest.TestCase):
     def test_the_command_of_the_notes_verifies_it(self):
         notes = (RELEASE / "NOTES.md").read_text()
@@ -148,7 +162,7 @@ class Release(unittest.TestCase):
 
     def test_owners_modes_and_licences(self):
         listed = {tuple(line.split()[:2]) for line in run("dpkg-deb", "-c", RELEASE / DEB).splitlines()}
-        self.assertEqual(listed, {(mode, "root/root") for mode in ("drwxr-xr-x", "-rwxr-xr-x", "-rw-r--r--")})
+        self.assertEqual(listed, {(mode, "root/root") for mode in ("drwxr-xr-x", "-rwxr-xr-x", "-rw-r--r--", "lrwxrwxrwx")})
         self.assertRegex(run("dpkg-deb", "-f", RELEASE / DEB, "Built-Using"), r"kmod \(= .*, linux \(= \d")
         text = (ROOT / "usr/share/doc/promenade/copyright").read_text()
         for words in ("== musl ==", "== kmod ==", "== util-linux ==", "== Debian's linux-image", "bnx2x", "qed/",

@@ -106,7 +106,7 @@ def case_every_layout_keeps_its_bytes():
                 '{\n\t"machines": [\n\t]\n}', json.dumps({"x-": "\U0001f600", "machines": [yaml.safe_load(old)]})), 1):
             save(text)
             serve.says("has changed")
-            machine = appear(number + 30, serial="x\u0085y: [")
+            machine = appear(number + 30, serial="x #y: [")
             serve.says(f"new machine {number} ")
             serve.type(f"adopt {number} true\nyes")
             assert serve.says("has changed|nothing was.*")[0] == "has changed", text

@@ -247,7 +247,7 @@ def case_os_image():
     for image in ("os.qcow2", "https://127.0.0.1/moved/os.qcow2?token=secret"):
         shutil.rmtree(LAB, ignore_errors=True)
         write(*pair(), Machine("kept", 22, os={"root": {"label": "old"}}), serve={"image": image})
-        has(fetch(), "converting ")
+        has(fetch(), "converting ", "get no container runtime")
         assert "secret" not in (ARTIFACTS / "SHA256SUMS").read_text(), "everybody can fetch it"
         assert role_of("kept")["os"] == {"root": {"label": "old"}}
         source = role_of("w1")["os"]["install"]["image"]
@@ -258,4 +258,4 @@ def case_os_image():
         for image, words in (("none.qcow2", "serve.image: open"), ("ca.crt", "python3: "), ("https://127.0.0.1/new", "no connection")):
             write(*pair(), serve={"image": image})
             serve.says(f"error: .*{words}")
-        assert role_of("w1")["os"]["install"]["image"] == source and len(os.listdir(ARTIFACTS)) == 3
+        assert role_of("w1")["os"]["install"]["image"] == source and len(os.listdir(ARTIFACTS)) == 4

@@ -271,6 +271,7 @@ def case_sealing_does_not_hold_the_page_up():
                                        "status": 404, "agent": f"promenade key/{x509.new_public_point()}"}) + "\n" for machine in (one, two))
         until(lambda: re.search(rf"-> FLOCK.* {serve.process.pid} ", pathlib.Path("/proc/locks").read_text()))
         (LAB / "serve/page/fresh").mkdir()
+        (LAB / "serve/page/rack/rack.json").unlink()
         time.sleep(1.1)
         os.close(lock)
         for words in ("w1: sealed", "The page stands still", "w2: sealed"):

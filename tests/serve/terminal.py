@@ -118,9 +118,9 @@ def case_typing_while_it_draws():
     screen.shows(rf"has its role\n{first.code()[:4]}_$")
     worker.secret(".pem")
     Machine("stranger", 99).role()
-    screen.shows(rf"w1: sealed to the key .*\n0 of 2 .*\ncp .*\nw1 .*\n\? .*is in no document.*\n{first.code()[:4]}_$")
+    screen.shows(rf"w1: sealed to the key .*\n0 of 2 .*\ncp .*\nw1 .*\n\?1 .*is in no document.*\n{first.code()[:4]}_$")
     screen.type(first.code()[4:] + "\n")
-    screen.shows(r"cp: sealed to the key .*\n0 of 2 .*\ncp .*\nw1 .*\n\? .*\n_$")
+    screen.shows(r"cp: sealed to the key .*\n0 of 2 .*\ncp .*\nw1 .*\n\?1 .*\n_$")
     screen.interrupt()
 
 

@@ -39,9 +39,13 @@ static void check_ssh_keys(const struct strlist *keys, struct strlist *warnings)
 int preflight_role(const struct role *role, struct strlist *warnings, struct err *err)
 {
 	struct cluster_params params;
+	struct err why = ERR_INIT;
 
 	TRY(params_check_role(role, err));
-	TRY(role_check_bootstrap(role, err));
+	if (role_check_bootstrap(role, &why) <
+		0) /* earlier releases validate such a template */
+		strlist_printf(
+			warnings, "every machine will refuse this role: %s", why.text);
 	TRY(preflight_kubelet_args(&role->node.kubelet.extra_args, err));
 	if (role_runs_control_plane(role)) {
 		TRY(params_from_role(role, &params, err));

@@ -194,7 +194,7 @@ static int check_settings(const struct cluster_serve *serve, struct err *err)
 			"serve.secureBoot replaces iPXE with GRUB: remove serve.ipxeDrivers");
 	if (serve->node_os && serve->image)
 		return err_set(err, E_ROLE,
-			"serve.nodeOS and serve.image both name the OS: remove one of them");
+			"serve.nodeOS and serve.image both name the OS: set only one of them");
 	if (serve->http_port == serve->https_port)
 		return err_set(
 			err, E_ROLE, "serve.httpPort and serve.httpsPort must differ");

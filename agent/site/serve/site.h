@@ -57,8 +57,9 @@ struct site {
 	char http[80], https[80];    /* URLs without a slash at the end */
 	struct site_first first;
 
-	bool has_cluster; /* it is known to exist, even if that could not be recorded */
-	bool has_probed;  /* site_write() has looked for the cluster */
+	bool has_cluster;   /* it is known to exist, even if that could not be recorded */
+	bool has_probed;    /* site_write() has looked for the cluster */
+	bool lacks_runtime; /* it could not be fetched, and nobody has asked for it */
 	bool must_restart; /* site_write() has changed what a server reads when it starts */
 	struct strlist digests; /* site_artifacts.c: files that were hashed */
 };

@@ -107,14 +107,8 @@ static bool brings_own(const json_t *role)
 		"containerd");
 }
 
-static bool is_served(const struct site *site, const json_t *role)
+static bool image_needs_runtime(const struct site *site, const json_t *role)
 {
-	if (setting(site, "runtime"))
-		return site->document.serve.runtime;
-	if (site->document.serve.node_os ||
-		site_role_had(site, json_text_at(role, "name"),
-			"/" RECORD_SITE_ARTIFACTS "/runtime-"))
-		return true;
 	if (!is_recorded(site)) {
 		for (const struct part *part = parts; part < parts + ARRAY_LEN(parts);
 			part++)
@@ -146,26 +140,47 @@ static int add_source(struct site *site, json_t *runtime, const struct part *par
 	return OOM_IF(json_object_set_new(runtime, part->name, source) < 0, err);
 }
 
-int site_add_runtime(struct site *site, json_t *role, struct err *err)
+static int add_sources(struct site *site, json_t *role, struct err *err)
 {
-	json_t *node = json_object_get(role, "node");
+	json_t *node = json_object_get(role, "node"),
+	       *own = json_object_get(node, "runtime");
+	json_t *runtime CLEANUP(json_done) = own ? json_copy(own) : json_object();
 	char url[PATH_MAX];
 
-	if (strcmp(json_text_at(json_object_get(node, "engine"), "name"), "containerd") !=
-			0 ||
-		!is_served(site, role))
-		return 0;
-	TRY(OOM_IF(
-		json_object_update_missing_new(node, json_pack("{s:{}}", "runtime")) < 0,
-		err));
 	for (const struct part *part = parts; part < parts + ARRAY_LEN(parts); part++) {
 		TRY(choose_url(site, part, url, err));
-		TRY(add_source(site, json_object_get(node, "runtime"), part, url, err));
+		TRY(add_source(site, runtime, part, url, err));
 	}
 	if (strcmp(json_text_at(json_object_get(role, "cluster"), "role"), "worker") != 0)
-		TRY(add_source(site, json_object_get(node, "runtime"),
-			&(struct part){"kubectl", SITE_KUBECTL, 0}, NULL, err));
+		TRY(add_source(site, runtime, &(struct part){"kubectl", SITE_KUBECTL, 0},
+			NULL, err));
+	TRY(OOM_IF(json_object_set(node, "runtime", runtime) < 0, err));
 	return site_need_runtime(site, err);
+}
+
+int site_add_runtime(struct site *site, json_t *role, struct err *err)
+{
+	const json_t *engine = json_object_get(json_object_get(role, "node"), "engine");
+	struct err why = ERR_INIT;
+
+	if (strcmp(json_text_at(engine, "name"), "containerd") != 0)
+		return 0;
+	if (setting(site, "runtime"))
+		return site->document.serve.runtime ? add_sources(site, role, err) : 0;
+	if (site->document.serve.node_os ||
+		site_role_had(site, json_text_at(role, "name"),
+			"/" RECORD_SITE_ARTIFACTS "/runtime-"))
+		return add_sources(site, role, err);
+
+	/* A site without internet may bring its runtime in a way that cannot be seen here. */
+	if (!site->lacks_runtime && image_needs_runtime(site, role) &&
+		add_sources(site, role, &why) < 0) {
+		site->lacks_runtime = true;
+		screen_say(site->screen,
+			"warning: the machines get no container runtime; set serve.runtime to true to try again, or to false: %s",
+			why.text);
+	}
+	return 0;
 }
 
 int site_write_kubectl(struct site *site, struct err *err)
