@@ -4,18 +4,18 @@
 SRC_base := \
 	confine err fs fs_copy log proc str str_show sys sys_default wait
 SRC_formats := \
-	boot_menu compression cpio csv daemon_json fstab gpt holes host_replace json json_text line_undo text \
-	timeline toml toml_scan url version
+	boot_menu compression cpio daemon_json fstab gpt holes host_replace json json_text line_undo timeline \
+	toml toml_scan url version
 SRC_crypto := \
 	base64 certificate certificate_issuer certificate_read der hmac hpke jws key key_sign password pem \
-	pem_bundle secret sha256_x86 ssh_key verify
+	pem_bundle secret sha256_x86 verify
 SRC_role := \
 	cluster_document cluster_review role role_address role_check role_decode role_keys role_mistake \
 	role_network role_scalar role_slip role_spelling role_tree role_value role_value_k8s yaml yaml_write
 SRC_role/rack := \
-	append inventory merge
+	append csv inventory merge
 SRC_role/tree := \
-	nodes syntax
+	nodes syntax text
 SRC_model := \
 	cmdline cmdline_network cmdline_os facts facts_text install install_contents lvm nic_ids plan plan_root \
 	raid storage template
@@ -65,7 +65,7 @@ SRC_kube/images := \
 	image_archive image_name image_program
 SRC_kube/pki := \
 	authorities identity kubeadm_certs kubeconfig kubeconfig_read pki pki_examine pki_expiry pki_external \
-	pki_stored pki_wanted
+	pki_stored pki_wanted ssh_key
 SRC_steps := \
 	artifact_step artifacts behind blobs checks cni expiry_report files hostname leftovers made modules \
 	panic report_step run services state step sysctl time units

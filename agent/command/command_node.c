@@ -15,11 +15,11 @@
 #include "command/command_parts.h"
 #include "command/node.h"
 #include "crypto/certificate.h"
-#include "formats/text.h"
 #include "host/policy.h"
 #include "kube/assets/params.h"
 #include "kube/assets/preflight.h"
 #include "role/cluster_review.h"
+#include "role/tree/text.h"
 #include "steps/run.h"
 
 int command_apply(const struct options *options, struct err *err)

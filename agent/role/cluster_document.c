@@ -237,7 +237,8 @@ bool cluster_document_is(const char *bytes, size_t len)
 
 	if (kind && kind->text && role_word_distance(kind->text, "Role") < 2)
 		return false;
-	if (kind && kind->text && role_word_distance(kind->text, "Cluster") < 3)
+	if (kind && kind->text && role_word_distance(kind->text, "Cluster") < 3 &&
+		!tree_child(tree.root, "os"))
 		return true;
 	for (const struct tree_node *entry = tree.root ? tree.root->first : NULL;
 		entry && entry->key; entry = entry->next)

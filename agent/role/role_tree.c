@@ -15,9 +15,9 @@
 #include <yaml.h>
 
 #include "base/str.h"
-#include "formats/text.h"
 #include "role/role_slip.h"
 #include "role/tree/builder.h"
+#include "role/tree/text.h"
 
 #define READ_AHEAD 64U
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/fs.h"
-#include "formats/text.h"
+#include "role/tree/text.h"
 
 int cluster_file_read(const char *path, struct buf *ret, struct err *err)
 {

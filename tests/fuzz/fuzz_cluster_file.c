@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "crypto/ssh_key.h"
 #include "formats/json.h"
-#include "formats/text.h"
+#include "kube/pki/ssh_key.h"
 #include "role/cluster_document.h"
 #include "role/rack/append.h"
+#include "role/tree/text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 

@@ -34,7 +34,7 @@ def ruff(path):
 
 def mypy(path):
     # Older modules have no annotations, so what a new one imports is read but not judged.
-    return [tool("mypy"), "--cache-dir=build/mypy", "--disallow-untyped-defs", "--follow-imports=silent", path]
+    return ["env", "MYPYPATH=initramfs", tool("mypy"), "--cache-dir=build/mypy", "--disallow-untyped-defs", "--follow-imports=silent", path]
 
 
 def clang_tidy(path, flags):

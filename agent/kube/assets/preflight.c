@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "crypto/ssh_key.h"
 #include "kube/assets/params.h"
+#include "kube/pki/ssh_key.h"
 
 /* The flags pass through an EnvironmentFile in double quotes, and the unit then splits them
  * at white space. Values that either would take apart are refused, not escaped. */

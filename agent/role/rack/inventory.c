@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "formats/csv.h"
+#include "role/rack/csv.h"
 #include "role/role_decode.h"
 
 #define TITLE_LINES_MAX 50U

@@ -2,9 +2,9 @@
 /* Fills in what the cluster file leaves out of a role, and fetches it. */
 #include <string.h>
 
-#include "crypto/ssh_key.h"
 #include "formats/json.h"
 #include "kube/assets/versions.h"
+#include "kube/pki/ssh_key.h"
 #include "role/yaml.h"
 #include "site/serve/site_parts.h"
 

@@ -126,9 +126,10 @@ build_module() { # FOLDER
 	(
 		cd "$top/$1.work"
 		[ "$1" != flannel ] || write_main
-		[ "$1" != runc ] || export CGO_ENABLED=1 GOFLAGS="$GOFLAGS -tags=seccomp,netgo,osusergo"
+		cgo=0 flags=$GOFLAGS
+		[ "$1" != runc ] || cgo=1 flags="$flags -tags=seccomp,netgo,osusergo"
 		# shellcheck disable=SC2046 # packages are words
-		nice -n "${NICE:-19}" "$go" build -p "${JOBS:-2}" -mod=readonly -trimpath \
+		CGO_ENABLED=$cgo GOFLAGS=$flags nice -n "${NICE:-19}" "$go" build -p "${JOBS:-2}" -mod=readonly -trimpath \
 			-buildvcs=false -gcflags="$compiler_flags" \
 			-ldflags="$(linker_flags "$1")" -o "$top/$1.tmp/" $(packages_of "$1")
 	) || die "$1 does not build: see above"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Text files as other programs save them. */
-#ifndef PROMENADE_FORMATS_TEXT_H
-#define PROMENADE_FORMATS_TEXT_H
+#ifndef PROMENADE_ROLE_TREE_TEXT_H
+#define PROMENADE_ROLE_TREE_TEXT_H
 
 #include "base/str.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Comma-separated values (RFC 4180), with any separator and any kind of line break. */
-#ifndef PROMENADE_FORMATS_CSV_H
-#define PROMENADE_FORMATS_CSV_H
+#ifndef PROMENADE_ROLE_RACK_CSV_H
+#define PROMENADE_ROLE_RACK_CSV_H
 
 #include "base/str.h"
 

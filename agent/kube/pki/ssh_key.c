@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "crypto/ssh_key.h"
+#include "kube/pki/ssh_key.h"
 
 #include <endian.h>
 #include <string.h>

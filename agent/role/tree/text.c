@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "formats/text.h"
+#include "role/tree/text.h"
 
 #include <errno.h>
 #include <stdlib.h>

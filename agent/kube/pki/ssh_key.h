@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Public keys as OpenSSH writes them. */
-#ifndef PROMENADE_CRYPTO_SSH_KEY_H
-#define PROMENADE_CRYPTO_SSH_KEY_H
+#ifndef PROMENADE_KUBE_PKI_SSH_KEY_H
+#define PROMENADE_KUBE_PKI_SSH_KEY_H
 
 #include <stdbool.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "formats/csv.h"
+#include "role/rack/csv.h"
 
 #include <errno.h>
 #include <string.h>
