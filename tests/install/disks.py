@@ -18,7 +18,7 @@ show_disk() {
     [ -d "$1/dev/real" ] || { mkdir -p "$1/dev/real"; mount -t devtmpfs none "$1/dev/real"; }
     mkdir -p "$own/device"; echo "S-$3" >"$own/serial"; cat "$real/size" >"$own/size"
     ln -sf "real/$2" "$1/dev/$3"; ln -sf "$real/diskseq" "$own"
-    for n in 1 2 3 14; do ln -s "$real/$2p$n" "$own/$3$n"; ln -s "real/$2p$n" "$1/dev/$3$n"; done
+    for n in 1 2 3 4 5 14; do ln -s "$real/$2p$n" "$own/$3$n"; ln -s "real/$2p$n" "$1/dev/$3$n"; done
 }
 """
 
