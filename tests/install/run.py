@@ -711,6 +711,13 @@ class Boots(Site):
         with self.disk.mounted() as root:
             return (root / name).read_text() if (root / name).exists() else None
 
+    def test_a_machine_without_an_os_names_the_cluster_file(self):
+        self.use(self.new_disk(8))
+        self.serve(b"{apiVersion: promenade/v1, kind: Role, name: a, os: {root: {label: root}}}", "role.yaml")
+        boot = self.machine.boot("promenade.source=lab.yaml")
+        self.assertTrue(boot.await_text("in lab.yaml to install one"), boot.console)
+        boot.cut()
+
     def test_from_a_blank_disk_to_the_next_generation(self):
         image = zstd(disks.make_image(WORK / "made", 128, "btrfs", files=SHARED))
         self.use(self.new_disk(512), self.new_disk(600, name="vdb"))

@@ -90,7 +90,7 @@ class Laptop:
         self.typed.append(line)
         self.show(f"$ {line}")
         said = self.run(line, **more)
-        for text in said.splitlines()[-5:]:
+        for text in said.splitlines()[-12:]:
             self.show(text)
         return said
 

@@ -128,7 +128,7 @@ static struct fault find_open(
 		return (struct fault){.advice = NULL};
 	from = builder->open[builder->depth - 1]->place;
 	slip = role_slip_in_value(value ? value->text : "", ROLE_SLIP_ANYWHERE);
-	if (slip.advice)
+	if (value && slip.advice)
 		return fault_at(value->place, value->text, slip);
 	return (struct fault){from,
 		from.line == here.line ? NULL
