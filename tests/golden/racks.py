@@ -54,7 +54,10 @@ defaults: {ntp: [d], node: {files: [{path: /a, content: x}, {path: /b, content: 
 machines: [{name: a, match: {serial: A}, ntpp: null, node: {files+: [{path: /a, content: z}]}}]
 """)
     assert [file["content"] for file in roles["a"]["node"]["files"]] == ["x", "z"] and "did you mean 'ntp'" in said, said
-    validate("serve: {nodeOS: true}\ndefaults: {os: {install: {}}}\nmachines: [{name: a, match: {serial: A}, os: {install: null}}]", "would still get")
+    for removal in ("{install: null}", "null"):
+        text = f"defaults: {{os: {{install: {{}}}}}}\nmachines: [{{name: a, match: {{serial: A}}, os: {removal}}}]\n"
+        validate(text + "serve: {nodeOS: true}", "would still get")
+        validate(text + "serve: {nodeOS: false}", "is good", 0)
 
 
 def case_anchors_mean_what_they_mean_elsewhere():

@@ -89,18 +89,25 @@ static bool has_same_path(const struct tree_node *list, const struct tree_node *
 	return false;
 }
 
+static bool has_site_os(const struct merge *merge)
+{
+	const struct tree_node *serve = tree_child(merge->tree->root, "serve"),
+			       *node_os = tree_child(serve, "nodeOS");
+
+	return has_value(serve, "image") ||
+	       (node_os && strcasecmp(node_os->text, "true") == 0);
+}
+
 /* A null that does not remove what it was meant to remove. */
 static void check_null(const struct merge *merge, const struct tree_node *base,
 	const struct tree_node *over, const struct tree_node *entry)
 {
-	const struct tree_node *serve = tree_child(merge->tree->root, "serve");
-
-	if (strcmp(merge->path, ".os.install") == 0 && !has_value(over, "root") &&
-		!has_value(base, "root") &&
-		(has_value(serve, "nodeOS") || has_value(serve, "image")))
+	if (role_has_word(".os .os.install", merge->path) &&
+		tree_child(base, entry->key) && !has_value(over, "root") &&
+		!has_value(base, "root") && has_site_os(merge))
 		role_mistake_add(merge->mistakes, entry->key_place,
-			"'install: null': %s would still get the site's OS; to keep its own, name that in 'os.root'",
-			merge->machine);
+			"'%s: null': %s would still get the site's OS; to keep its own, name that in 'os.root'",
+			entry->key, merge->machine);
 	if (tree_child(base, entry->key) || base->count > KEYS_COMPARED_MAX)
 		return;
 	for (const struct tree_node *near = base->first;
