@@ -122,7 +122,7 @@ static bool image_needs_runtime(const struct site *site, const json_t *role)
 	if (!site->document.serve.initramfs && !brings_own(role))
 		return true;
 	screen_say_once(site->screen,
-		"warning: the OS has no container runtime, and gets none because %s: set serve.runtime to true or false",
+		"warning: the OS has no container runtime, and gets none because %s: to serve one anyway, set serve.runtime to true",
 		site->document.serve.initramfs
 			? "the agent in serve.initramfs may be too old"
 			: "your userData or units seem to install containerd");
@@ -177,7 +177,7 @@ int site_add_runtime(struct site *site, json_t *role, struct err *err)
 		add_sources(site, role, &why) < 0) {
 		site->lacks_runtime = true;
 		screen_say(site->screen,
-			"warning: the machines get no container runtime; set serve.runtime to true to try again, or to false: %s",
+			"warning: the machines get no container runtime; set serve.runtime to true to try again: %s",
 			why.text);
 	}
 	return 0;
