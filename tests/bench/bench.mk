@@ -17,14 +17,15 @@ $(BUILD)/musl/bench/newroot_init: tests/bench/newroot_init.c
 	@mkdir -p $(@D)
 	$(Q)$(DEPS_CC_musl) $(CPPFLAGS_all) $(CFLAGS_all) $(CFLAGS_musl) $(LDFLAGS_musl) -o $@ $<
 
-# The smaller set; make initramfs has the other one.
-$(BUILD)/bench/broadcom.cpio.zst: always $(AGENT) $(BUILD)/vmlinuz
+# The smaller sets; make initramfs has the default one.
+BENCH_SETS := $(BUILD)/bench/broadcom.cpio.zst $(BUILD)/bench/small.cpio.zst
+$(BENCH_SETS): $(BUILD)/bench/%.cpio.zst: always $(AGENT) $(BUILD)/vmlinuz
 	@mkdir -p $(@D)
-	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --set broadcom --out $@
+	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --set $* --out $@
 
 BENCH_INPUTS = artifacts $(if $(filter image,$(or $(ROWS),image)),image-cloud) \
 	$(if $(filter cluster upgrade,$(or $(ROWS),cluster)),$(CLUSTER_INPUTS))
-bench: need-qemu initramfs guest $(BUILD)/bench/broadcom.cpio.zst $(BENCH_TOOLS) ## compare speed and size with other tools, in build/bench.txt
+bench: need-qemu initramfs guest $(BENCH_SETS) $(BENCH_TOOLS) ## compare speed and size with other tools, in build/bench.txt
 	@agent/deps/need.sh build test cluster
 	@$(call confined,$(BENCH_INPUTS)) tests/bench/run.py --build $(BUILD) --runs $(RUNS) --pairs $(PAIRS) $(ROWS)
 .PHONY: bench

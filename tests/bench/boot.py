@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""/init to the new root's init on one prepared disk, for three initramfs in turns."""
+"""/init to the new root's init on one prepared disk, for four initramfs in turns."""
 import lzma
 import os
 import re
@@ -72,13 +72,14 @@ def _shell(path):
 
 
 class Boots:
-    """A rig whose servers run, and the three initramfs."""
+    """A rig whose servers run, and the four initramfs."""
 
-    def __init__(self, site, newroot_init, say):
+    def __init__(self, site, newroot_init, small, say):
         self.site = site
         self.say = say
         self.newroot_init = newroot_init
         self.profile = []
+        self.uptime_ms = 0
         guest = rig.guest_disk()
         release = site.images.release
         folder = artifacts.kernel_folder()
@@ -88,9 +89,15 @@ class Boots:
         role = f"/roles/{machine.DEFAULT_UUID}.yaml"
         servers = site.servers
         self.disk = site.fresh_disk("bench")
+        default = os.path.join(site.boot_root, "boot", "initramfs.cpio.zst")
+        policy = _read(default)[os.path.getsize(site.images.initramfs):].lstrip(b"\0")
+        small_with_policy = os.path.join(site.top, "small.cpio.zst")
+        with open(small_with_policy, "wb") as file:
+            file.write(_read(small) + bytes(-os.path.getsize(small) % 4) + policy)
+        agent = f"promenade.role={servers.url}/roles/{{uuid}}.yaml"
         self.cases = {
-            "promenade": (os.path.join(site.boot_root, "boot", "initramfs.cpio.zst"),
-                          f"promenade.role={servers.url}/roles/{{uuid}}.yaml"),
+            "promenade": (default, agent),
+            "small": (small_with_policy, agent),
             "busybox": (busybox, f"bench.role={servers.plain_url}{role} bench.init={INIT}"),
             "debian": (os.path.join(guest, "boot", f"initrd.img-{release}"),
                        f"root=LABEL=root ro init={INIT}"),
@@ -136,6 +143,9 @@ class Boots:
         with machine.Machine(spec) as vm:
             outcome = vm.run(LIMIT_SECONDS, until=r"bench: switched -?\d+",
                              on_line=lambda _, line, transient: lines.append(line))
+        for line in lines:
+            if line.startswith("bench: uptime "):
+                self.uptime_ms = int(line.split()[-1]) / 1000
         if name == "promenade":
             self.profile = [line for line in lines if line.startswith("bench: at")]
         return outcome
@@ -146,17 +156,23 @@ class Boots:
         return self._boot("promenade", "prepare", [])
 
     def measure(self, runs):
-        """The boots in turns, none of which changes the disk; the two rows."""
+        """The boots in turns, none of which changes the disk; the rows."""
         taken = {name: [] for name in self.cases}
+        uptimes = {name: [] for name in self.cases}
         for number in range(runs):
             for name, values in taken.items():
                 values.append(self._boot(name, f"{name}-{number}", ["-snapshot"]))
+                uptimes[name].append(self.uptime_ms)
                 self.say(f"bench: {name}: {values[-1]:.0f} ms from /init to the new root")
         return [
             rows.paired(f"/init to switch_root ({self.site.accel}): busybox script",
                         taken["promenade"], taken["busybox"], "ms", 1.2, 0),
             rows.paired(f"/init to switch_root ({self.site.accel}): Debian's initrd",
                         taken["promenade"], taken["debian"], "ms", 0.5, 0),
+            rows.paired(f"/init to switch_root ({self.site.accel}): SET=small",
+                        taken["promenade"], taken["small"], "ms", 1.05, 0),
+            rows.paired(f"kernel start to switch_root ({self.site.accel}): SET=small",
+                        uptimes["promenade"], uptimes["small"], "ms", 1.05, 0),
         ]
 
     def profile_rows(self, count=8):

@@ -5,6 +5,7 @@
  * and says the difference on the console:
  *
  *   bench: at MICROSECONDS TEXT      a line of the agent or the kernel, for the profile
+ *   bench: uptime MICROSECONDS       since the kernel started
  *   bench: switched MICROSECONDS
  */
 #include <fcntl.h>
@@ -39,6 +40,7 @@ static int take(char *record, long long *started)
 		fprintf(console, "bench: at %lld %s\n", at - *started, text);
 	if (strcmp(text, OWN_LINE) != 0)
 		return 0;
+	fprintf(console, "bench: uptime %lld\n", at);
 	fprintf(console, "bench: switched %lld\n", at - *started);
 	return 1;
 }

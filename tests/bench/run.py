@@ -58,6 +58,7 @@ Boot: from the kernel's "Run /init as init process" to the first line of the new
   its instructions (icount, one CPU at a time): emulated time would be the emulator's and the host's load.
   promenade: modules of every device, DHCP, role over verified HTTPS, all checks and steps of that role
     (each finds its work done), events over HTTPS to the webhook, root and /var, links down, switch_root.
+  SET=small: the same agent with fewer drivers. The row from the kernel's start includes unpacking the image.
   busybox: six modules and their needs by insmod, udhcpc, the role by wget over plain HTTP, root by
     findfs and /var, read-only, switch_root.
   Debian: its initrd as update-initramfs made it, root=LABEL=root; no network, no /var."""
@@ -81,9 +82,10 @@ def _without_firmware(path):
 
 
 def size_rows(build):
-    """The agent and both sets against their limits."""
+    """The agent and the sets against their limits."""
     result = [rows.size("agent", os.path.getsize(os.path.join(build, "init")), AGENT_LIMIT)]
     for name, path in (("broadcom", os.path.join(build, "bench", "broadcom.cpio.zst")),
+                       ("small", os.path.join(build, "bench", "small.cpio.zst")),
                        ("full", os.path.join(build, "initramfs.cpio.zst"))):
         limit, without = _limits(name)
         if without:
@@ -125,10 +127,11 @@ def download_rows(site, options, parts):
 
 
 def boot_rows(site, options, say):
-    """Three initramfs on one disk, and where the agent's time goes."""
+    """Four initramfs on one disk, and where the agent's time goes."""
     if site.accel == "tcg" and "PROMENADE_ACCEL" not in os.environ:
         site.accel = "icount"  # the host's load is in no figure then
-    boots = boot.Boots(site, os.path.join(options.build, "musl", "bench", "newroot_init"), say)
+    boots = boot.Boots(site, os.path.join(options.build, "musl", "bench", "newroot_init"),
+                       os.path.join(options.build, "bench", "small.cpio.zst"), say)
     say(f"bench: first boot, which prepares the disk: {boots.prepare():.0f} ms")
     result = boots.measure(options.runs)
     return result, boots.profile_rows()
