@@ -111,7 +111,7 @@ SRC_member/upgrade := \
 	drain member_version merge next rules settle survey turn update_source upgrade upgrade_check \
 	upgrade_objects upgrade_steps
 SRC_member/worker := \
-	join node_csr node_object
+	join node_csr node_object registration
 SRC_pid1 := \
 	console init rescue spcr switch_root
 SRC_boot := \

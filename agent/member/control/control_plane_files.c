@@ -235,6 +235,8 @@ static struct node_object object_of(const struct control_plane *node)
 		.machine_uuid = config->facts->uuid,
 		.address = node->params.advertise_address,
 		.labels = &config->role->node.kubelet.labels,
+		.env = config->env,
+		.extra_args = &config->role->node.kubelet.extra_args,
 		.taints = &config->role->node.kubelet.taints,
 		.cri_socket = kubelet_config_socket(&config->local, node->params.minor),
 		.now = config->now};

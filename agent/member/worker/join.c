@@ -106,6 +106,8 @@ static struct node_object node_of(const struct join *join)
 		.machine_uuid = join->config.facts->uuid,
 		.address = join->config.address,
 		.labels = &role->node.kubelet.labels,
+		.env = join->config.env,
+		.extra_args = &role->node.kubelet.extra_args,
 		.taints = &role->node.kubelet.taints,
 		.cri_socket = kubelet_config_socket(&join->config.local, join->minor),
 		.now = join->config.now};

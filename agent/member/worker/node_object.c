@@ -8,6 +8,7 @@
 
 #include "arch.h"
 #include "formats/json.h"
+#include "member/worker/registration.h"
 
 #define NODES_PATH "/api/v1/nodes"
 #define NODE_PATH_SIZE 128
@@ -110,45 +111,16 @@ static json_t *make_annotations(const struct node_object *node)
 		       : NULL;
 }
 
-/* text is KEY[=VALUE]:EFFECT. */
-static json_t *make_taint(const char *text)
-{
-	size_t key = strcspn(text, "=:");
-	const char *effect = strrchr(text, ':');
-	const char *value = text[key] == '=' ? text + key + 1 : effect;
-
-	if (value == effect)
-		return json_pack("{s:s%, s:s}", "key", text, key, "effect", effect + 1);
-	return json_pack("{s:s%, s:s%, s:s}", "key", text, key, "value", value,
-		(size_t)(effect - value), "effect", effect + 1);
-}
-
 /* kubelet can set taints only on a Node that it creates itself. */
 static json_t *make_taints(const struct strlist *taints)
 {
 	json_t *list CLEANUP(json_done) = json_array();
 
 	for (size_t i = 0; i < taints->count; i++)
-		if (json_array_append_new(list, make_taint(taints->items[i])) < 0)
+		if (json_array_append_new(
+			    list, registration_parse_taint(taints->items[i])) < 0)
 			return NULL;
 	return json_incref(list);
-}
-
-/* The taint of list with the key and effect of wanted, or NULL. */
-static const json_t *find_taint(const json_t *list, const json_t *wanted)
-{
-	const json_t *taint;
-	size_t i;
-
-	json_array_foreach(list, i, taint)
-	{
-		if (strcmp(json_text_at(taint, "key"), json_text_at(wanted, "key")) ==
-				0 &&
-			strcmp(json_text_at(taint, "effect"),
-				json_text_at(wanted, "effect")) == 0)
-			return taint;
-	}
-	return NULL;
 }
 
 /* Leaves in wanted, labels or annotations, those that the Node does not have. */
@@ -175,7 +147,7 @@ static int merge_taints(json_t *wanted, const json_t *has)
 
 	json_array_foreach(wanted, i, taint)
 	{
-		const json_t *found = find_taint(has, taint);
+		const json_t *found = registration_find_taint(has, taint);
 
 		missing = missing || !found ||
 			  strcmp(json_text_at(found, "value"),
@@ -183,7 +155,7 @@ static int merge_taints(json_t *wanted, const json_t *has)
 	}
 	json_array_foreach(has, i, taint)
 	{
-		if (missing && !find_taint(wanted, taint) &&
+		if (missing && !registration_find_taint(wanted, taint) &&
 			json_array_append(wanted, taint) < 0)
 			return -ENOMEM;
 	}
@@ -280,6 +252,7 @@ static int create_node(struct api *api, const struct node_object *node, struct e
 			"taints", make_taints(node->taints), "status", make_status(node));
 
 	TRY(OOM_IF(!object, err));
+	TRY(registration_complete(node->env, node->extra_args, object, err));
 	return api_post(api, NODES_PATH, object, NULL, err);
 }
 

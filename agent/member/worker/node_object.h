@@ -17,7 +17,8 @@ struct node_object {
 	const char *name;
 	const char *machine_uuid; /* DMI; "" unknown */
 	const char *address;      /* node IP; "" unknown */
-	const struct role_map *labels;
+	struct env *env;
+	const struct role_map *labels, *extra_args;
 	const struct strlist *taints; /* KEY[=VALUE]:EFFECT */
 	const char *cri_socket;       /* kubelet_config_socket() */
 	int64_t now;                  /* seconds since the epoch */

@@ -18,7 +18,7 @@
  * when the flag stands alone. */
 struct exec_flag {
 	char name[64];
-	char value[256];
+	char value[1024];
 	char file[256]; /* where it is written */
 	unsigned int line;
 };
