@@ -12,6 +12,8 @@ SRC_crypto := \
 SRC_role := \
 	cluster_document cluster_review role role_address role_check role_decode role_keys role_mistake \
 	role_network role_scalar role_slip role_spelling role_tree role_value role_value_k8s yaml yaml_write
+SRC_role/cloud := \
+	groups variables
 SRC_role/rack := \
 	append csv inventory merge
 SRC_role/tree := \
@@ -55,7 +57,7 @@ SRC_check/nic := \
 	aer devlink devlink_text ethtool ethtool_text firmware nic_answers nic_counters nic_driver nic_errors \
 	nic_link nic_load nic_net nic_pci
 SRC_kube/api := \
-	api api_kind api_status call client delivery discovery sealed shared_config token
+	api api_kind api_status call client delivery discovery enroll sealed shared_config token
 SRC_kube/assets := \
 	blueprint host_path kubelet_config kubelet_config_merge manifests objects params params_role preflight \
 	settings settings_apply settings_files settings_flagz
@@ -90,6 +92,8 @@ SRC_steps/swap := \
 	swap swap_commands swap_fstab swap_sources
 SRC_member/bootstrap := \
 	bootstrap bootstrap_conditions bootstrap_objects bootstrap_program bootstrap_record bootstrap_servers
+SRC_member/cloud := \
+	clone instance_role own_steps
 SRC_member/control := \
 	control_plane control_plane_adopt control_plane_files control_plane_join control_plane_join_etcd \
 	control_plane_join_keys control_plane_join_settings control_plane_renew join_record promote survivors \
@@ -123,8 +127,10 @@ SRC_site/adopt := \
 	adopt candidates terminal
 SRC_site/ask := \
 	ask ask_explain pxe
+SRC_site/cloud := \
+	enrollment user_data
 SRC_site/rack := \
-	rack rack_view verdict
+	instances rack rack_view verdict
 SRC_site/render := \
 	cluster_record expiry render render_credential render_files render_review render_role render_write
 SRC_site/seal := \
@@ -138,11 +144,11 @@ SRC_command := \
 	command_self_host command_serve command_settle command_status command_update first_boot_notice main node \
 	service
 FOLDERS := \
-	base formats crypto role role/rack role/tree model record host host/module host/probe host/volume units \
+	base formats crypto role role/cloud role/rack role/tree model record host host/module host/probe host/volume units \
 	net net/ipv6 net/wire fetch fetch/artifact fetch/unpack report check check/log check/nic kube/api \
 	kube/assets kube/etcd kube/images kube/pki steps steps/containers steps/edit steps/install steps/kernel \
-	steps/network steps/root steps/swap member/bootstrap member/control member/data member/etcd \
+	steps/network steps/root steps/swap member/bootstrap member/cloud member/control member/data member/etcd \
 	member/identity member/kubelet member/running member/steps member/upgrade member/worker pid1 boot site \
-	site/adopt site/ask site/rack site/render site/seal site/serve command
+	site/adopt site/ask site/cloud site/rack site/render site/seal site/serve command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.
 OPERATOR := site/% command/command_new.o command/command_render.o command/command_seal.o command/command_serve.o

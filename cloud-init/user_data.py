@@ -9,36 +9,35 @@
   REPORT=URL                  cloud-init's own events go there (the agent's: role, report.url)
   PHONE_HOME=URL              told when the boot has come to its end
   WITH="FILE..."              the operator's own user-data: cloud-config, scripts, anything that cloud-init knows
-  OUT=FILE                    default: build/user-data
+  BEFORE="FILE..."            scripts that must succeed before the node joins
+  TOKEN=FILE                  the enrollment token, from `promenade user-data`
+  OUT=FILE                    default: build/user-data; -: standard output
   LIMIT=BYTES                 default: 16384, EC2's; 0: none (an own NoCloud server)
 
 Prints one line about what was written. What is mistaken is refused here, not on the machine."""
-import base64
-import email.mime.multipart
-import email.mime.text
-import gzip
+import codecs
 import hashlib
 import os
 import re
+import ssl
 import subprocess
 import sys
 from urllib.parse import urlsplit
 
+sys.dont_write_bytecode = True
+import parts  # noqa: E402
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 BINARY = os.path.join(os.environ.get("BUILD", os.path.join(os.path.dirname(HERE), "build")), "promenade")
 DEFAULTS = {"ROLE": "", "AGENT": "", "SHA256": "", "CA": "", "REPORT": "", "PHONE_HOME": "", "WITH": "",
-            "OUT": "build/user-data", "LIMIT": "16384"}
+            "BEFORE": "", "TOKEN": "", "OUT": "build/user-data", "LIMIT": "16384"}
 END = "PROMENADE"  # of each file in the script
 GATED = ("containerd", "crio", "cri-docker", "docker", "kubelet")
-# First lines that cloud-init knows, and what it calls them (cloudinit/handlers/__init__.py).
-KINDS = {"#cloud-config-archive": "cloud-config-archive", "#cloud-config-jsonp": "cloud-config-jsonp",
-         "#cloud-config": "cloud-config", "#cloud-boothook": "cloud-boothook", "#!": "x-shellscript",
-         "#include-once": "x-include-once-url", "#include": "x-include-url", "## template: jinja": "jinja2",
-         "#part-handler": "part-handler"}
 # Of a role's URL: agent/model/template.c.
 VARIABLES = {"uuid", "serial", "mac", "mac-hexhyp", "hostname", "asset", "arch", "instance-id", "region", "zone"}
-# Lists of all parts are joined; of two single values the first stands.
-MERGE = "list(append)+dict(no_replace,recurse_list)+str()"
+FILE_MAX = 64 << 20
+# A longer file is compressed, so that at least half of EC2's 16 KiB is left to the user.
+PLAIN_MAX = 1500
 
 
 class Mistake(Exception):
@@ -48,36 +47,72 @@ class Mistake(Exception):
 def read(path, what):
     try:
         with open(path, "rb") as file:
-            return file.read()
+            data = file.read(FILE_MAX + 1)
     except OSError as error:
         raise Mistake(f"{what}={path}: {error.strerror}") from error
+    if len(data) > FILE_MAX:
+        raise Mistake(f"{what}={path}: the file is larger than {FILE_MAX >> 20} MiB")
+    return data
+
+
+def read_text(path, what):
+    """With Unix line ends and without a byte order mark, however it was saved."""
+    data = read(path, what)
+    try:
+        return re.sub("\r\n?", "\n", data.decode("utf-16" if data[:2] in (codecs.BOM_LE, codecs.BOM_BE) else "utf-8-sig"))
+    except UnicodeError as error:
+        raise Mistake(f"{what}={path}: this is not text in UTF-8 or UTF-16") from error
+
+
+def warn(text):
+    print(f"user-data: warning: {text}", file=sys.stderr)
 
 
 def source(name):
-    """A file of this folder without its licence line."""
-    text = read(os.path.join(HERE, name), "file").decode()
-    return re.sub(r"(?m)^# (SPDX|shellcheck).*\n", "", text)
+    """A file of this folder without its comments, docstrings, empty lines and indentation by tabs."""
+    text = re.sub(r'(?s)""".*?"""', '""', read_text(os.path.join(HERE, name), "file"))
+    return re.sub(r"(?m)^\n|^\t+", "", re.sub(r"(?m)(^| +)# (?!FILES).*", "", text))
 
 
 def check_url(url, what, schemes=("https",)):
     """A URL that may stand in user-data, where every process of the machine may read it."""
-    parts = urlsplit(url)
-    if parts.scheme not in schemes or not parts.hostname:
+    try:
+        split = urlsplit(url)
+        is_url = split.scheme in schemes and split.hostname and split.port != 0 and url.startswith(split.scheme)
+    except ValueError:
+        is_url = False
+    if not is_url:
         raise Mistake(f"{what}: not a URL of {' or '.join(schemes)}")
-    if "@" in parts.netloc or parts.fragment or not re.fullmatch(r"[!-~]+", url):
+    if "@" in split.netloc or "#" in url or not re.fullmatch(r"[!-~]+", url):
         raise Mistake(f"{what}: the URL must have no user name, fragment, space or accent")
+    if re.search("[{}]", url if what == "AGENT" else split.netloc):
+        raise Mistake(f"{what}: variables are filled in only in the path and query of ROLE")
     return url
 
 
 def put(path, text, mode):
     """A line of the script that has the text in place when it has run."""
-    if END in text.split("\n"):
-        raise Mistake(f"a line of {path} is '{END}'")
-    plain = all(c.isprintable() or c in "\n\t" for c in text)
-    if plain and text.endswith("\n"):
-        return f"put {path} {mode} <<'{END}'\n{text}{END}\n"
-    coded = base64.encodebytes(text.encode()).decode()
-    return f"put {path} {mode} 'base64 -d' <<'{END}'\n{coded}{END}\n"
+    if parts.is_plain(text) and len(text) <= PLAIN_MAX and END not in text.split("\n"):
+        return f"put {path} {mode} cat <<'{END}'\n{text}{END}\n"
+    return put_packed(path, text.encode(), mode)
+
+
+def put_packed(path, data, mode):
+    return f"put {path} {mode} unpack <<'{END}'\n{parts.pack(data)}{END}\n"
+
+
+def validate(role, text):
+    done = subprocess.run([BINARY, "validate", "-"], input=text.encode(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          timeout=60, check=False)
+    said = re.sub("(?m)^-(?=:)|(?<=^promenade: ')-(?=')", lambda _: role, done.stdout.decode(errors="replace").rstrip())
+    if re.search(r"(?m)^(machines|inventory):", text) or ": the document of " in said:
+        raise Mistake(f"ROLE={role} is a cluster file: run `promenade user-data {role} NAME`, or name a role from `promenade render`")
+    if done.returncode or "every machine will refuse" in said:
+        raise Mistake(f"ROLE={role}: refused by `promenade validate`:\n{said}")
+    for warning in re.findall("warning: (.*)", said):
+        warn(f"{role}: {warning}")
+    if "that needs os.root" not in said:
+        warn(f"{role}: 'os' has no effect on a cloud VM, which keeps the OS of its image")
 
 
 def role_files(given):
@@ -88,19 +123,20 @@ def role_files(given):
         unknown = set(re.findall(r"{([^}]*)}", role.lower())) - VARIABLES
         if unknown:
             raise Mistake(f"ROLE: no '{unknown.pop()}' is known of a machine, but {', '.join(sorted(VARIABLES))}")
+        if re.search("[{}]", re.sub(r"{[^{}]*}", "", role)):
+            raise Mistake("ROLE: the URL has an unmatched brace")
         return put("$own/role.url", check_url(role, "ROLE") + "\n", "0600"), f"role from {shown(role)}"
-    text = read(role, "ROLE")
-    done = subprocess.run([BINARY, "validate", role], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, timeout=60, check=False)
-    if done.returncode:
-        raise Mistake(f"ROLE={role}: refused by `promenade validate`:\n{done.stdout.decode().rstrip()}")
-    return put("$own/role.yaml", text.decode(), "0600"), f"role {role} inline"
+    text = read_text(role, "ROLE")
+    validate(role, text)
+    return put("$own/role.yaml", text, "0600"), f"role {role} inline"
 
 
 def agent_files(given):
     """Agent, unit and gates; what the summary says of them."""
     agent = given["AGENT"]
     if agent == "none":
+        if given["SHA256"]:
+            warn("SHA256= has no effect with AGENT=none")
         return "", "the image's own agent"
     if not agent:
         raise Mistake("say where the agent comes from: AGENT=https://.../promenade, inline or none")
@@ -124,8 +160,7 @@ def inline(sha256):
     data = read(BINARY, "agent")
     if hashlib.sha256(data).hexdigest() != sha256:
         raise Mistake("SHA256= is not that of build/promenade, which AGENT=inline takes")
-    coded = base64.encodebytes(gzip.compress(data, 9, mtime=0)).decode()
-    return f"agent {sha256} <<'{END}'\n{coded}{END}\n"
+    return put_packed("/usr/local/sbin/promenade", data, "0755")
 
 
 def shown(url):
@@ -135,29 +170,50 @@ def shown(url):
 def ca_files(given):
     if not given["CA"]:
         return ""
-    text = read(given["CA"], "CA").decode(errors="replace")
-    if "BEGIN CERTIFICATE" not in text or "PRIVATE KEY" in text:
+    text = re.sub(r"\0|\r", "", read(given["CA"], "CA").decode("latin-1"))
+    pem = "".join(block + "\n" for block in re.findall("-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----", text))
+    if not pem or "PRIVATE KEY" in text:
         raise Mistake(f"CA={given['CA']}: certificates in PEM, and nothing else, are wanted")
-    return put("$own/ca.pem", text if text.endswith("\n") else text + "\n", "0644")
+    try:
+        ssl.create_default_context(cadata=pem)
+    except (ssl.SSLError, TypeError) as error:
+        raise Mistake(f"CA={given['CA']}: a certificate in this file is damaged") from error
+    return put("$own/ca.pem", pem, "0644")
 
 
-def cloud_config(given):
-    """The text, and words about it."""
+def file_name(path):
+    return re.sub("[^A-Za-z0-9_.-]", "_", os.path.basename(path))
+
+
+def before_files(paths):
+    """The numbers keep the order of the command line."""
+    script = ""
+    for number, (what, path) in enumerate(paths, 1):
+        text = read_text(path, what).lstrip()
+        if not text.startswith("#!"):
+            raise Mistake(f"{what}={path}: a script must begin with a line such as #!/bin/sh")
+        script += put(f"$own/before-join/{number:02}-{file_name(path)}", text, "0700")
+    return script
+
+
+def own_parts(given, before):
+    """Promenade's parts, and words about them."""
     role, role_words = role_files(given)
     agent, agent_words = agent_files(given)
+    token = put("$own/token", read_text(given["TOKEN"], "TOKEN").strip() + "\n", "0600") if given["TOKEN"] else ""
     # What an earlier user-data of this instance had and this one has not, would be taken for its own.
-    files = role + ca_files(given) + agent
-    stale = [name for name in ("role.yaml", "role.url", "ca.pem", "get-agent") if f"$own/{name} " not in files]
-    script = source("bootcmd.sh").replace("# FILES\n", files + f"(cd $own && rm -f {' '.join(stale)})\n")
-    text = ("#cloud-config\n# This machine becomes a Kubernetes node. Made by `make user-data` of Promenade.\n"
-            "bootcmd:\n- |\n" + "".join(f"  {line}\n" if line else "\n" for line in script.split("\n")[:-1]))
+    files = role + ca_files(given) + token + before_files(before) + agent
+    stale = [name for name in ("role.yaml", "role.url", "ca.pem", "token", "get-agent") if f"put $own/{name} " not in files]
+    script = source("bootcmd.sh").replace("# FILES\n", f"rm -rf $own/before-join\n{files}(cd $own && rm -f {' '.join(stale)})\n")
+    text = ""
     if given["REPORT"]:
         url = check_url(given["REPORT"], "REPORT", ("https", "http"))
         text += f"reporting:\n  promenade:\n    type: webhook\n    endpoint: '{quoted(url)}'\n"
     if given["PHONE_HOME"]:
         url = check_url(given["PHONE_HOME"], "PHONE_HOME", ("https", "http"))
         text += f"phone_home:\n  url: '{quoted(url)}'\n  tries: 10\n"
-    return text, f"{agent_words}; {role_words}"
+    config = [parts.Part("promenade.yaml", "cloud-config", "#cloud-config\n" + text)] if text else []
+    return [parts.boothook(script), *config], f"{agent_words}; {role_words}"
 
 
 def quoted(text):
@@ -165,59 +221,85 @@ def quoted(text):
     return text.replace("'", "''")
 
 
-def part_of(text, name):
-    """A MIME part as cloud-init reads it."""
-    for first, kind in KINDS.items():
-        if text.startswith(first):
-            break
-    else:
-        raise Mistake(f"WITH={name}: its first line is none that cloud-init knows, such as #cloud-config or #!/bin/sh")
-    part = email.mime.text.MIMEText(text, kind, "us-ascii" if text.isascii() else "utf-8")
-    part.add_header("Content-Disposition", "attachment", filename=os.path.basename(name))
-    if kind in ("cloud-config", "jinja2"):
-        part["X-Merge-Type"] = MERGE
-    return part
+def check_yaml(text, where):
+    """cloud-init skips a part that it cannot parse, and boots without it."""
+    try:
+        import yaml  # pylint: disable=import-outside-toplevel
+    except ImportError:
+        warn(f"{where}: its syntax is not checked, because python3-yaml is not installed")
+        return
+    try:
+        if not isinstance(yaml.compose(text), (yaml.MappingNode, type(None))):
+            raise Mistake(f"{where}: a cloud-config must be a map of keys")
+    except (yaml.YAMLError, RecursionError) as error:
+        mark = getattr(error, "problem_mark", None)
+        raise Mistake(f"{where}: not valid YAML" + (f": line {mark.line + 1}: {error.problem}" if mark else "")) from error
 
 
-def multipart(text, names):
-    """The promenade part comes first: nothing in the operator's can keep its script from running."""
-    parts = [part_of(text, "promenade.yaml")] + [part_of(read(name, "WITH").decode(), name) for name in names]
-    digest = hashlib.sha256(b"".join(part.as_bytes() for part in parts)).hexdigest()  # the same each time
-    return email.mime.multipart.MIMEMultipart("mixed", f"=={digest[:32]}==", parts).as_string()
+def part_of(what, path, earlier):
+    """cloud-init stores a script under its name, so each part needs a different one."""
+    text, name = read_text(path, what).lstrip(), file_name(path)
+    kind = parts.kind_of(text)
+    if text.startswith(parts.BOOTHOOK):
+        raise Mistake(f"{what}={path}: this is Promenade's own user-data; name only your files")
+    if not kind:
+        raise Mistake(f"{what}={path}: its first line is none that cloud-init knows, such as #cloud-config or #!/bin/sh")
+    if kind == "cloud-config":
+        check_yaml(text, f"{what}={path}")
+    while name in ("runcmd", "vendor", *(part.name for part in earlier)):
+        name += "_"
+    return parts.Part(name, kind, text)
 
 
-def within(limit, data):
-    """As it is or gzipped, which cloud-init takes everywhere; and words about the size."""
-    if not limit or len(data) <= limit:
-        return data, f"{len(data)} bytes"
-    small = gzip.compress(data, 9, mtime=0)
+def within(limit, everything):
+    """The text, with its parts compressed if it would not fit otherwise; and words about the size."""
+    text = parts.join(everything)
+    if not limit or len(text) <= limit:
+        return text, f"{len(text)} bytes"
+    small = parts.join_compressed(everything)
     if len(small) > limit:
-        raise Mistake(f"{len(data)} bytes, gzipped {len(small)}, and the provider's limit is {limit}: give role and "
-                      "agent by URL, or LIMIT=0 where your own server delivers it")
-    return small, f"{len(small)} bytes: gzipped, since {len(data)} are more than {limit}"
+        raise Mistake(f"{len(text)} bytes, or {len(small)} with gzipped parts, and the provider's limit is {limit}: fetch large "
+                      "files by URL, or raise the limit (--limit or LIMIT=) if your provider allows more")
+    return small, f"{len(small)} bytes: its parts are gzipped, since {len(text)} are more than {limit}"
+
+
+def write(path, text, inputs):
+    if path == "-":
+        sys.stdout.write(text)
+        sys.stdout.flush()
+        return
+    if os.path.isfile(path) and any(os.path.exists(one) and os.path.samefile(one, path) for one in inputs):
+        raise Mistake(f"{path} is an input, and would be overwritten: name another output file")
+    os.makedirs(os.path.dirname(os.path.abspath(path)), exist_ok=True)
+    with open(path, "w", encoding="ascii") as out:
+        out.write(text)
 
 
 def main():
-    given = dict(DEFAULTS)
+    given, files = dict(DEFAULTS), {"--with": [], "--before": []}  # `promenade user-data` passes one option for each file
     for word in sys.argv[1:]:
         name, equals, value = word.partition("=")
-        if not equals or name not in DEFAULTS:
+        if name in files:
+            files[name].append((name, value))
+        elif not equals or name not in DEFAULTS:
             sys.exit(__doc__)
         given[name] = value
+    theirs, before = (files[f"--{name.lower()}"] + [(name, path) for path in given[name].split()] for name in ("WITH", "BEFORE"))
     try:
-        if not given["LIMIT"].isdigit():
-            raise Mistake("LIMIT= is a number of bytes")
-        text, words = cloud_config(given)
-        if given["WITH"]:
-            text = multipart(text, given["WITH"].split())
-        data, size = within(int(given["LIMIT"]), text.encode())
-    except Mistake as mistake:
+        if not given["LIMIT"].isdecimal():
+            raise Mistake("the limit must be a number of bytes")
+        everything, words = own_parts(given, before)
+        for what, path in theirs:
+            everything.append(part_of(what, path, everything))
+        text, size = within(int(given["LIMIT"]), everything)
+        write(given["OUT"], text, [given["ROLE"], given["CA"], *(path for _, path in theirs + before)])
+    except (Mistake, OSError) as mistake:
         print(f"user-data: {mistake}", file=sys.stderr)
         sys.exit(2)
-    os.makedirs(os.path.dirname(os.path.abspath(given["OUT"])), exist_ok=True)
-    with open(given["OUT"], "wb") as out:
-        out.write(data)
-    print(f"{given['OUT']}: {size}; {words}")
+    if given["OUT"] == "-":
+        print(f"user-data: {size}; {words}", file=sys.stderr)
+    else:
+        print(f"{given['OUT']}: {size}; {words}")
 
 
 if __name__ == "__main__":

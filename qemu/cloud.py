@@ -7,6 +7,7 @@ usage: cloud.py [--top DIR] [--initramfs FILE] [--limit SECONDS] [--quiet] [NAME
 Each scenario is one machine through its boots; see the table at the end. Last line: N passed, N failed,
 N skipped, by the points of all."""
 import argparse
+import gzip
 import json
 import os
 import re
@@ -26,7 +27,6 @@ from testrig import tally
 from verdict import Point, table
 
 LIMIT_BYTES = 16384  # of user-data on EC2
-GZIP = b"\x1f\x8b"  # RFC 1952, 2.3.1
 GENERATOR = os.path.join(rig.REPOSITORY, "cloud-init", "user_data.py")
 AGENT = os.path.join(rig.REPOSITORY, "build", "promenade")
 OWN = "/var/lib/cloud/instance/promenade"
@@ -70,13 +70,12 @@ class Site:
             file.write(text)
         return path
 
-    def user_data(self, role, limit=LIMIT_BYTES):
-        """What `make user-data` writes for a role (a path or a URL), as bytes. More than limit is gzipped."""
+    def user_data(self, role):
+        """What `make user-data` writes for a role (a path or a URL), as bytes."""
         out = os.path.join(self.rig.top, "user-data")
         subprocess.run([sys.executable, GENERATOR, f"ROLE={role}", f"AGENT={self.agent_url}",
                         f"SHA256={artifacts.sha256(self.rig.artifact('promenade'))}",
-                        f"CA={os.path.join(self.rig.authority, 'ca.crt')}", f"OUT={out}",
-                        f"LIMIT={limit}"], check=True)
+                        f"CA={os.path.join(self.rig.authority, 'ca.crt')}", f"OUT={out}"], check=True)
         with open(out, "rb") as file:
             return file.read()
 
@@ -226,7 +225,7 @@ def disk_seed(site, say):
     """Debian 12, a kernel that is too old beside a newer one, then a seed on a disk."""
     with site.machine("cloud-disk", "bookworm") as vm:
         old, new = vm.kernels()
-        data = site.user_data(site.role("node-c", kernel="6.2"), limit=LIMIT_BYTES // 2)
+        data = gzip.compress(site.user_data(site.role("node-c", kernel="6.2")))
         vm.seed("i-server", data)
         vm.boot()
         say(f"first boot, with {old}", [same("the machine", vm.end(vm.limit), "guest-reset")])
@@ -245,7 +244,7 @@ def disk_seed(site, say):
         say(f"with {new}",
             [same("running kernel", facts.text("kernel"), new), judge_seed(facts, "/dev/vd"),
              Point("bytes of user-data", facts.text("userdata"), f"{len(data)}, gzipped",
-                   facts.text("userdata") == str(len(data)) and data.startswith(GZIP)),
+                   facts.text("userdata") == str(len(data))),
              *judge_prepared(site, facts, "node-c", "i-disk"), judge_order(facts)])
 
 

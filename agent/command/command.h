@@ -7,6 +7,8 @@
 
 #include "base/err.h"
 
+#define OPTION_REPEATS_MAX 16U
+
 /* The command line, once; passed down, never global. Strings are argv's. */
 struct options {
 	const char *root;    /* --root, default "/" */
@@ -19,6 +21,9 @@ struct options {
 	const char *key;     /* --key FILE or NULL */
 	const char *from;    /* --from DIR or NULL */
 	const char *follow;  /* --follow ACCESS-LOG or NULL */
+	const char *limit;   /* --limit BYTES or NULL */
+	/* Each --with FILE and each --before FILE, then NULL. */
+	const char *with[OPTION_REPEATS_MAX + 1], *before[OPTION_REPEATS_MAX + 1];
 	bool json, svg;
 	bool renew;                      /* --renew */
 	bool write, watch, install, ask; /* of serve */
@@ -98,5 +103,8 @@ command_run command_promote;
 
 /* Writes a first cluster file. */
 command_run command_new;
+
+/* Writes the user-data of the machine or group options->key of the cluster file options->role. Returns only on failure. */
+command_run command_user_data;
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `promenade serve`, and `promenade validate` of a cluster document: on the operator's machine (serve.md). */
+/* `promenade serve`, `promenade user-data`, and `promenade validate` of a cluster document: on the operator's machine (serve.md). */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -17,6 +17,7 @@
 #include "kube/assets/params.h"
 #include "record/record.h"
 #include "role/cluster_review.h"
+#include "site/cloud/user_data.h"
 #include "site/cluster_file.h"
 #include "site/serve/page.h"
 #include "site/serve/watch.h"
@@ -169,10 +170,15 @@ static void introduce(const struct site *site)
 	if (site->link.why)
 		(void)snprintf(why, sizeof(why), " (%s; serve.link names another one)",
 			site->link.why);
-	screen_say(site->screen, "link %s%s, address %s; addresses come from %s%s",
-		site->link.name, why, site->host,
-		document->serve.range ? "here: " : "the site's DHCP server",
-		document->serve.range ? document->serve.range : "");
+	if (!document->serve.netboot)
+		screen_say(site->screen, "link %s%s, address %s; no DHCP or TFTP",
+			site->link.name, why, site->host);
+	else
+		screen_say(site->screen,
+			"link %s%s, address %s; addresses come from %s%s",
+			site->link.name, why, site->host,
+			document->serve.range ? "here: " : "the site's DHCP server",
+			document->serve.range ? document->serve.range : "");
 }
 
 /* Returns 1 when another process serves the folder. Children, which outlive a kill for a moment, do not inherit this
@@ -241,7 +247,10 @@ static int serve(struct work *work, const struct options *options, struct err *e
 	TRY(open_site(work, options, false, err));
 	if (!options->write && !options->watch && geteuid() != 0)
 		return err_set(err, E_USAGE,
-			"DHCP and TFTP need root: run this by sudo, or with --write for the files alone");
+			"%s root: run this by sudo, or with --write for the files alone",
+			site->document.serve.netboot
+				? "DHCP and TFTP need"
+				: "starting nginx as its own user needs");
 	work->env.proxy = get_variable("https_proxy", "HTTPS_PROXY");
 	work->env.no_proxy = get_variable("no_proxy", "NO_PROXY");
 	is_served = lock_folder(work, err);
@@ -260,8 +269,9 @@ static int serve(struct work *work, const struct options *options, struct err *e
 		return install(work, options, err);
 	if (options->write) {
 		screen_say(site->screen,
-			"wrote '%s/serve': nginx-site.conf and dnsmasq.conf are for your servers",
-			site->folder);
+			"wrote '%s/serve': nginx-site.conf %s for your servers",
+			site->folder,
+			site->document.serve.netboot ? "and dnsmasq.conf are" : "is");
 		if (*site->first.name)
 			screen_say(site->screen,
 				"machines get their credentials%s, and the page its data, while this runs: promenade serve --watch %s",
@@ -285,8 +295,10 @@ static int serve(struct work *work, const struct options *options, struct err *e
 	}
 	site->must_restart = false;
 	name_page(site);
-	screen_say(site->screen, "%s: switch the machines on. Ctrl-C ends this",
-		options->watch ? "watching what your servers serve" : "serving");
+	screen_say(site->screen, "%s: %s. Ctrl-C ends this",
+		options->watch ? "watching what your servers serve" : "serving",
+		site->document.serve.netboot ? "switch the machines on"
+					     : "launch the VMs");
 	return watch_run(
 		site, options->watch ? NULL : &work->servers, true, read_document, err);
 }
@@ -329,4 +341,43 @@ int command_serve(const struct options *options, struct err *err)
 			"--write, --watch, --install and --ask exclude each other");
 	TRY((options->ask ? ask : serve)(&work, options, err));
 	return command_flush(err);
+}
+
+static int list_arguments(
+	const struct options *options, struct strlist *ret, struct err *err)
+{
+	struct work work CLEANUP(work_done) = WORK_INIT;
+
+	TRY(open_site(&work, &(struct options){.role = options->role}, false, err));
+	TRY(user_data_check_name(&work.site, options->key, err));
+	fd_close(&work.site.fd);
+	TRY(site_check_roles(&work.site, err));
+	TRY(user_data_prepare(&work.site, options->key, options->renew, ret, err));
+	strlist_add(ret, "OUT=-");
+	if (options->limit)
+		strlist_printf(ret, "LIMIT=%s", options->limit);
+	for (size_t i = 0; options->with[i]; i++)
+		strlist_printf(ret, "--with=%s", options->with[i]);
+	for (size_t i = 0; options->before[i]; i++)
+		strlist_printf(ret, "--before=%s", options->before[i]);
+	TRY(OOM_IF(ret->failed, err));
+	return command_flush(err);
+}
+
+/* Standard output is for the user-data alone, so the site's warnings go to standard error. */
+int command_user_data(const struct options *options, struct err *err)
+{
+	struct strlist arguments CLEANUP(strlist_done) = STRLIST_INIT;
+	int output CLEANUP(fd_close) = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
+	char *argv[2 * OPTION_REPEATS_MAX + 16] = {NULL};
+
+	(void)umask(022);
+	if (output < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
+		return err_errno(err, errno, "redirect standard output");
+	TRY(list_arguments(options, &arguments, err));
+	for (size_t i = 0; i < arguments.count; i++)
+		argv[i] = arguments.items[i];
+	if (dup2(output, STDOUT_FILENO) >= 0)
+		(void)execv(argv[0], argv);
+	return err_errno(err, errno, "run '%s'", argv[0]);
 }

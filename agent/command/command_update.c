@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "command/command_etcd.h"
 #include "host/probe/probe.h"
+#include "member/cloud/cloud.h"
 #include "member/steps/member_guard.h"
 #include "member/upgrade/drain.h"
 #include "member/upgrade/settle.h"
@@ -83,11 +84,14 @@ static int parse_offer(
 /* With all checks that the boot will make. */
 static int get_offer(struct node *node, struct offer *ret, struct err *err)
 {
-	const struct buf *bytes = &ret->text.bytes;
+	struct buf *bytes = &ret->text.bytes;
 	struct role *role = &ret->role;
 
 	TRY(update_source_ask(&node->env, &node->facts, &ret->text, err));
 	if (parse_offer(&node->env, bytes, role, err) < 0 ||
+		(fs_exists(node->env.target_fd, RECORD_INSTANCE) &&
+			cloud_fill_role(&node->env, &node->facts, bytes, role, err) <
+				0) ||
 		role_accept(role, ret->text.is_signed, &node->facts, (int64_t)time(NULL),
 			probe_serial(node->env.target_fd), err) < 0)
 		return err_wrap(err, "role from %s", ret->text.from);

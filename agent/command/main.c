@@ -24,7 +24,14 @@
 struct command {
 	const char *name;
 	command_run *run;
-	enum { NO_ROLE, MAY_HAVE_ROLE, NEEDS_ROLE, NEEDS_FILE, NAME_AND_KEY } role;
+	enum {
+		NO_ROLE,
+		MAY_HAVE_ROLE,
+		NEEDS_ROLE,
+		NEEDS_FILE,
+		FILE_AND_NAME,
+		NAME_AND_KEY
+	} role;
 	/* Who reads the log on standard error. The journal does not get the repeated lines of a long wait. */
 	enum { NO_LOG, PERSON, JOURNAL } log;
 	const char *takes[6]; /* its options */
@@ -43,6 +50,8 @@ static const struct command commands[] = {
 	{"new", command_new, MAY_HAVE_ROLE, NO_LOG, {NULL}},
 	{"serve", command_serve, NEEDS_FILE, NO_LOG,
 		{"--write", "--watch", "--install", "--ask", "--key", "--ca"}},
+	{"user-data", command_user_data, FILE_AND_NAME, NO_LOG,
+		{"--before", "--with", "--renew", "--limit"}},
 	{"render", command_render, NO_ROLE, NO_LOG,
 		{"--cluster", "--out", "--key", "--renew"}},
 	{"seal", command_seal, NAME_AND_KEY, NO_LOG, {"--from", "--out", "--follow"}},
@@ -100,6 +109,7 @@ static const struct command *find_command(const char *name)
 struct place {
 	const char *word, **value;
 	bool *flag;
+	bool repeats; /* value is an array */
 };
 
 static struct place find_place(struct options *options, const char *word)
@@ -113,6 +123,9 @@ static struct place find_place(struct options *options, const char *word)
 		{"--key", .value = &options->key},
 		{"--from", .value = &options->from},
 		{"--follow", .value = &options->follow},
+		{"--limit", .value = &options->limit},
+		{"--with", .value = options->with, .repeats = true},
+		{"--before", .value = options->before, .repeats = true},
 		{"--json", .flag = &options->json},
 		{"--svg", .flag = &options->svg},
 		{"--watch", .flag = &options->watch},
@@ -142,6 +155,7 @@ static int parse_options(int argc, char **argv, const struct command *command,
 {
 	for (int i = 0; i < argc; i++) {
 		const struct place place = find_place(options, argv[i]);
+		size_t used = 0;
 
 		if (argv[i][0] == '-' && argv[i][1] && !takes(command, argv[i]))
 			return usage(err, "'%s' takes no '%s'", command->name, argv[i]);
@@ -149,11 +163,17 @@ static int parse_options(int argc, char **argv, const struct command *command,
 			if (i + 1 == argc)
 				return usage(
 					err, "'%s' needs a value behind it", argv[i]);
-			*place.value = argv[++i];
+			while (place.repeats && place.value[used])
+				used++;
+			if (used == OPTION_REPEATS_MAX)
+				return usage(err, "'%s' can be given at most %u times",
+					argv[i], OPTION_REPEATS_MAX);
+			place.value[used] = argv[++i];
 		} else if (place.flag) {
 			*place.flag = true;
-		} else if (command->role == NAME_AND_KEY && options->role &&
-			   !options->key) {
+		} else if ((command->role == NAME_AND_KEY ||
+				   command->role == FILE_AND_NAME) &&
+			   options->role && !options->key) {
 			options->key = argv[i];
 		} else if (command->role == NO_ROLE || options->role) {
 			return usage(err, "one word too many for '%s': '%s'",
@@ -165,7 +185,8 @@ static int parse_options(int argc, char **argv, const struct command *command,
 	if (command->role == NEEDS_ROLE && !options->role)
 		return usage(
 			err, "'%s' needs a ROLE (a file, '-' or a URL)", command->name);
-	if (command->role == NEEDS_FILE && !options->role && !options->ask)
+	if ((command->role == NEEDS_FILE || command->role == FILE_AND_NAME) &&
+		!options->role && !options->ask)
 		return usage(
 			err, "'%s' needs the FILE of a cluster document", command->name);
 	return 0;

@@ -7,11 +7,13 @@
 #include "check/source.h"
 #include "command/command_parts.h"
 #include "host/probe/probe.h"
+#include "member/cloud/cloud.h"
 #include "member/steps/steps.h"
 #include "member/upgrade/member_version.h"
 #include "report/journal.h"
 #include "report/phone_home.h"
 #include "report/wait_news.h"
+#include "role/cloud/variables.h"
 #include "steps/root/selinux.h"
 #include "steps/run.h"
 
@@ -53,6 +55,9 @@ static int get_facts(struct node *node, const struct options *options, struct er
 	}
 	TRY(env_set_target(&node->env, options->root, err));
 	TRY(probe_machine(&node->env, &node->facts, err));
+	if (probe_is_own_kernel(&node->env))
+		TRY(cloud_fill_role(
+			&node->env, &node->facts, &node->role_text, &node->role, err));
 	TRY(probe_target(&node->env, &node->facts, err));
 	return version_choose(
 		&node->env, &node->role, &node->role_text, false, &node->choice, err);
@@ -143,6 +148,23 @@ int node_run(struct node *node, struct err *err)
 	report_finish(report, "prepare", REPORT_FAIL, err->text);
 	report_close(report, DRAIN_MS, &lost);
 	return rc;
+}
+
+void node_report_early(struct node *node, enum report_result result, const char *text)
+{
+	struct report *report CLEANUP(report_free) = NULL;
+	unsigned int lost;
+
+	if (!node->role.report.url || report_new(&node->env, &report, NULL) < 0)
+		return;
+	report_set_facts(report, &node->facts,
+		variables_occur(node->role.name) ? cloud_instance_id(&node->facts)
+						 : node->role.name);
+	if (report_open(report, &node->http.config, node->role.report.url, false, NULL) <
+		0)
+		return;
+	report_finish(report, "instance", result, text);
+	report_close(report, DRAIN_MS, &lost);
 }
 
 void node_phone_failure(struct node *node, const struct err *err)

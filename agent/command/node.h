@@ -13,6 +13,7 @@
 #include "member/upgrade/member_version.h"
 #include "model/facts.h"
 #include "model/plan.h"
+#include "report/events.h"
 #include "role/role.h"
 #include "steps/checks.h"
 #include "steps/step.h"
@@ -59,5 +60,8 @@ void node_phone_failure(struct node *node, const struct err *err);
 
 /* Frees; takes a half-built one. */
 void node_done(struct node *node);
+
+/* Sends an event from before the first step to the role's report.url, if the role was read. Blocks up to 10 s. */
+void node_report_early(struct node *node, enum report_result result, const char *text);
 
 #endif

@@ -28,3 +28,8 @@ int command_new(const struct options *options, struct err *err)
 {
 	return command_serve(options, err);
 }
+
+int command_user_data(const struct options *options, struct err *err)
+{
+	return command_serve(options, err);
+}

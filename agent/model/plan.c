@@ -7,6 +7,7 @@
 
 #include "formats/version.h"
 #include "model/storage.h"
+#include "role/cloud/variables.h"
 
 static const char *const kind_names[STEP_KIND_COUNT] = {
 	[STEP_KIND_KERNEL] = "kernel",
@@ -63,6 +64,9 @@ int plan_match_role(const struct facts *facts, const struct role *role, struct e
 {
 	struct strlist macs CLEANUP(strlist_done) = STRLIST_INIT;
 
+	if (role->match.cloud && !facts->instance.id[0])
+		return err_set(err, E_ROLE_MATCH,
+			"the role is for a cloud VM, and this machine has no instance ID from cloud-init");
 	for (size_t i = 0; i < facts->nic_count; i++)
 		if (facts->nics[i].mac[0])
 			strlist_add(&macs, facts->nics[i].mac);
@@ -76,6 +80,10 @@ int role_accept(const struct role *role, bool is_signed, const struct facts *fac
 	if (is_signed)
 		TRY(role_check_signed(role, err));
 	TRY(plan_match_role(facts, role, err));
+	if (variables_find_unfilled(role))
+		return err_set(err, E_ROLE,
+			"'%s': only a running cloud VM fills in variables, or a subnet in node-ip: write the value itself",
+			variables_find_unfilled(role));
 	return role_check_fresh(role, now, last_serial, err);
 }
 

@@ -47,14 +47,17 @@ struct variable {
 	char instead_of_colon;
 };
 
-static void add_value(struct buf *url, const struct variable *variable)
+static void add_value(struct buf *url, const struct variable *variable, bool encode)
 {
 	for (const char *p = variable->value; *p; p++) {
 		char c = variable->lower ? lower(*p) : *p;
 
 		if (c == ':' && variable->instead_of_colon)
 			c = variable->instead_of_colon;
-		add_encoded(url, c);
+		if (encode)
+			add_encoded(url, c);
+		else
+			buf_add(url, &c, 1);
 	}
 }
 
@@ -70,10 +73,10 @@ static int refuse_name(const char *name, size_t len, struct err *err)
 		shown);
 }
 
-static int add_variable(
-	struct expansion *expansion, const char *name, size_t len, struct err *err)
+/* The result has no name if the variable is unknown. */
+static struct variable find_variable(
+	const struct template_values *values, const char *name, size_t len)
 {
-	const struct template_values *values = expansion->values;
 	const struct variable variables[] = {
 		{"uuid", values->uuid, true, 0},
 		{"serial", values->serial, false, 0},
@@ -87,24 +90,38 @@ static int add_variable(
 		{"zone", values->zone, false, 0},
 	};
 
-	for (size_t i = 0; i < ARRAY_LEN(variables); i++) {
-		const struct variable *variable = &variables[i];
+	for (size_t i = 0; i < ARRAY_LEN(variables); i++)
+		if (strlen(variables[i].name) == len &&
+			strncasecmp(variables[i].name, name, len) == 0)
+			return variables[i];
+	return (struct variable){.name = NULL};
+}
 
-		if (strlen(variable->name) != len ||
-			strncasecmp(variable->name, name, len) != 0)
-			continue;
-		if (variable->value && *variable->value) {
-			add_value(&expansion->url, variable);
-			return 0;
-		}
-		if (!expansion->in_query)
-			return err_set(err, ENODATA,
-				"role URL '%s' needs {%s}, which this machine does not have",
-				expansion->shown, variable->name);
+void template_add_value(
+	const struct template_values *values, const char *name, struct buf *ret)
+{
+	const struct variable variable = find_variable(values, name, strlen(name));
+
+	if (variable.value)
+		add_value(ret, &variable, false);
+}
+
+static int add_variable(
+	struct expansion *expansion, const char *name, size_t len, struct err *err)
+{
+	const struct variable variable = find_variable(expansion->values, name, len);
+
+	if (!variable.name)
+		return refuse_name(name, len, err);
+	if (variable.value && *variable.value)
+		add_value(&expansion->url, &variable, true);
+	else if (expansion->in_query)
 		expansion->drop = true;
-		return 0;
-	}
-	return refuse_name(name, len, err);
+	else
+		return err_set(err, ENODATA,
+			"role URL '%s' needs {%s}, which this machine does not have",
+			expansion->shown, variable.name);
+	return 0;
 }
 
 /* At the end of a parameter; the next one begins at the separator that follows. */

@@ -40,4 +40,8 @@ struct template_values template_values_of(const struct facts *facts) MUST_USE;
 int template_expand(const char *template, const struct template_values *values,
 	struct buf *ret, struct err *err) MUST_USE;
 
+/* Appends the value of one variable without encoding it, or nothing if it has none. */
+void template_add_value(
+	const struct template_values *values, const char *name, struct buf *ret);
+
 #endif

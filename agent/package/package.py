@@ -32,6 +32,8 @@ COPIED = {
     **{f"initramfs/{name}.py": "usr/lib/promenade" for name in ("os_image", "image_files", "uki", "policy", "contents", "newc", "architectures")},
     **dict.fromkeys(("initramfs/node-os/*.py", "initramfs/node-os/configure.sh", "initramfs/node-os/packages", "agent/deps/apt.sh"),
                     "usr/lib/promenade/node-os"),
+    **{f"cloud-init/{name}": "usr/lib/promenade/cloud-init"
+       for name in ("user_data.py", "parts.py", "bootcmd.sh", "get-agent", "gate.conf", "promenade.service", "install.sh")},
     "ipxe/*": "usr/share/promenade/ipxe",
     "agent/*.schema.json": "usr/share/promenade",
     "README.md": DOC,

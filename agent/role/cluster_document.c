@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "role/cloud/groups.h"
 #include "role/rack/inventory.h"
 #include "role/rack/merge.h"
 #include "role/role_decode.h"
@@ -191,6 +192,8 @@ static int parse(const struct cluster_source *source, struct cluster_document *r
 		TRY(decode(root, true, ret, mistakes));
 	else if (ret->group_count)
 		return -E_ROLE; /* the machines' roles are not known */
+	if (!mistakes->count)
+		groups_check(ret, root, mistakes);
 	machines = tree_child(ret->tree.root, "machines");
 	if (machines && machines->kind == TREE_LIST)
 		check_machines(machines, ret, mistakes);
@@ -256,4 +259,13 @@ void cluster_document_done(struct cluster_document *document)
 	tree_done(&document->tree);
 	strlist_done(&document->warnings);
 	*document = (struct cluster_document){.tree = {0}};
+}
+
+const struct cluster_machine *cluster_document_find(
+	const struct cluster_document *document, const char *name)
+{
+	for (size_t i = 0; i < document->machine_count; i++)
+		if (strcmp(document->machines[i].name, name) == 0)
+			return &document->machines[i];
+	return NULL;
 }

@@ -44,4 +44,8 @@ int cluster_document_load(const struct cluster_source *source,
 	struct cluster_document *ret, struct role_mistakes *mistakes,
 	struct err *err) MUST_USE;
 
+/* The machine with this name, or NULL. */
+const struct cluster_machine *cluster_document_find(
+	const struct cluster_document *document, const char *name) MUST_USE;
+
 #endif

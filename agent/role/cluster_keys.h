@@ -17,6 +17,7 @@ struct cluster_serve {
 	char *listen; /* serve.listen */
 	unsigned int http_port; /* serve.httpPort */
 	unsigned int https_port; /* serve.httpsPort */
+	bool netboot; /* serve.netboot */
 	char *range; /* serve.dhcp.range */
 	char *router; /* serve.dhcp.router */
 	struct strlist dns; /* serve.dhcp.dns */
@@ -36,8 +37,14 @@ struct cluster_serve {
 	char *crictl_url; /* serve.sources.crictl */
 };
 
+struct cluster_instances {
+	bool present;
+	char *name; /* groups[].instances.name */
+};
+
 struct cluster_group {
 	enum role_node_role role; /* groups[].role */
+	struct cluster_instances instances; /* groups[].instances */
 	struct role own; /* only the keys of defaults */
 };
 

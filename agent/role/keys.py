@@ -202,7 +202,10 @@ ABOUT_CLUSTER = (
 ROLE = [
     Key("apiVersion", constant("promenade/v1"), None, "Version of this format."),
     Key("kind", constant("Role"), None, "What the document is."),
-    Key("name", HOST_NAME.required(), "name", "Host name of the machine, and name of its Node."),
+    Key("name", NAME_TEMPLATE.required(), "name", """
+        Host name of the machine, and name of its Node. On a cloud VM, this key and the values of `node.kubelet.labels` and
+        `node.kubelet.extraArgs` can have variables: `{instance-id}`, `{hostname}`, `{region}`, `{zone}`, the others of a
+        role's URL, and paths in cloud-init's instance data such as `{ds.meta_data.instance-type}`."""),
     Key("serial", SERIAL, "serial", """
         Counts the versions of this role. A machine refuses a role whose serial is lower than that of the
         last one that it accepted. A signed role must have it."""),
@@ -214,6 +217,9 @@ ROLE = [
     Key("match.uuid", UUID, "uuid", "System UUID (DMI), in upper or lower case."),
     Key("match.serial", SERIAL_NUMBER, "serial", "System serial number (DMI). Spaces around it are ignored; case and leading zeros count."),
     Key("match.mac", MAC, "mac", "MAC address of any NIC of the machine."),
+    Key("match.cloud", BOOL, "cloud", """
+        The machine is the cloud VM that is launched with this role's user-data. Use it instead of the other keys, whose values
+        are not known before the launch.""", since=3),
 
     Key("checks", map_with("role_checks"), "checks", """
         What the machine must have.
@@ -408,7 +414,8 @@ ROLE = [
         DNS domain of the cluster."""),
     Key("node.kubelet.clusterDNS", list_of(ADDRESS, 3), "cluster_dns", "Addresses of the cluster's DNS."),
     Key("node.kubelet.extraArgs", map_of(FLAG, LINE, 128, "integer boolean"), "extra_args", """
-        Further options of kubelet. Whole numbers, true and false need no quotes."""),
+        Further options of kubelet. Whole numbers, true and false need no quotes. On a cloud VM, `node-ip` can be a subnet,
+        which stands for the VM's address in it."""),
     Key("node.kubelet.labels", map_of(LABEL_KEY, LABEL_VALUE, 128), "labels", """
         Labels of the Node. Of the kubernetes.io and k8s.io prefixes a kubelet may give its own Node only those
         beneath node.kubernetes.io and kubelet.kubernetes.io, and kubernetes.io/hostname, /os, /arch,
@@ -487,6 +494,8 @@ ROLE = [
         Excludes `token`. Without either, the secret is one that was injected: the file
         */promenade/credential* or the systemd credential `promenade.credential`."""),
     Key("cluster.credential.url", URL_HTTPS.required(), "credential_url", "Where the credential is."),
+    Key("cluster.credential.group", HOST_NAME, "credential_group", """
+        The worker enrolls at `url` with this group's token, which is in its user-data. `promenade serve` sets this.""", since=3),
     Key("cluster.token", map_with(), None, "A bootstrap token, for clusters that kubeadm made."),
     Key("cluster.token.url", URL_HTTPS.required(), "token_url", """
         Delivers the token as text: *ID*`.`*SECRET*. Asked again when the API server no longer knows the one it
@@ -640,6 +649,7 @@ SERVE = [
     Key("serve.listen", IPV4, "listen", "Where nginx listens, on a host behind address translation. Default: `address`."),
     Key("serve.httpPort", PORT.default(8480), "http_port", "For kernel, initramfs, boot scripts and artifacts."),
     Key("serve.httpsPort", PORT.default(8443), "https_port", "For roles, sealed credentials and events."),
+    Key("serve.netboot", BOOL.default(True), "netboot", "With `false`, there is no DHCP, TFTP or netboot image, and only cloud VMs can be provisioned."),
     Key("serve.dhcp", map_with(), None, """
         DHCP. Default: the site's server gives the addresses, and this host adds where to boot from (proxy DHCP)."""),
     Key("serve.dhcp.range", IPV4_RANGE, "range", """
@@ -664,7 +674,7 @@ SERVE = [
     Key("serve.nodeOS", BOOL, "node_os", "Installs the OS of the package `promenade-node-os`. Excludes `image`."),
     Key("serve.runtime", BOOL.default(None), "runtime", """
         Fetches containerd, runc, crictl and kubectl for the machines that lack them, and kubectl for this host. Default: `true`
-        from the time that the site uses `nodeOS` or converts an `image` that has no container runtime."""),
+        from the time that the site has cloud VMs, uses `nodeOS` or converts an `image` that has no container runtime."""),
     Key("serve.sources", map_with(), None, """
         Where binaries are fetched. Each file has its digest beside it, as *NAME*`.sha256` unless noted."""),
     Key("serve.sources.kubernetes", URL_HTTPS.default("https://dl.k8s.io/release"), "kubernetes_url", f"""
@@ -730,6 +740,11 @@ CLUSTER = [
 
         A group can also have the keys of `defaults`."""),
     Key("groups[].role", NODE_ROLE, "role", "The `role` of the group's machines."),
+    Key("groups[].instances", map_with("cluster_instances", present=True), "instances", """
+        Any number of cloud VMs can join as workers of this group, without being listed in `machines`. `{}` is enough.
+        `promenade user-data` writes their user-data."""),
+    Key("groups[].instances.name", NAME_TEMPLATE, "name", """
+        The name of each instance, with a variable that differs between them. Default: *GROUP*`-{instance-id}`."""),
     Member("groups[]", "struct role own", "only the keys of defaults"),
     *part_of_role("groups[]", "own"),
     Key("inventory", TEXT, "inventory", """

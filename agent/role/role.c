@@ -197,6 +197,10 @@ int role_check_bootstrap(const struct role *role, struct err *err)
 	/* Two machines that both bootstrap would be two clusters of one name. */
 	if (role->cluster.action == ROLE_CLUSTER_BOOTSTRAP && !role->match.present)
 		return err_set(err, E_ROLE,
-			"a bootstrap must name its machine: add match (uuid, serial or mac) to the role, or a second machine that gets it makes a second cluster");
+			"a bootstrap must name its machine: add match (uuid, serial, mac or cloud) to the role, or a second machine that gets it makes a second cluster");
+	if (role->cluster.action == ROLE_CLUSTER_BOOTSTRAP && role->match.cloud &&
+		(role->cluster.expose_ca_keys || !role->cluster.credential_url))
+		return err_set(err, E_ROLE,
+			"a bootstrap with match.cloud needs a sealed credential, or every VM with this user-data creates a cluster: set cluster.credential, and do not set exposeCAKeys");
 	return 0;
 }

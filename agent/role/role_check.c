@@ -516,6 +516,8 @@ static void check_cluster(const struct checker *checker)
 	} else {
 		forbid(checker, "cluster.recover.sha256", "only with 'url'");
 	}
+	if (cluster_is_control_plane(cluster))
+		forbid(checker, "cluster.credential.group", "only for workers");
 	check_kubelet_image(checker);
 	if (cluster->action == ROLE_CLUSTER_NONE)
 		return;
@@ -544,6 +546,8 @@ int role_check(const struct tree_node *root, const struct role *role,
 {
 	struct checker checker = {root, role, mistakes};
 
+	if (says(&checker, "match.cloud", "false"))
+		forbid(&checker, "match.cloud", "write true, or leave the key out");
 	check_os(&checker);
 	check_engine(&checker);
 	check_units(&checker);

@@ -10,6 +10,7 @@ static const struct field_section map_match = {.fields = (const struct field[]){
 	{.key = "uuid", .type = FIELD_TEXT, .check = value_uuid, .lower = true, .offset = offsetof(struct role_match, uuid)},
 	{.key = "serial", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct role_match, serial)},
 	{.key = "mac", .type = FIELD_TEXT, .check = value_mac, .lower = true, .offset = offsetof(struct role_match, mac)},
+	{.key = "cloud", .type = FIELD_BOOL, .since = 3, .offset = offsetof(struct role_match, cloud)},
 	{.key = NULL}}, .has_present = true, .not_empty = true};
 
 static const struct field_section map_checks_kernel = {.fields = (const struct field[]){
@@ -157,7 +158,7 @@ static const struct field_section map_node_kubelet = {.fields = (const struct fi
 	{.key = "clusterDomain", .type = FIELD_TEXT, .check = value_dns_name, .absent_text = "cluster.local", .offset = offsetof(struct role_kubelet, cluster_domain)},
 	{.key = "clusterDNS", .type = FIELD_TEXTS, .check = value_address, .max = 3, .offset = offsetof(struct role_kubelet, cluster_dns)},
 	{.key = "extraArgs", .type = FIELD_PAIRS, .check_key = value_flag, .check = value_line, .scope = ROLE_SLIP_LINE, .max = 128, .takes_int = true, .takes_bool = true, .offset = offsetof(struct role_kubelet, extra_args)},
-	{.key = "labels", .type = FIELD_PAIRS, .check_key = value_label_key, .check = value_label_value, .max = 128, .offset = offsetof(struct role_kubelet, labels)},
+	{.key = "labels", .type = FIELD_PAIRS, .check_key = value_label_key, .check = value_label_template, .max = 128, .offset = offsetof(struct role_kubelet, labels)},
 	{.key = "taints", .type = FIELD_TEXTS, .check = value_taint, .max = 32, .offset = offsetof(struct role_kubelet, taints)},
 	{.key = NULL}}, .has_present = true};
 
@@ -310,6 +311,7 @@ static const struct field_section map_cluster_virtualAddress = {.fields = (const
 
 static const struct field_section map_cluster_credential = {.fields = (const struct field[]){
 	{.key = "url", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .required = true, .offset = offsetof(struct role_cluster, credential_url)},
+	{.key = "group", .type = FIELD_TEXT, .check = value_host_name, .since = 3, .offset = offsetof(struct role_cluster, credential_group)},
 	{.key = NULL}}};
 
 static const struct field_section map_cluster_token = {.fields = (const struct field[]){
@@ -441,7 +443,7 @@ static const struct field_section map_report = {.fields = (const struct field[])
 const struct field_section role_fields = {.fields = (const struct field[]){
 	{.key = "apiVersion", .type = FIELD_CONSTANT, .required = true, .choices = (const struct field_choice[]){{"promenade/v1", 0}, {NULL, 0}}},
 	{.key = "kind", .type = FIELD_CONSTANT, .required = true, .choices = (const struct field_choice[]){{"Role", 0}, {NULL, 0}}},
-	{.key = "name", .type = FIELD_TEXT, .check = value_host_name, .required = true, .offset = offsetof(struct role, name)},
+	{.key = "name", .type = FIELD_TEXT, .check = value_name_template, .required = true, .offset = offsetof(struct role, name)},
 	{.key = "serial", .type = FIELD_NUMBER, .min = 1, .max = 9007199254740991, .wide = true, .offset = offsetof(struct role, serial)},
 	{.key = "notAfter", .type = FIELD_TIME, .offset = offsetof(struct role, not_after)},
 	{.key = "match", .type = FIELD_SECTION, .section = &map_match, .offset = offsetof(struct role, match)},
@@ -486,6 +488,7 @@ static const struct field_section map_serve = {.fields = (const struct field[]){
 	{.key = "listen", .type = FIELD_TEXT, .check = value_ipv4, .offset = offsetof(struct cluster_serve, listen)},
 	{.key = "httpPort", .type = FIELD_NUMBER, .min = 1, .max = 65535, .absent = 8480, .offset = offsetof(struct cluster_serve, http_port)},
 	{.key = "httpsPort", .type = FIELD_NUMBER, .min = 1, .max = 65535, .absent = 8443, .offset = offsetof(struct cluster_serve, https_port)},
+	{.key = "netboot", .type = FIELD_BOOL, .absent = true, .offset = offsetof(struct cluster_serve, netboot)},
 	{.key = "dhcp", .type = FIELD_SECTION, .section = &map_serve_dhcp},
 	{.key = "cmdline", .type = FIELD_TEXT, .check = value_boot_words, .absent_text = "console=tty0 console=ttyS0,115200", .offset = offsetof(struct cluster_serve, cmdline)},
 	{.key = "secureBoot", .type = FIELD_BOOL, .offset = offsetof(struct cluster_serve, secure_boot)},
@@ -509,8 +512,13 @@ static const struct field_section map_defaults = {.fields = (const struct field[
 	{.key = "ntp", .type = FIELD_TEXTS, .check = value_address_or_name, .max = 8, .offset = offsetof(struct cluster_document, defaults.ntp)},
 	{.key = NULL}}};
 
+static const struct field_section map_groups_instances = {.fields = (const struct field[]){
+	{.key = "name", .type = FIELD_TEXT, .check = value_name_template, .offset = offsetof(struct cluster_instances, name)},
+	{.key = NULL}}, .has_present = true};
+
 static const struct field_section map_groups = {.fields = (const struct field[]){
 	{.key = "role", .type = FIELD_CHOICE, .choices = (const struct field_choice[]){{"worker", ROLE_NODE_WORKER}, {"control-plane", ROLE_NODE_CONTROL_PLANE}, {NULL, 0}}, .offset = offsetof(struct cluster_group, role)},
+	{.key = "instances", .type = FIELD_SECTION, .section = &map_groups_instances, .offset = offsetof(struct cluster_group, instances)},
 	{.key = "checks", .type = FIELD_SECTION, .partial = true, .section = &map_checks, .offset = offsetof(struct cluster_group, own.checks)},
 	{.key = "os", .type = FIELD_SECTION, .partial = true, .section = &map_os, .offset = offsetof(struct cluster_group, own.os)},
 	{.key = "node", .type = FIELD_SECTION, .partial = true, .section = &map_node, .offset = offsetof(struct cluster_group, own.node)},

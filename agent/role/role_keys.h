@@ -28,6 +28,7 @@ struct role_match {
 	char *uuid; /* match.uuid */
 	char *serial; /* match.serial */
 	char *mac; /* match.mac */
+	bool cloud; /* match.cloud */
 };
 
 struct role_checks {
@@ -255,6 +256,7 @@ struct role_cluster {
 	struct role_virtual_address virtual_address; /* cluster.virtualAddress */
 	struct strlist ca_cert_hashes; /* cluster.caCertHashes */
 	char *credential_url; /* cluster.credential.url */
+	char *credential_group; /* cluster.credential.group */
 	char *token_url; /* cluster.token.url */
 	char *certificate_key_url; /* cluster.certificateKey.url */
 	bool expose_ca_keys; /* cluster.exposeCAKeys */

@@ -90,4 +90,9 @@ value_check value_text;    /* not empty */
 value_check value_line;    /* may be empty */
 value_check value_content; /* any text but a private key */
 
+/* A host name that may have variables (role/cloud/variables.h). */
+value_check value_name_template;
+/* A label's value that may have variables. */
+value_check value_label_template;
+
 #endif

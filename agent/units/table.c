@@ -113,5 +113,7 @@ const struct unit unit_table[] = {
 	{"behind-initramfs-tools.sh", .step = STEP_KIND_PIVOT},
 	{"behind-dracut.sh", .step = STEP_KIND_PIVOT},
 	{.name = "first-boot-notice.sh"}, /* by `promenade first-boot` */
+	{.name = "cloud-resume.sh"},
+	{.name = "cloud-skip.conf"},
 	{.name = NULL},
 };

@@ -11,7 +11,10 @@ from testrig import tally
 sys.dont_write_bytecode = True
 import rig  # noqa: E402
 import test_boots  # noqa: E402
+import test_cluster_file  # noqa: E402
 import test_get_agent  # noqa: E402
+import test_instance  # noqa: E402
+import test_own_data  # noqa: E402
 import test_user_data  # noqa: E402
 
 
@@ -28,12 +31,13 @@ def run(test):
 def main():
     why_not = rig.enter()
     if why_not:
-        for each in (test_user_data.Schema, test_boots.Boots):
+        for each in (test_user_data.Schema, test_boots.Boots, test_own_data.OwnData):
             each.setUp = lambda test: test.skipTest(why_not)
     for test in tally.load(test_get_agent.GetAgent, words=sys.argv[1:]):
         run(test)
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
-        list(pool.map(run, tally.load(test_boots.Boots, test_user_data.UserData, test_user_data.Schema, words=sys.argv[1:])))
+        list(pool.map(run, tally.load(test_boots.Boots, test_own_data.OwnData, test_instance.Instance, test_cluster_file.ClusterFile,
+                                      test_user_data.UserData, test_user_data.Schema, words=sys.argv[1:])))
     tally.finish()
 
 

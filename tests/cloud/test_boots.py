@@ -88,7 +88,7 @@ class Boots(unittest.TestCase):
         self.assertEqual(len(machine.requests("POST /phone .*instance_id=i-1&")), 1)
         self.assertTrue(machine.requests('POST /report .*config-bootcmd.*"result": "SUCCESS"'))
         with open(os.path.join(rig.TOP, "cloud-init/gate.conf"), encoding="ascii") as gate:
-            text = gate.read()
+            text = "".join(line for line in gate if not line.startswith("#"))
         for name in (*GATED, "crio", "cri-docker"):
             self.assertEqual(machine.read(f"etc/systemd/system/{name}.service.d/10-promenade.conf"), text)
         machine.kill()
@@ -206,7 +206,7 @@ class Boots(unittest.TestCase):
         machine = self.machine()
         machine.write("etc/systemd/system/promenade.service.d/cycle.conf", "[Unit]\nBefore=docker.socket\n")
         machine.boot()
-        self.assertIn("bootcmd", machine.wait())
+        self.assertIn("its boothook failed", machine.wait())
         self.assertEqual(states(machine, "ssh", "promenade", *GATED), ["active"] + ["inactive"] * 4)
 
     def test_power_cuts_on_the_way(self):
@@ -238,7 +238,7 @@ class Boots(unittest.TestCase):
             out.write(ROLE + "# a long explanation\n" * 1000 + "# without an end of line")
         for name, text in PARTS.items():
             with open(rig.site().path(name), "w", encoding="ascii") as out:
-                out.write(text)
+                out.write(text + "# a long explanation\n" * 1000)
         machine = self.machine(AGENT="none", ROLE=rig.site().path("role.yaml"),
                                WITH=" ".join(rig.site().path(name) for name in PARTS))
         before = contents(machine)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The generator and the seed builder: what they write, what they refuse, whether cloud-init agrees."""
+import email
 import gzip
 import hashlib
 import os
@@ -98,13 +99,13 @@ class UserData(Folder):
         self.assertEqual(set(said.strip().split(" machine, but ")[1].split(", ")), known)
 
     def test_what_is_too_big_for_ec2_is_gzipped(self):
-        self.write("role.yaml", ROLE + "# a long explanation\n" * 1000)
-        data, said = self.made(**{**URLS, "ROLE": self.path("role.yaml")})
+        script = self.write("own.sh", "#!/bin/sh\n" + "# a long explanation\n" * 1000)
+        data, said = self.made(**URLS, WITH=script)
         self.assertLessEqual(len(data), 16384)
         self.assertIn("gzipped", said)
-        self.assertIn(b"# a long explanation", gzip.decompress(data))
-        data, said = self.made(**{**URLS, "ROLE": self.path("role.yaml")}, LIMIT=0)
-        self.assertTrue(data.startswith(b"#cloud-config\n"))
+        part = email.message_from_string(data.decode("ascii")).get_payload(1)
+        self.assertIn(b"# a long explanation", gzip.decompress(part.get_payload(decode=True)))
+        self.assertIn(b"# a long explanation", self.made(**URLS, WITH=script, LIMIT=0)[0])
 
     def test_the_seed_is_a_folder_and_the_same_disk(self):
         data, _ = self.made(ROLE=self.path("role.yaml"), AGENT="inline", LIMIT=0)
@@ -134,9 +135,8 @@ class Schema(Folder):
                     {**URLS, "CA": cert, "REPORT": "https://x.example/it's", "PHONE_HOME": "https://x.example/$"}]
         files = []
         for number, words in enumerate(variants):
-            self.made(**words)
-            files.append(self.path(f"data-{number}"))
-            os.rename(self.path("out"), files[-1])
+            last = list(email.message_from_bytes(self.made(**words)[0]).walk())[-1].get_payload()
+            files.append(self.write(f"data-{number}", last.replace("#cloud-boothook", "#cloud-config")))
         inside = ["sh", "-c", 'cd "$1"; shift; mount -t proc proc proc; mount -t tmpfs tmpfs tmp; cp "$@" tmp; '
                   "exec chroot . sh -c 'for f in /tmp/data-*; do cloud-init schema -c $f; done'", "sh", site.tree]
         said = commands.output(*namespace.new("mount", "pid"), *inside, *files)

@@ -40,6 +40,7 @@ FOLLOWED = {
     "first start or remove those that are down": "test_advice.test_4_one_is_down",
     "etcd needs this member's vote; while the machine runs": "test_advice.test_5_leave_needs_the_vote",
     "if that machine is gone, back up its Node and run": "test_advice.test_0_node_of_a_worker",
+    "if that instance is gone, back up its Node": "cluster/cloud.py",
     "its Node stays, so back it up": "test_advice.test_0_node_of_a_worker",
     "then back up and delete its Node": "test_advice.test_4_one_is_down",
     "delete Kubernetes objects that you no longer need": "test_advice.test_6_full_database",

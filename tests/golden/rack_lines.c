@@ -80,7 +80,7 @@ int main(int argc, char **argv)
 	struct rack rack CLEANUP(rack_done) = {.count = 0};
 	struct role_mistakes mistakes = {.count = 0};
 	struct err err = ERR_INIT;
-	struct nodes nodes = {.child = 0};
+	struct nodes nodes CLEANUP(nodes_done) = {.child = 0};
 	const char *version = NULL;
 	char line[65536];
 	int64_t now = 0;

@@ -52,10 +52,10 @@ def fetch_releases():
     return str(CACHE / "fetch/artifacts")
 
 
-def build_releases():
+def build_releases(kubernetes="previous"):
     """Returns the files by a pattern of their URL, and the image archives by name."""
     kube, runtime, cni = (Path(subprocess.check_output([TOP / "tests/cluster/kube/build.sh", name], text=True).strip())
-                          for name in ("previous", "runtime", "cni"))
+                          for name in (kubernetes, "runtime", "cni"))
 
     def pack(name, directory, *members):
         archive = CACHE / f"{name}-{runtime.parent.name}-{cni.parent.name}.tar.gz"

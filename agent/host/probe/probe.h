@@ -100,4 +100,7 @@ void probe_network_managers(const struct env *env, const struct facts *facts,
 /* True when the OS has the record of this step for the disk with this GUID. */
 bool probe_is_recorded(int target_fd, const char *step, const char *guid) MUST_USE;
 
+/* Appends the scalar at a dotted path of cloud-init's instance data, or nothing if there is none. */
+void probe_instance_value(const struct env *env, const char *path, struct buf *ret);
+
 #endif

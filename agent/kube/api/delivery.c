@@ -57,7 +57,8 @@ static int fetch_once(const struct delivery *delivery, const struct machine_key 
 		return 0;
 	}
 	secret_done(&answer.body);
-	sealed_show_code(delivery, key);
+	if (!delivery->advice)
+		sealed_show_code(delivery, key);
 	if (rc == -E_HTTP)
 		return err_set(err, E_HTTP,
 			"get the %s from %s: HTTP %ld; a URL that works only once may have been used already: make a new %s there",
@@ -79,7 +80,8 @@ static int fetch_with_retries(const struct delivery *delivery, const char *from,
 	struct wait wait = {.what = what,
 		.since_ms = env->now_ms(),
 		.seen = err->text,
-		.advice = "Has 'promenade seal' released it?"};
+		.advice = delivery->advice ? delivery->advice
+					   : "Has 'promenade seal' released it?"};
 	struct machine_key key;
 	unsigned int pause;
 	int rc;

@@ -25,6 +25,7 @@ struct delivery {
 		timeout_s; /* how long a server that does not answer is asked again */
 	/* Whose secret it is: what is sealed names the machine. */
 	const struct role *role;
+	const char *advice; /* shown during the wait instead of the key's code, or NULL */
 };
 
 /* The secret's bytes; from[size] says where it came from, for messages. Caller

@@ -5,6 +5,7 @@
 
 #include "kube/assets/params.h"
 #include "kube/pki/ssh_key.h"
+#include "role/cloud/variables.h"
 
 /* The flags pass through an EnvironmentFile in double quotes, and the unit then splits them
  * at white space. Values that either would take apart are refused, not escaped. */
@@ -13,6 +14,7 @@ int preflight_kubelet_args(const struct role_map *args, struct err *err)
 	for (size_t i = 0; i < args->count; i++) {
 		const struct role_pair *arg = &args->items[i];
 
+		TRY(variables_check_flag(arg, err));
 		for (const char *p = arg->value; *p; p++)
 			if ((unsigned char)*p <= ' ' || *p == 0x7f ||
 				strchr("\"'\\`", *p))

@@ -233,6 +233,7 @@ static struct node_object object_of(const struct control_plane *node)
 
 	return (struct node_object){.name = node->params.node_name,
 		.machine_uuid = config->facts->uuid,
+		.instance = "", /* member_guard.c checks whose a control plane is */
 		.address = node->params.advertise_address,
 		.labels = &config->role->node.kubelet.labels,
 		.env = config->env,

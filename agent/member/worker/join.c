@@ -10,12 +10,14 @@
 #include "formats/json.h"
 #include "kube/api/api.h"
 #include "kube/api/delivery.h"
+#include "kube/api/enroll.h"
 #include "kube/api/shared_config.h"
 #include "kube/api/token.h"
 #include "kube/assets/params.h"
 #include "kube/pki/kubeconfig.h"
 #include "member/worker/node_csr.h"
 #include "member/worker/node_object.h"
+#include "record/record.h"
 
 #define CREDENTIAL_MAX (256U * 1024U)
 #define CONFIG_MAX (256U * 1024U)
@@ -104,6 +106,9 @@ static struct node_object node_of(const struct join *join)
 
 	return (struct node_object){.name = role->name,
 		.machine_uuid = join->config.facts->uuid,
+		.instance = fs_exists(join->config.env->target_fd, RECORD_DISK_OWNER)
+				    ? join->config.facts->instance.id
+				    : "",
 		.address = join->config.address,
 		.labels = &role->node.kubelet.labels,
 		.env = join->config.env,
@@ -127,7 +132,8 @@ static int get_credential(struct join *join, struct err *err)
 	struct buf pem CLEANUP(secret_done) = BUF_INIT;
 	char from[512], name[560];
 
-	TRY(delivery_get(&delivery, &pem, from, sizeof(from), err));
+	TRY((cluster->credential_group ? enroll_request : delivery_get)(
+		&delivery, &pem, from, sizeof(from), err));
 	(void)snprintf(name, sizeof(name), "credential of %s", from);
 	TRY(identity_parse(&pem, name, &join->identity, err));
 	return identity_check(&join->identity, &wanted, name, err);
@@ -186,12 +192,45 @@ static int request_certificate(struct join *join, struct err *err)
 	return identity_check(&join->identity, &wanted, "issued certificate", err);
 }
 
+/* limits: NULL for those of the role. */
+static int connect_as_node(
+	struct join *join, const struct call_limits *limits, struct err *err)
+{
+	struct call_config call = api_config(
+		&join->config.role->cluster, &join->endpoints, join->identity.ca.bytes);
+
+	if (limits)
+		call.limits = *limits;
+	call.client_cert_pem = join->identity.certificates.bytes;
+	call.client_key_pem = join->identity.key.bytes;
+	return api_new(join->config.env, &call, &join->api, err);
+}
+
+/* Drops an identity that came with another instance's disk, unless the cluster shows that this is the same VM. */
+static int check_inherited(struct join *join, enum join_found *found, struct err *err)
+{
+	const struct node_object node = node_of(join);
+	int rc;
+
+	TRY(connect_as_node(join, NULL, err));
+	rc = node_object_is_proven(join->api, &node, err);
+	api_free(&join->api);
+	if (rc == 0) {
+		identity_done(&join->identity);
+		*found = JOIN_FOUND_STALE;
+	}
+	return rc < 0 ? rc : 0;
+}
+
 static int find_identity(struct join *join, struct err *err)
 {
 	enum join_found found;
 	char why[ERR_TEXT_MAX];
 
 	TRY(find_earlier(&join->config, &join->identity, &found, why, err));
+	if (found == JOIN_FOUND_GOOD &&
+		fs_exists(join->config.env->target_fd, RECORD_CLONED))
+		TRY(check_inherited(join, &found, err));
 	if (found == JOIN_FOUND_GOOD)
 		return 0;
 	join->identity_is_new = true;
@@ -282,16 +321,6 @@ static int make_kubelet_conf(struct join *join, struct err *err)
 	return OOM_IF(kubeconfig_write_kubelet(&cluster, &join->kubelet_conf) < 0, err);
 }
 
-static int connect_as_node(struct join *join, struct err *err)
-{
-	struct call_config call = api_config(
-		&join->config.role->cluster, &join->endpoints, join->identity.ca.bytes);
-
-	call.client_cert_pem = join->identity.certificates.bytes;
-	call.client_key_pem = join->identity.key.bytes;
-	return api_new(join->config.env, &call, &join->api, err);
-}
-
 int join_begin(const struct join_config *config, struct join **ret, struct err *err)
 {
 	struct join *join CLEANUP(join_free) = calloc(1, sizeof(*join));
@@ -301,7 +330,7 @@ int join_begin(const struct join_config *config, struct join **ret, struct err *
 	join->config = *config;
 	TRY(api_endpoints(&config->role->cluster, &join->endpoints, err));
 	TRY(find_identity(join, err));
-	TRY(connect_as_node(join, err));
+	TRY(connect_as_node(join, NULL, err));
 	node = node_of(join);
 	TRY(node_object_check(join->api, &node, err));
 	TRY(find_minor(join, err));
@@ -310,6 +339,21 @@ int join_begin(const struct join_config *config, struct join **ret, struct err *
 	*ret = join;
 	join = NULL;
 	return 0;
+}
+
+int join_check_instance(const struct join_config *config, struct err *err)
+{
+	const struct call_limits limits = {.connect_ms = 3000, .request_ms = 5000};
+	struct join *join CLEANUP(join_free) = calloc(1, sizeof(*join));
+	struct node_object node;
+
+	TRY(OOM_IF(!join, err));
+	join->config = *config;
+	node = node_of(join);
+	TRY(api_endpoints(&config->role->cluster, &join->endpoints, err));
+	TRY(identity_read(config->env, &join->identity, err));
+	TRY(connect_as_node(join, &limits, err));
+	return node_object_check_instance(join->api, &node, err);
 }
 
 struct join_files join_files(const struct join *join)

@@ -89,4 +89,8 @@ int join_register(struct join *join, struct err *err) MUST_USE;
 /* Closes, wipes and frees; takes NULL. */
 void join_free(struct join **join);
 
+/* For a cloud VM that has joined: asks each API server once whether its Node is still its own. Returns 1 if it has no
+ * certificate. Errors: those of identity_read() and node_object_check_instance(). */
+int join_check_instance(const struct join_config *config, struct err *err) MUST_USE;
+
 #endif

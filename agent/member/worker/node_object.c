@@ -13,6 +13,7 @@
 #define NODES_PATH "/api/v1/nodes"
 #define NODE_PATH_SIZE 128
 #define MARK_ATTEMPTS 5
+#define INSTANCE_ANNOTATION "promenade/instance-id"
 
 static bool has_address(const json_t *status, const char *address)
 {
@@ -58,31 +59,57 @@ static int refuse_name(
 		*node->machine_uuid ? node->machine_uuid : "none", node->name);
 }
 
-/* Refuses the name if another machine's Node has it; with only_ready, only while that is Ready. */
-static int check_name(
-	struct api *api, const struct node_object *node, bool only_ready, struct err *err)
+/* Which Nodes of other machines are refused, besides those of other cloud instances. */
+enum rivals { RIVALS_NONE, RIVALS_READY, RIVALS_ALL };
+
+/* Returns 1 if the Node is proven to be this machine's. A stopped instance can start again, and a provider ID cannot be
+ * changed, so another instance's Node is never taken over. */
+static int check_name(struct api *api, const struct node_object *node, enum rivals rivals,
+	struct err *err)
 {
 	json_t *object CLEANUP(json_done) = NULL;
 	const int rc = api_get(api, PATH(NODES_PATH "/%s", node->name), &object, err);
 	const json_t *status = json_object_get(object, "status");
+	const char *owner = json_text_at(
+		json_object_get(json_object_get(object, "metadata"), "annotations"),
+		INSTANCE_ANNOTATION);
 
 	if (rc < 0)
 		return rc == -E_NOT_FOUND ? 0 : rc;
-	if (!status || (only_ready && !node_object_is_ready(status)) ||
+	if (*node->machine_uuid && strcasecmp(uuid_of(status), node->machine_uuid) == 0)
+		return 1;
+	if (*owner && *node->instance && strcmp(owner, node->instance) != 0)
+		return err_set(err, E_EXISTS,
+			"node '%s' belongs to instance '%.80s': give each instance its own name, for example with {instance-id}; or, if that instance is gone, back up its Node and run 'kubectl delete node %s'",
+			node->name, owner, node->name);
+	if (!status || rivals == RIVALS_NONE ||
+		(rivals == RIVALS_READY && !node_object_is_ready(status)) ||
 		is_ours(status, node))
-		return 0;
+		return *owner && *node->instance;
 	return refuse_name(status, node, err);
+}
+
+int node_object_is_proven(
+	struct api *api, const struct node_object *node, struct err *err)
+{
+	return check_name(api, node, RIVALS_READY, err);
+}
+
+int node_object_check_instance(
+	struct api *api, const struct node_object *node, struct err *err)
+{
+	return check_name(api, node, RIVALS_NONE, err) < 0 ? err->code : 0;
 }
 
 int node_object_check(struct api *api, const struct node_object *node, struct err *err)
 {
-	return check_name(api, node, true, err);
+	return check_name(api, node, RIVALS_READY, err) < 0 ? err->code : 0;
 }
 
 int node_object_check_owner(
 	struct api *api, const struct node_object *node, struct err *err)
 {
-	return check_name(api, node, false, err);
+	return check_name(api, node, RIVALS_ALL, err) < 0 ? err->code : 0;
 }
 
 /* The labels that kubelet itself would set (pkg/kubelet/kubelet_node_status.go), and the
@@ -102,13 +129,11 @@ static json_t *make_labels(const struct node_object *node)
 	return json_incref(labels);
 }
 
-/* kubeadm's; NULL where there is none. */
 static json_t *make_annotations(const struct node_object *node)
 {
-	return node->cri_socket
-		       ? json_pack("{s:s}", "kubeadm.alpha.kubernetes.io/cri-socket",
-				 node->cri_socket)
-		       : NULL;
+	return json_pack("{s:s*, s:s*}", "kubeadm.alpha.kubernetes.io/cri-socket",
+		node->cri_socket, INSTANCE_ANNOTATION,
+		*node->instance ? node->instance : NULL);
 }
 
 /* kubelet can set taints only on a Node that it creates itself. */
@@ -272,6 +297,8 @@ int node_object_register(struct api *api, const struct node_object *node, struct
 
 	if (rc != -E_EXISTS)
 		return rc;
+	if (*node->instance) /* two instances may have found the name free */
+		TRY(node_object_check_instance(api, node, err));
 	TRY(mark_existing(api, node, err));
 	return set_not_ready(api, node, err);
 }

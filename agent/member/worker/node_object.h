@@ -17,6 +17,7 @@ struct node_object {
 	const char *name;
 	const char *machine_uuid; /* DMI; "" unknown */
 	const char *address;      /* node IP; "" unknown */
+	const char *instance;     /* the cloud's ID; "" on other machines */
 	struct env *env;
 	const struct role_map *labels, *extra_args;
 	const struct strlist *taints; /* KEY[=VALUE]:EFFECT */
@@ -52,5 +53,13 @@ int node_object_mark(
 
 /* True if this status of a Node has the condition Ready. */
 bool node_object_is_ready(const json_t *status) MUST_USE;
+
+/* Returns 1 if the Node has this machine's system UUID or instance ID, otherwise 0. Errors: as node_object_check(). */
+int node_object_is_proven(
+	struct api *api, const struct node_object *node, struct err *err) MUST_USE;
+
+/* Errors: E_EXISTS if another cloud instance has registered the Node; those of api_get(). */
+int node_object_check_instance(
+	struct api *api, const struct node_object *node, struct err *err) MUST_USE;
 
 #endif

@@ -52,6 +52,8 @@ static int add(struct merge *merge, struct tree_node *parent,
 static bool is_displaced(
 	const struct merge *merge, const struct tree_node *over, const char *key)
 {
+	if (!*merge->path)
+		return strcmp(key, "instances") == 0;
 	if (strcmp(merge->path, ".os") == 0)
 		return strcmp(key, "install") == 0 && has_value(over, "root");
 	if (strcmp(merge->path, ".os.root") != 0)
@@ -240,6 +242,24 @@ static int merge_machine(struct merge *merge, const struct tree_node *groups,
 	return -E_TOO_BIG;
 }
 
+/* A group with instances also stands for machines that have nothing but that group. */
+static int merge_groups(struct merge *merge, const struct tree_node *source)
+{
+	const struct tree_node *groups = tree_child(merge->tree->root, "groups");
+
+	for (struct tree_node *group = groups ? groups->first : NULL; group;
+		group = group->next) {
+		if (!tree_child(group, "instances"))
+			continue;
+		merge->machine = group->key;
+		group->first = group->last = NULL;
+		group->count = 0;
+		TRY(merge_map(merge, group, tree_child(merge->tree->root, "defaults"),
+			tree_child(source, group->key)));
+	}
+	return 0;
+}
+
 int merge_document(struct merge *merge, const struct tree_node *source, bool inherit)
 {
 	struct tree_node top = {.kind = TREE_LIST};
@@ -253,5 +273,5 @@ int merge_document(struct merge *merge, const struct tree_node *source, bool inh
 	for (const struct tree_node *own = tree_child(source, "machines")->first; own;
 		own = own->next, machine = machine->next)
 		TRY(merge_machine(merge, tree_child(source, "groups"), machine, own));
-	return 0;
+	return merge_groups(merge, tree_child(source, "groups"));
 }

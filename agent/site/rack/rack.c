@@ -9,6 +9,7 @@
 
 #include "formats/json.h"
 #include "report/events.h"
+#include "role/cloud/groups.h"
 
 #define STRANGERS_MAX 1024U
 /* A DHCP client pauses for 65 s at most (RFC 2131, 4.1). What comes later is of another boot. */
@@ -21,7 +22,7 @@
 /* What one request tells of its sender. */
 struct sender {
 	char ids[RACK_KEYS][RACK_ID_SIZE];
-	const char *address, *uri;
+	const char *address, *uri, *name;
 	json_int_t status;
 	double firmware_s; /* when its firmware has first asked in this boot, or 0 */
 };
@@ -45,11 +46,23 @@ struct rack_machine *rack_find(const struct rack *rack, const char *name)
 	return NULL;
 }
 
+static void keep_cloud_machine(
+	const struct rack *rack, const char *name, struct rack_machine *ret)
+{
+	const struct rack_machine *old = rack_find(rack, name);
+
+	if (old)
+		*ret = *old;
+	(void)str_copy(ret->name, sizeof(ret->name), name);
+	(void)str_copy(ret->user_data, sizeof(ret->user_data), name);
+}
+
 int rack_set_document(struct rack *rack, const struct cluster_document *document)
 {
 	const size_t count = document->machine_count;
-	struct rack_machine *all = calloc(count + STRANGERS_MAX, sizeof(*all));
-	size_t total = count;
+	struct rack_machine *all =
+		calloc(count + RACK_INSTANCES_MAX + STRANGERS_MAX, sizeof(*all));
+	size_t total = count, named;
 
 	if (!all)
 		return -ENOMEM;
@@ -57,8 +70,13 @@ int rack_set_document(struct rack *rack, const struct cluster_document *document
 		const char *value;
 		enum rack_key key = rack_key_of(&document->machines[i].match, &value);
 
+		if (document->machines[i].match.cloud) {
+			keep_cloud_machine(rack, document->machines[i].name, &all[i]);
+			continue;
+		}
 		for (size_t old = 0; old < rack->count; old++)
-			if (strcmp(rack->machines[old].ids[key], value) == 0) {
+			if (!rack->machines[old].user_data[0] &&
+				strcmp(rack->machines[old].ids[key], value) == 0) {
 				all[i] = rack->machines[old];
 				rack->machines[old].number = 0;
 				(void)json_object_del(
@@ -69,14 +87,24 @@ int rack_set_document(struct rack *rack, const struct cluster_document *document
 		(void)str_copy(
 			all[i].name, sizeof(all[i].name), document->machines[i].name);
 	}
+	strlist_done(&rack->groups);
+	for (const struct tree_node *group = NULL;
+		(group = groups_next(document, group));)
+		strlist_add(&rack->groups, group->key);
+	for (size_t old = rack->listed_count; old < rack->named_count; old++)
+		if (strlist_has(&rack->groups, rack->machines[old].user_data) &&
+			!cluster_document_find(document, rack->machines[old].name))
+			all[total++] = rack->machines[old];
+	named = total;
 	for (size_t old = rack->named_count; old < rack->count; old++)
 		if (rack->machines[old].number)
 			all[total++] = rack->machines[old];
 	free(rack->machines);
 	rack->machines = all;
-	rack->named_count = count;
+	rack->listed_count = count;
+	rack->named_count = named;
 	rack->count = total;
-	return 0;
+	return rack->groups.failed ? -ENOMEM : 0;
 }
 
 /* The file of a role or of a boot script is named after a UUID, or after a MAC address with hyphens. */
@@ -101,6 +129,7 @@ static void read_sender(const json_t *request, const json_t *node, struct sender
 
 	*ret = (struct sender){.address = json_text_at(request, "from"),
 		.uri = json_text_at(request, "uri"),
+		.name = json_text_at(node, "hostname"),
 		.status = json_integer_value(json_object_get(request, "status"))};
 	for (enum rack_key key = 0; key < RACK_KEYS; key++)
 		(void)str_copy(ret->ids[key], RACK_ID_SIZE,
@@ -160,16 +189,36 @@ static bool contradicts(const struct rack_machine *machine, const struct sender 
 	return false;
 }
 
+/* Finds the machine or group in the URL of a cloud VM's request. */
+static bool read_user_data(const struct rack *rack, const char *uri, char ret[80])
+{
+	const struct rack_machine *machine;
+
+	if (sscanf(uri, "/events?cloud=%79s", ret) == 1)
+		return true;
+	if ((sscanf(uri, "/roles/cloud/%79s", ret) != 1 &&
+		    sscanf(uri, "/sealed/%79s", ret) != 1) ||
+		!strchr(ret, '.'))
+		return false;
+	*strrchr(ret, '.') = '\0';
+	machine = rack_find(rack, ret);
+	return !str_has_prefix(uri, "/sealed/") || (machine && machine->user_data[0]);
+}
+
 /* By the key under which its role is served. Else it is who had the address last. */
-static struct rack_machine *find_sender(
-	const struct rack *rack, const struct sender *sender)
+static struct rack_machine *find_sender(struct rack *rack, const struct sender *sender)
 {
 	struct rack_machine *found = NULL;
+	char user_data[80];
 
+	if (read_user_data(rack, sender->uri, user_data))
+		return rack_enter_cloud(rack, user_data, sender->name);
 	for (size_t i = 0; i < rack->named_count; i++) {
 		struct rack_machine *machine = &rack->machines[i];
 
-		if (strcmp(machine->ids[machine->key], sender->ids[machine->key]) == 0 &&
+		if (!machine->user_data[0] &&
+			strcmp(machine->ids[machine->key], sender->ids[machine->key]) ==
+				0 &&
 			(!found || machine->key < found->key))
 			found = machine;
 	}
@@ -179,7 +228,7 @@ static struct rack_machine *find_sender(
 			       strcmp(machine->ids[RACK_MAC], sender->ids[RACK_MAC]) == 0;
 
 		if ((has_mac || strcmp(machine->address, sender->address) == 0) &&
-			!contradicts(machine, sender))
+			!machine->user_data[0] && !contradicts(machine, sender))
 			found = machine;
 	}
 	return found;
@@ -441,8 +490,9 @@ static const char *take_event(struct rack_machine *machine, const json_t *event)
 	} else if (strcmp(result, "FAIL") == 0 || strcmp(state, "held") == 0) {
 		take_failure(machine, step, event);
 	} else if (strcmp(step, "prepare") == 0) {
-		set_state(machine, RACK_PREPARED, "%s, and starts its OS",
-			name_outcome(machine));
+		set_state(machine, RACK_PREPARED, "%s, and starts %s",
+			name_outcome(machine),
+			machine->user_data[0] ? "kubelet" : "its OS");
 		return "installed OS";
 	} else if (is_from_os(machine, step)) {
 		return take_last_words(machine, step, event);
@@ -558,13 +608,15 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 		str_has_prefix(sender.uri, "/roles/"))
 		machine = add_stranger(rack);
 	for (size_t i = 0; i < rack->count; i++)
-		if (strcmp(rack->machines[i].address, sender.address) == 0)
+		if (!rack->machines[i].user_data[0] &&
+			strcmp(rack->machines[i].address, sender.address) == 0)
 			rack->machines[i].address[0] = '\0';
 	if (!machine)
 		return NULL;
 	(void)str_show(machine->address, sizeof(machine->address), sender.address);
 	for (enum rack_key key = 0; key < RACK_KEYS; key++)
-		if (sender.ids[key][0] && (key != machine->key || !machine->name[0]))
+		if (sender.ids[key][0] && (key != machine->key || !machine->name[0] ||
+						  machine->user_data[0]))
 			(void)str_copy(machine->ids[key], RACK_ID_SIZE, sender.ids[key]);
 	machine->heard = time > 0 && time < TIME_MAX_S ? (int64_t)time : 0;
 	if (machine->state == RACK_UNSEEN) /* its boot began in an earlier log */
@@ -589,6 +641,7 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 void rack_done(struct rack *rack)
 {
 	json_decref(rack->inventories);
+	strlist_done(&rack->groups);
 	free(rack->machines);
 	memset(rack, 0, sizeof(*rack));
 }

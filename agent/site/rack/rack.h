@@ -21,6 +21,7 @@ enum rack_key { RACK_UUID, RACK_MAC, RACK_SERIAL, RACK_KEYS };
 enum rack_state { RACK_UNSEEN, RACK_WORKING, RACK_WAITING, RACK_HELD, RACK_PREPARED };
 
 #define RACK_ID_SIZE 256
+#define RACK_INSTANCES_MAX 2048U
 #define RACK_TEXT_SIZE 512
 /* A machine that waits is heard each minute (base/wait.c), but a kernel may take several to find its network. */
 #define RACK_SILENT_S 300
@@ -37,6 +38,8 @@ struct rack_machine {
 	bool has_new_inventory;            /* whoever has shown it clears this */
 	enum rack_key key;                 /* which of its ids the document has */
 	char ids[RACK_KEYS][RACK_ID_SIZE]; /* "" where unknown */
+	char user_data[64]; /* of a cloud VM: its own name, or its group's */
+	bool was_node;      /* the cluster has listed it */
 	char address[46], product[128];
 	enum rack_state state;
 	char text[RACK_TEXT_SIZE]; /* what it did last */
@@ -74,10 +77,12 @@ struct rack_asker {
 	double first_s, last_s;
 };
 
-/* Those of the document in its order, then at most 1,024 that have asked for a role and are in none. */
+/* Those of the document in its order, the instances of its groups, then at most 1,024 that have asked for a role and are in none. */
 struct rack {
 	struct rack_machine *machines;
-	size_t count, named_count;
+	size_t count, named_count,
+		listed_count;  /* all; without the last kind; the first kind */
+	struct strlist groups; /* that have instances */
 	unsigned int arrivals; /* the highest number */
 	json_t *inventories; /* of those that are in no document, by MAC address; as they were reported */
 	struct expiry
@@ -104,5 +109,13 @@ struct rack_machine *rack_find(const struct rack *rack, const char *name) MUST_U
 
 /* Frees; takes a zeroed one. */
 void rack_done(struct rack *rack);
+
+/* The cloud VM with the user-data of this machine or group. An instance of a group is added if it is new. Returns NULL if the
+ * document has no such VM, or there is no room. */
+struct rack_machine *rack_enter_cloud(
+	struct rack *rack, const char *user_data, const char *name);
+
+/* Removes the instance at this index. */
+void rack_remove_instance(struct rack *rack, size_t index);
 
 #endif

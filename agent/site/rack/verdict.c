@@ -83,7 +83,12 @@ static void judge_by_log(const struct rack_machine *machine,
 	const struct rack_scene *scene, bool is_silent, struct verdict *ret)
 {
 	(void)str_copy(ret->text, sizeof(ret->text), machine->text);
-	if (machine->state == RACK_UNSEEN) {
+	if (machine->state == RACK_UNSEEN && machine->user_data[0]) {
+		*ret = (struct verdict){"unseen", "UNSEEN",
+			"Launch it with the output of 'promenade user-data'. If it is running, check that it can reach this host, and read 'journalctl -u promenade' on it.",
+			"Not launched",
+			.line = "never seen: launch it with the output of 'promenade user-data'"};
+	} else if (machine->state == RACK_UNSEEN) {
 		*ret = (struct verdict){"unseen", "UNSEEN",
 			"Switch it on, with the network first in its boot order. If it is on, run 'promenade serve --ask', and compare its match.",
 			"Never seen", .line = "never seen"};

@@ -237,3 +237,15 @@ int render_make(
 	files = (struct render_files){.count = 0};
 	return 0;
 }
+
+int render_issue_worker(const struct render_input *input, const char *node,
+	struct buf *ret, struct err *err)
+{
+	struct render render = {.input = input, .cluster_exists = true, .err = err};
+	int rc = load_authorities(&render);
+
+	if (rc == 0)
+		rc = render_worker_bundle(&render, node, ret);
+	authorities_done(&render.authorities);
+	return rc;
+}

@@ -51,6 +51,7 @@ struct render_input {
 	int (*complete)(void *context, struct cluster_params *params, json_t *role,
 		struct err *err);
 	void *context;
+	const char *enroll_url; /* where cloud workers get their credentials, or NULL */
 };
 
 /* Makes the files that are missing or must change. Reads out_fd, writes nothing. RSA keys
@@ -84,5 +85,9 @@ bool render_role_can_join(const json_t *role) MUST_USE;
 /* The settings that all machines of the cluster share. Errors: those of params_finish(). */
 int render_params(const struct cluster_document *document, struct cluster_params *ret,
 	struct err *err) MUST_USE;
+
+/* Issues a worker's credential with the CAs beneath input->out_fd. The caller secret_done()s ret. Errors: as render_make(). */
+int render_issue_worker(const struct render_input *input, const char *node,
+	struct buf *ret, struct err *err) MUST_USE;
 
 #endif

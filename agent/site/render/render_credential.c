@@ -82,24 +82,34 @@ static int issue_client(const struct render *render, const char *name,
 		render->err);
 }
 
-static int add_worker(struct render *render, const char *node, const char *path)
+bool render_enrolls(const struct render *render, const struct cluster_machine *machine)
+{
+	return render->input->enroll_url && machine->match.cloud &&
+	       machine->role == ROLE_NODE_WORKER;
+}
+
+int render_worker_bundle(const struct render *render, const char *node, struct buf *ret)
 {
 	const struct buf *ca = &render->authorities.ca.certificate_pem;
 	struct issued_pair pair CLEANUP(issued_pair_done) = {0};
+
+	TRY(issue_client(render, PATH("system:node:%s", node), "system:nodes",
+		(int64_t)render->input->document->credential_hours * HOUR_S, &pair));
+	return OOM_IF(secret_add(ret, pair.certificate.bytes, pair.certificate.len) < 0 ||
+			      secret_add(ret, pair.key.bytes, pair.key.len) < 0 ||
+			      secret_add(ret, ca->bytes, ca->len) < 0,
+		render->err);
+}
+
+static int add_worker(struct render *render, const char *node, const char *path)
+{
 	struct buf bundle CLEANUP(secret_done) = BUF_INIT;
-	char name[96];
 	bool wanted;
 
-	(void)snprintf(name, sizeof(name), "system:node:%s", node);
-	TRY(is_wanted(render, path, name, &wanted));
+	TRY(is_wanted(render, path, PATH("system:node:%s", node), &wanted));
 	if (!wanted)
 		return 0;
-	TRY(issue_client(render, name, "system:nodes",
-		(int64_t)render->input->document->credential_hours * HOUR_S, &pair));
-	bundle.failed =
-		secret_add(&bundle, pair.certificate.bytes, pair.certificate.len) < 0 ||
-		secret_add(&bundle, pair.key.bytes, pair.key.len) < 0 ||
-		secret_add(&bundle, ca->bytes, ca->len) < 0;
+	TRY(render_worker_bundle(render, node, &bundle));
 	return render_add(render, path, &bundle);
 }
 
@@ -173,6 +183,8 @@ int render_credentials(struct render *render)
 		const struct cluster_machine *machine = &document->machines[i];
 		char path[96];
 
+		if (render_enrolls(render, machine))
+			continue;
 		render_credential_path(machine, path, sizeof(path));
 		TRY(machine->role == ROLE_NODE_WORKER
 				? add_worker(render, machine->name, path)

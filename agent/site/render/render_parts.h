@@ -42,4 +42,12 @@ int render_read(const struct render *render, const char *path, struct buf *ret) 
  * to bytes has failed. */
 int render_add(struct render *render, const char *path, struct buf *bytes) MUST_USE;
 
+/* Appends a new certificate for the node, its key and the CA. Errors: those of authority_issue(). */
+int render_worker_bundle(
+	const struct render *render, const char *node, struct buf *ret) MUST_USE;
+
+/* True if the machine gets its credential with a token, so that none is rendered. */
+bool render_enrolls(
+	const struct render *render, const struct cluster_machine *machine) MUST_USE;
+
 #endif

@@ -11,6 +11,8 @@
 #include "formats/url.h"
 #include "kube/assets/preflight.h"
 #include "record/record.h"
+#include "role/cloud/groups.h"
+#include "role/cloud/variables.h"
 #include "role/role_fields.h"
 #include "role/yaml.h"
 #include "site/render/render_parts.h"
@@ -20,7 +22,7 @@
 
 /* Keys of a machine that are no keys of a role. */
 static const char *const machine_keys[] = {"name", "role", "groups", "bootstrap", "match",
-	"advertiseAddress", "archives", "leave"};
+	"advertiseAddress", "archives", "leave", "instances"};
 
 /* Keys of the document that go into section cluster as they are. */
 static const char *const shared_keys[] = {"endpoints", "networking", "images", "archives",
@@ -45,6 +47,9 @@ static json_t *make_credential(
 	const char *base = render->input->document->credentials_url;
 	char path[96], url[2400];
 
+	if (render_enrolls(render, machine))
+		return json_pack("{s:s, s:s}", "url", render->input->enroll_url, "group",
+			machine->name);
 	render_credential_path(machine, path, sizeof(path));
 	(void)snprintf(url, sizeof(url), "%s%s%s", base,
 		str_has_suffix(base, "/") ? "" : "/", strchr(path, '/') + 1);
@@ -188,9 +193,16 @@ static int fill_role(const struct render *render, const struct cluster_machine *
 			role, machine_keys[i]); /* fails when it is not there */
 
 	TRY(copy_entry(role, node, "match"));
-	TRY(json_object_update_new(
-		role, json_pack("{s:s, s:s, s:s}", "apiVersion", "promenade/v1", "kind",
-			      "Role", "name", machine->name)));
+	TRY(json_object_update_new(role,
+		json_pack("{s:s, s:s, s:s}", "apiVersion", "promenade/v1", "kind", "Role",
+			"name",
+			node->key ? groups_name_template(node).text : machine->name)));
+	if (machine->match.cloud) {
+		(void)json_object_del(
+			role, "os"); /* inherited, and meant for netbooted machines */
+		TRY(json_object_set_new(
+			role, "match", json_pack("{s:b}", "cloud", true)));
+	}
 	if (!render->input->document->version)
 		return 0;
 	if (leaves_this(render, machine)) /* it gets no archives */
@@ -214,17 +226,23 @@ static int fill_role(const struct render *render, const struct cluster_machine *
 static int check_role(const struct render *render, const struct cluster_machine *machine,
 	const struct tree_node *node, const struct buf *text)
 {
+	const char *kind = node->key ? "group" : "machine";
 	struct role role CLEANUP(role_done) = {.name = NULL};
 	struct role_mistakes mistakes = {.count = 0};
 
-	if (role_parse(buf_text(text), text->len, &role, &mistakes, render->err) == 0)
-		return preflight_role(&role, &render->files->gaps, render->err) < 0
-			       ? err_wrap(render->err, "machine '%s'", machine->name)
-			       : 0;
-	return err_set(render->err, E_ROLE,
-		"cluster document: line %u: machine '%s': its role, made of 'defaults' and the machine's own keys, is refused: %s",
-		node->place.line, machine->name,
-		mistakes.count ? mistakes.items[0].text : "out of memory");
+	if (role_parse(buf_text(text), text->len, &role, &mistakes, render->err) < 0)
+		return err_set(render->err, E_ROLE,
+			"cluster document: line %u: %s '%s': its role, made of 'defaults' and the %s's own keys, is refused: %s",
+			node->place.line, kind, machine->name, kind,
+			mistakes.count ? mistakes.items[0].text : "out of memory");
+	if (preflight_role(&role, &render->files->gaps, render->err) < 0 ||
+		role_check_bootstrap(&role, render->err) < 0)
+		return err_wrap(render->err, "%s '%s'", kind, machine->name);
+	if (!machine->match.cloud && variables_find_unfilled(&role))
+		return err_set(render->err, E_ROLE,
+			"machine '%s': '%s': only cloud VMs fill in variables, or a subnet in node-ip: write the value itself, or move the setting to their group",
+			machine->name, variables_find_unfilled(&role));
+	return 0;
 }
 
 static int add_signature(struct render *render, const char *path, const struct buf *text)
@@ -343,7 +361,7 @@ static int add_role(struct render *render, const struct cluster_machine *machine
 	TRY(check_role(render, machine, node, &text));
 	TRY(add_signature(render, path, &text));
 	TRY(render_add(render, path, &text));
-	return add_earlier_schemas(render, role, path);
+	return machine->match.cloud ? 0 : add_earlier_schemas(render, role, path);
 }
 
 /* All control planes would set their data aside, and wait for a machine that is not there. */
@@ -374,5 +392,15 @@ int render_roles(struct render *render)
 	TRY(check_recover(render, render->err));
 	for (size_t i = 0; i < document->machine_count; i++, node = node->next)
 		TRY(add_role(render, &document->machines[i], node));
+	for (node = NULL; (node = groups_next(document, node));) {
+		const struct cluster_machine instance = {
+			.name = node->key, .role = ROLE_NODE_WORKER, .match.cloud = true};
+
+		if (!render->input->enroll_url)
+			return err_set(render->err, E_ROLE,
+				"group '%s' has 'instances', which get their credentials only from 'promenade serve'",
+				node->key);
+		TRY(add_role(render, &instance, node));
+	}
 	return 0;
 }

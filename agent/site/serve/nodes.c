@@ -129,6 +129,10 @@ void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack)
 	is_good = is_good && lseek(nodes->answer, 0, SEEK_SET) == 0 &&
 		  fs_read_fd(nodes->answer, "nodes", FS_TEXT_MAX, &text, NULL) == 0;
 	nodes->failures = is_good ? 0 : nodes->failures + 1;
+	if (is_good) {
+		strlist_done(&nodes->names);
+		nodes->listed = nodes->asked;
+	}
 	for (size_t i = 0; i < rack->named_count; i++) {
 		char *node = rack->machines[i].node;
 
@@ -140,10 +144,13 @@ void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack)
 				"unknown: the cluster's API does not answer");
 	}
 	for (char *rest = text.bytes, *line; (line = strsep(&rest, "\n"));) {
-		struct rack_machine *machine = rack_find(rack, strsep(&line, " "));
+		const char *name = strsep(&line, " ");
+		struct rack_machine *machine = rack_find(rack, name);
 		const char *since = strsep(&line, " ");
 		const char *heartbeat = strsep(&line, " ");
 
+		if (line)
+			strlist_add(&nodes->names, name);
 		if (!machine || !line)
 			continue;
 		machine->node_since = strtoll(since, NULL, 10);
@@ -173,6 +180,7 @@ void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack)
 	if (site->env->now_ms() < nodes->next_ms || !*site->first.name ||
 		!fs_exists(site->fd, RECORD_SITE_ADMIN))
 		return;
+	nodes->asked = (int64_t)time(NULL);
 	question.answer = nodes->answer = memfd_create("nodes", MFD_CLOEXEC);
 	nodes->child = nodes->answer < 0 ? 0 : proc_fork(site->env->sys, ask, &question);
 	if (nodes->child <= 0)
@@ -181,6 +189,7 @@ void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack)
 
 void nodes_done(struct nodes *nodes)
 {
+	strlist_done(&nodes->names);
 	if (nodes->child <= 0)
 		return;
 	(void)kill(nodes->child, SIGKILL);

@@ -15,6 +15,9 @@ struct nodes {
 	uint64_t next_ms;
 	unsigned int failures; /* in a row */
 	bool has_answered; /* the last child has reached an API server, even one that listed no nodes */
+	struct strlist names; /* of all Nodes in the last good answer */
+	int64_t asked,
+		listed; /* when the last child started, and the one that gave that answer; 0: never */
 };
 
 /* Takes a child's answer into the rack, or starts a child when the last answer is some seconds old, by the site's

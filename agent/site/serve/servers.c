@@ -252,6 +252,8 @@ int servers_start(struct servers *servers, const struct site *site, struct err *
 {
 	servers_done(servers);
 	servers->dnsmasq_read = 0;
+	if (!site->document.serve.netboot)
+		return start(servers, site, NGINX, err);
 	warn_of_twin(site);
 	TRY(ask_link(servers, site, err));
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
@@ -331,12 +333,13 @@ int servers_tend(struct servers *servers, const struct site *site, struct err *e
 	char path[64];
 
 	TRY(check_folder(site, err));
-	copy_dhcp_requests(servers, site);
+	if (site->document.serve.netboot)
+		copy_dhcp_requests(servers, site);
 	if (servers->ask.is_open && ask_turn(&servers->ask, true)) {
 		ask_warn(&servers->ask, site);
 		ask_done(&servers->ask);
 	}
-	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+	for (size_t i = 0; i < ARRAY_LEN(kinds) && servers->keepers[i] > 0; i++) {
 		TRY(check(servers, site, i, err));
 		name_file(&kinds[i], "log", path);
 		if (is_large(site, path) && (fd = fs_open_append(site->env->sys, site->fd,

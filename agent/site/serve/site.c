@@ -11,6 +11,7 @@
 
 #include "base/fs.h"
 #include "record/format.h"
+#include "role/role_decode.h"
 #include "site/render/cluster_record.h"
 #include "site/render/render.h"
 #include "site/seal/seal.h"
@@ -204,6 +205,29 @@ static int check_settings(const struct cluster_serve *serve, struct err *err)
 	return check_dhcp(serve, err);
 }
 
+static int check_netboot(
+	const struct site *site, const struct cluster_document *document, struct err *err)
+{
+	if (document->serve.netboot)
+		return 0;
+	for (const struct tree_node *key =
+			tree_child(document->tree.root, "serve")->first;
+		key; key = key->next)
+		if (role_has_word(
+			    "dhcp cmdline secureBoot ipxeDrivers kernel initramfs image nodeOS",
+			    key->key) &&
+			(!key->text || strcmp(key->text, "false") != 0))
+			return err_set(err, E_ROLE,
+				"serve.%s is for netbooted machines, and serve.netboot is false: set only one of them",
+				key->key);
+	for (size_t i = 0; i < document->machine_count; i++)
+		if (!document->machines[i].match.cloud)
+			screen_say_once(site->screen,
+				"warning: %s cannot netboot, because serve.netboot is false; a cloud VM needs 'match: {cloud: true}'",
+				document->machines[i].name);
+	return 0;
+}
+
 int site_set_document(struct site *site, struct cluster_document *document, bool is_dry,
 	struct err *err)
 {
@@ -213,6 +237,7 @@ int site_set_document(struct site *site, struct cluster_document *document, bool
 	struct site_first first;
 
 	TRY(check_settings(&document->serve, err));
+	TRY(check_netboot(site, document, err));
 	if (!is_dry)
 		TRY(site_find_link(site->env, document, &link, err));
 	TRY(site_choose_first(site, document, &first, err));

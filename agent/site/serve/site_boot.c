@@ -91,6 +91,8 @@ static int write_image(struct site *site, struct err *err)
 	struct buf kernel CLEANUP(buf_done) = BUF_INIT,
 			  initramfs CLEANUP(buf_done) = BUF_INIT;
 
+	if (!site->document.serve.netboot)
+		return site_write_trust(site, &initramfs, err);
 	TRY(read_stock(site, "vmlinuz", site->document.serve.kernel, &kernel, err));
 	TRY(read_stock(site, "initramfs.cpio.zst", site->document.serve.initramfs,
 		&initramfs, err));
@@ -239,7 +241,7 @@ static void add_fixed(
 	enum rack_key key = rack_key_of(&machine->match, &value);
 	struct address address;
 
-	if (!text || !address_parse(text, &address) ||
+	if (machine->match.cloud || !text || !address_parse(text, &address) ||
 		!address_in_prefix(&site->link.address, &address))
 		return;
 	if (site->document.serve.range)
@@ -397,6 +399,12 @@ static int write_texts(struct site *site, const struct texts *texts, struct err 
 		site, "serve/nginx.conf", template_nginx_conf, holes, err));
 	TRY(write_configuration(
 		site, "serve/nginx-site.conf", template_nginx_site_conf, holes, err));
+	if (!serve->netboot) {
+		site->must_restart |= fs_exists(site->fd, "serve/dnsmasq.conf");
+		TRY(fs_remove(site->env->sys, site->fd, "serve/www/initramfs.cpio.zst",
+			err)); /* it may hold the policy's client key */
+		return fs_remove(site->env->sys, site->fd, "serve/dnsmasq.conf", err);
+	}
 	TRY(write_configuration(
 		site, "serve/dnsmasq.conf", template_dnsmasq_conf, holes, err));
 	TRY(write_cmdline(site, holes, err));
@@ -409,7 +417,7 @@ int site_write_boot(struct site *site, struct err *err)
 
 	TRY(make_texts(site, &texts, err));
 	TRY(write_image(site, err));
-	for (size_t i = 0; i < ARRAY_LEN(loaders); i++)
+	for (size_t i = 0; site->document.serve.netboot && i < ARRAY_LEN(loaders); i++)
 		if (!loaders[i].for_secure_boot || site->document.serve.secure_boot)
 			TRY(write_loader(site, &loaders[i], err));
 	return write_texts(site, &texts, err);

@@ -5,6 +5,7 @@
 #include "formats/json.h"
 #include "kube/assets/versions.h"
 #include "kube/pki/ssh_key.h"
+#include "role/cloud/groups.h"
 #include "role/yaml.h"
 #include "site/serve/site_parts.h"
 
@@ -233,8 +234,25 @@ static bool runs_pods_alone(const struct site *site)
 {
 	if (site->document.machine_count != 1 || site->document.serve.initramfs)
 		return false;
-	return !site->first.joins ||
+	return (!site->first.joins && !groups_next(&site->document, NULL)) ||
 	       site_role_had(site, site->first.name, SCHEDULABLE ": true");
+}
+
+bool site_is_for_cloud(const json_t *role)
+{
+	return json_is_true(json_object_get(json_object_get(role, "match"), "cloud"));
+}
+
+/* The log then shows which user-data a cloud VM has, even before it has enrolled. */
+static json_t *make_events_url(const struct site *site, const json_t *role)
+{
+	const char *group = json_text_at(
+		json_object_get(json_object_get(role, "cluster"), "credential"), "group");
+
+	if (!site_is_for_cloud(role))
+		return json_sprintf("%s/events", site->https);
+	return json_sprintf("%s/events?cloud=%s", site->https,
+		*group ? group : json_text_at(role, "name"));
 }
 
 int site_complete_role(
@@ -243,10 +261,14 @@ int site_complete_role(
 	struct site *site = context;
 	json_t *cluster = json_object_get(role, "cluster"), *engine;
 
-	TRY(set_default(map_at(role, "report"), "url",
-		json_sprintf("%s/events", site->https), err));
-	TRY(complete_os(site, role, err));
-	check_login(site, json_object_get(map_at(role, "os"), "install"));
+	TRY(set_default(map_at(role, "report"), "url", make_events_url(site, role), err));
+	if (!site_is_for_cloud(role)) {
+		TRY(complete_os(site, role, err));
+		check_login(site, json_object_get(map_at(role, "os"), "install"));
+	} else if (site->signing_key) {
+		screen_say_once(site->screen,
+			"warning: cloud VMs do not check the signatures of --key: they trust this server's certificate");
+	}
 	if (!params || strcmp(json_text_at(cluster, "action"), "none") == 0)
 		return 0;
 	if (site->has_cluster &&

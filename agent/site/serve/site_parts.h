@@ -112,4 +112,12 @@ struct str_path site_install_command(const char *packages) MUST_USE;
 /* True if the role that was last written for this machine contains the text. */
 bool site_role_had(const struct site *site, const char *name, const char *text) MUST_USE;
 
+/* True if the role is that of a cloud VM or of a group of them. */
+bool site_is_for_cloud(const json_t *role) MUST_USE;
+
+#define SITE_CA_PATH RECORD_SITE_POLICY "/ca/serve.pem"
+
+/* Creates the boot server's CA if it is missing, and writes its certificate to SITE_CA_PATH. Errors: E_FORMAT, E_TRUST, errno. */
+int site_write_ca(struct site *site, struct err *err) MUST_USE;
+
 #endif

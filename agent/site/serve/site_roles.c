@@ -12,6 +12,8 @@
 #include "formats/json.h"
 #include "formats/url.h"
 #include "record/record.h"
+#include "role/cloud/groups.h"
+#include "site/cloud/enrollment.h"
 #include "site/rack/rack.h"
 #include "site/render/cluster_record.h"
 #include "site/render/render.h"
@@ -147,7 +149,9 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 	struct cluster_document document = site->document; /* borrows */
 	struct cluster_machine *first =
 		*site->first.name ? find_first(&document, "") : NULL;
+	const struct str_path enroll_url = str_path("%s/enroll", site->https);
 	const struct render_input input = {.document = &document,
+		.enroll_url = enroll_url.text,
 		.out_fd = site->fd,
 		.signing_key = site->signing_key,
 		.now = (int64_t)time(NULL),
@@ -157,6 +161,7 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 	char address[ADDRESS_TEXT_MAX], endpoint[URL_SERVER_SIZE], credentials[100];
 	int rc;
 
+	TRY(enrollment_check_machines(site, err));
 	if (!document.machine_count)
 		return site_prefetch(site, err);
 	if (site_is_released(site, site->first.name) &&
@@ -191,8 +196,11 @@ static int name_role(const struct site *site, const struct cluster_machine *mach
 {
 	const char *value;
 	enum rack_key key = rack_key_of(&machine->match, &value);
-	int len = snprintf(ret, PATH_SIZE, SERVED "roles/%s/", rack_key_name(key));
+	int len = snprintf(ret, PATH_SIZE, SERVED "roles/%s/",
+		machine->match.cloud ? "cloud" : rack_key_name(key));
 
+	if (machine->match.cloud)
+		value = machine->name;
 	(void)snprintf(ret + len, PATH_SIZE - (size_t)len, "%s.yaml", value);
 	if (key == RACK_MAC)
 		str_replace_char(ret, ':', '-');
@@ -236,36 +244,48 @@ static int sweep(const struct site *site, const char *folder, const struct strli
 	return 0;
 }
 
+static int publish_role(const struct site *site, const struct cluster_machine *machine,
+	const struct render_files *files, bool is_dry, struct strlist *kept,
+	struct err *err)
+{
+	char path[PATH_SIZE], own[96], served[PATH_SIZE + 32];
+	size_t len = (size_t)snprintf(own, sizeof(own), "roles/%s.yaml", machine->name);
+
+	TRY(name_role(site, machine, kept, path, err));
+	for (size_t i = 0; i < files->count; i++) {
+		const char *name = files->items[i].path;
+		const char *role = str_has_prefix(name, RECORD_SITE_SCHEMA "/")
+					   ? strstr(name, "roles/")
+					   : name;
+
+		if (!str_has_prefix(role, own) ||
+			(role[len] && strcmp(role + len, ".sig") != 0))
+			continue;
+		/* A role for a single address must not be public, and no running agent asks for it. */
+		if (role != name && str_has_prefix(path, SERVED "for/"))
+			continue;
+		(void)snprintf(served, sizeof(served), SERVED "%.*s%s%s",
+			(int)(role - name), name, &path[strlen(SERVED)], role + len);
+		TRY(OOM_IF(strlist_add(kept, served) < 0, err));
+		if (!is_dry)
+			TRY(site_put(site, served, &files->items[i].bytes, err));
+	}
+	return 0;
+}
+
 /* With is_dry only the names are checked. */
 static int publish(const struct site *site, const struct render_files *files, bool is_dry,
 	struct strlist *kept, struct err *err)
 {
-	for (size_t m = 0; m < site->document.machine_count; m++) {
-		char path[PATH_SIZE], own[96], served[PATH_SIZE + 32];
-		size_t len = (size_t)snprintf(own, sizeof(own), "roles/%s.yaml",
-			site->document.machines[m].name);
-
-		TRY(name_role(site, &site->document.machines[m], kept, path, err));
-		for (size_t i = 0; i < files->count; i++) {
-			const char *name = files->items[i].path;
-			const char *role = str_has_prefix(name, RECORD_SITE_SCHEMA "/")
-						   ? strstr(name, "roles/")
-						   : name;
-
-			if (!str_has_prefix(role, own) ||
-				(role[len] && strcmp(role + len, ".sig") != 0))
-				continue;
-			/* A role for a single address must not be public, and no running agent asks for it. */
-			if (role != name && str_has_prefix(path, SERVED "for/"))
-				continue;
-			(void)snprintf(served, sizeof(served), SERVED "%.*s%s%s",
-				(int)(role - name), name, &path[strlen(SERVED)],
-				role + len);
-			TRY(OOM_IF(strlist_add(kept, served) < 0, err));
-			if (!is_dry)
-				TRY(site_put(site, served, &files->items[i].bytes, err));
-		}
-	}
+	for (size_t m = 0; m < site->document.machine_count; m++)
+		TRY(publish_role(
+			site, &site->document.machines[m], files, is_dry, kept, err));
+	for (const struct tree_node *group = NULL;
+		(group = groups_next(&site->document, group));)
+		TRY(publish_role(site,
+			&(struct cluster_machine){
+				.name = group->key, .match.cloud = true},
+			files, is_dry, kept, err));
 	return 0;
 }
 
@@ -287,18 +307,16 @@ static int drop_former_credentials(const struct site *site, struct err *err)
 
 	TRY(OOM_IF(fs_list(site->fd, "roles", &names) == -ENOMEM, err));
 	for (size_t i = 0; i < names.count; i++) {
-		const struct cluster_machine *machine = NULL;
+		const struct cluster_machine *machine;
 		char *name = names.items[i];
 
 		if (!str_has_suffix(name, ".yaml"))
 			continue;
 		*strrchr(name, '.') = '\0';
-		for (size_t m = 0; m < site->document.machine_count; m++)
-			if (strcmp(site->document.machines[m].name, name) == 0)
-				machine = &site->document.machines[m];
+		machine = cluster_document_find(&site->document, name);
 		if (!machine || machine->role == ROLE_NODE_WORKER)
 			TRY(drop_credential(site, name, "json", err));
-		if (!machine || machine->role != ROLE_NODE_WORKER)
+		if (!machine || machine->role != ROLE_NODE_WORKER || machine->match.cloud)
 			TRY(drop_credential(site, name, "pem", err));
 	}
 	return 0;

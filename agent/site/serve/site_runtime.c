@@ -167,7 +167,7 @@ int site_add_runtime(struct site *site, json_t *role, struct err *err)
 		return 0;
 	if (setting(site, "runtime"))
 		return site->document.serve.runtime ? add_sources(site, role, err) : 0;
-	if (site->document.serve.node_os ||
+	if (site->document.serve.node_os || site_is_for_cloud(role) ||
 		site_role_had(site, json_text_at(role, "name"),
 			"/" RECORD_SITE_ARTIFACTS "/runtime-"))
 		return add_sources(site, role, err);

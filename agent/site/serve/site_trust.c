@@ -165,6 +165,14 @@ static int pack_policy(const struct site *site, struct buf *ret, struct err *err
 	return 0;
 }
 
+int site_write_ca(struct site *site, struct err *err)
+{
+	struct authority ca CLEANUP(authority_done) = {.key = NULL};
+
+	TRY(load_authority(site, (int64_t)time(NULL), &ca, err));
+	return site_put(site, SITE_CA_PATH, &ca.certificate_pem, err);
+}
+
 int site_write_trust(struct site *site, struct buf *initramfs, struct err *err)
 {
 	struct authority ca CLEANUP(authority_done) = {.key = NULL};
@@ -172,7 +180,7 @@ int site_write_trust(struct site *site, struct buf *initramfs, struct err *err)
 	const int64_t now = (int64_t)time(NULL);
 
 	TRY(load_authority(site, now, &ca, err));
-	TRY(site_put(site, RECORD_SITE_POLICY "/ca/serve.pem", &ca.certificate_pem, err));
+	TRY(site_put(site, SITE_CA_PATH, &ca.certificate_pem, err));
 	if (site->signing_key) {
 		TRY(key_public_pem(site->signing_key, &public, err));
 		TRY(site_put(site, RECORD_SITE_POLICY "/keys/serve.pem", &public, err));

@@ -14,6 +14,7 @@
 #include "formats/json_text.h"
 #include "record/record.h"
 #include "site/adopt/adopt.h"
+#include "site/cloud/enrollment.h"
 #include "site/loop.h"
 #include "site/rack/rack_view.h"
 #include "site/render/cluster_record.h"
@@ -37,6 +38,7 @@ struct watch {
 	json_t *request; /* the current line of the log */
 	struct rack rack;
 	struct nodes nodes;
+	struct enrollment enrollment;
 	struct certificates certificates;
 	struct strlist readmitted; /* "NAME HEARTBEAT" for each call of readmit() */
 	struct timespec changed,
@@ -217,6 +219,14 @@ static void seal_on_request(void *context, const char *line, bool is_live)
 		strcmp(json_text_at(watch->request, "method"), "GET") == 0 &&
 		take_secret_request(watch, watch->request, line, is_live))
 		seal_take_request(&watch->seals, line, is_live);
+}
+
+static void enroll_on_request(void *context, const char *line UNUSED, bool is_live)
+{
+	struct watch *watch = context;
+
+	if (is_live && watch->keeps_folder)
+		enrollment_take_request(&watch->enrollment, watch->request);
 }
 
 static void parse_line(void *context, const char *line, bool is_live UNUSED)
@@ -494,6 +504,7 @@ static int refresh_views(void *context, struct err *err UNUSED)
 	struct site *site = watch->site;
 
 	nodes_turn(&watch->nodes, site, &watch->rack);
+	enrollment_tend(&watch->enrollment);
 	certificates_turn(&watch->certificates, site, &watch->rack);
 	note_releases(watch);
 	adopt_announce(site, &watch->rack);
@@ -511,6 +522,7 @@ static const struct loop_part parts[] = {
 	{.line = parse_line, .tick = check_signals},
 	{.line = track_machine},
 	{.line = seal_on_request, .typed = take_typed_code},
+	{.line = enroll_on_request},
 	{.line = take_page_code, .caught_up = answer_page},
 	{.line = take_page_adoption},
 	{.tick = update_folder},
@@ -528,6 +540,7 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 		.folders = {site->env->sys, site->fd,
 			fs_open(site->fd, RECORD_SITE_SEALED, O_DIRECTORY)},
 		.changed = site->changed,
+		.enrollment = {.site = site, .nodes = &watch.nodes, .rack = &watch.rack},
 		.certificates.is_passive = !keeps_folder,
 		.seals = {&watch.folders, say, note_released, .context = &watch}};
 	char log[PATH_MAX + 32];
