@@ -240,10 +240,10 @@ def part_of(what, path, earlier):
     """cloud-init stores a script under its name, so each part needs a different one."""
     text, name = read_text(path, what).lstrip(), file_name(path)
     kind = parts.kind_of(text)
-    if text.startswith(parts.BOOTHOOK):
+    if parts.BOOTHOOK in text:
         raise Mistake(f"{what}={path}: this is Promenade's own user-data; name only your files")
     if not kind:
-        raise Mistake(f"{what}={path}: its first line is none that cloud-init knows, such as #cloud-config or #!/bin/sh")
+        raise Mistake(f"{what}={path}: its first line must be a header such as #cloud-config or #!/bin/sh; of a MIME file, name each part")
     if kind == "cloud-config":
         check_yaml(text, f"{what}={path}")
     while name in ("runcmd", "vendor", *(part.name for part in earlier)):

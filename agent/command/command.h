@@ -104,7 +104,7 @@ command_run command_promote;
 /* Writes a first cluster file. */
 command_run command_new;
 
-/* Writes the user-data of the machine or group options->key of the cluster file options->role. Returns only on failure. */
+/* Writes the user-data of the machine or group options->key of the cluster file options->role. */
 command_run command_user_data;
 
 #endif

@@ -124,7 +124,7 @@ static int plan_node(struct node *node, const struct options *options, struct er
 		*err = script;
 		return rc;
 	}
-	TRY(cloud_check_clone(env, &node->facts, &node->role, err));
+	TRY(cloud_separate_clone(env, &node->facts, &node->role, err));
 	return is_first ? cloud_await_runtime(env, &node->role, err) : 0;
 }
 
@@ -154,7 +154,7 @@ static int prepare(struct env *env, const struct options *options,
 {
 	struct backoff backoff = {.first_ms = PAUSE_MS, .last_ms = PAUSE_MAX_MS};
 	struct wait wait = {.step = "boot",
-		.what = "a server",
+		.what = "a server or the network",
 		.since_ms = env->now_ms(),
 		.seen = err->text,
 		.next = "trying again"};

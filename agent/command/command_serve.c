@@ -343,41 +343,32 @@ int command_serve(const struct options *options, struct err *err)
 	return command_flush(err);
 }
 
-static int list_arguments(
-	const struct options *options, struct strlist *ret, struct err *err)
-{
-	struct work work CLEANUP(work_done) = WORK_INIT;
-
-	TRY(open_site(&work, &(struct options){.role = options->role}, false, err));
-	TRY(user_data_check_name(&work.site, options->key, err));
-	fd_close(&work.site.fd);
-	TRY(site_check_roles(&work.site, err));
-	TRY(user_data_prepare(&work.site, options->key, options->renew, ret, err));
-	strlist_add(ret, "OUT=-");
-	if (options->limit)
-		strlist_printf(ret, "LIMIT=%s", options->limit);
-	for (size_t i = 0; options->with[i]; i++)
-		strlist_printf(ret, "--with=%s", options->with[i]);
-	for (size_t i = 0; options->before[i]; i++)
-		strlist_printf(ret, "--before=%s", options->before[i]);
-	TRY(OOM_IF(ret->failed, err));
-	return command_flush(err);
-}
-
 /* Standard output is for the user-data alone, so the site's warnings go to standard error. */
 int command_user_data(const struct options *options, struct err *err)
 {
+	struct work work CLEANUP(work_done) = WORK_INIT;
 	struct strlist arguments CLEANUP(strlist_done) = STRLIST_INIT;
 	int output CLEANUP(fd_close) = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
-	char *argv[2 * OPTION_REPEATS_MAX + 16] = {NULL};
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	(void)umask(022);
+	(void)signal(SIGCHLD, SIG_DFL);
 	if (output < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
 		return err_errno(err, errno, "redirect standard output");
-	TRY(list_arguments(options, &arguments, err));
-	for (size_t i = 0; i < arguments.count; i++)
-		argv[i] = arguments.items[i];
-	if (dup2(output, STDOUT_FILENO) >= 0)
-		(void)execv(argv[0], argv);
-	return err_errno(err, errno, "run '%s'", argv[0]);
+	if (cluster_file_read(options->role, &text, err) < 0)
+		return err_wrap(err, "the first argument must be the cluster file");
+	if (!cluster_document_is(buf_text(&text), text.len))
+		return err_set(err, E_USAGE,
+			"'%s' is not a cluster file; for a role, use 'make user-data' in a checkout",
+			options->role);
+	TRY(open_site(&work, &(struct options){.role = options->role}, false, err));
+	if (options->limit)
+		strlist_printf(&arguments, "LIMIT=%s", options->limit);
+	for (size_t i = 0; options->with[i]; i++)
+		strlist_printf(&arguments, "--with=%s", options->with[i]);
+	for (size_t i = 0; options->before[i]; i++)
+		strlist_printf(&arguments, "--before=%s", options->before[i]);
+	return user_data_write(&work.site,
+		&(struct user_data){options->key, options->renew, output, &arguments},
+		err);
 }

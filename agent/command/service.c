@@ -36,6 +36,16 @@ static int read_role(struct node *node, const struct options *given, struct err 
 	return 0;
 }
 
+/* A cloud VM that was refused as a clone must not drain or change the node whose credentials it has. */
+static int check_identity(int fd, struct err *err)
+{
+	if (fs_exists(fd, RECORD_CLONED) ||
+		(fs_exists(fd, RECORD_INSTANCE) && fs_exists(fd, RECORD_REASON)))
+		return err_set(err, E_EXISTS,
+			"this VM has the credentials of another instance: see 'journalctl -u promenade'");
+	return 0;
+}
+
 static int open_service(
 	struct service *service, const struct options *options, struct err *err)
 {
@@ -43,6 +53,7 @@ static int open_service(
 
 	TRY(command_open_root(&node->env, options->root, err));
 	TRY(record_check_format(node->env.target_fd, RECORD_FORMAT, err));
+	TRY(check_identity(node->env.target_fd, err));
 	TRY(read_role(node, options, err));
 	/* These commands have no use for the role as it was served, and keep only the effective one. */
 	TRY(settings_keep(&node->env, &node->role, err));

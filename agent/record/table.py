@@ -51,7 +51,7 @@ NODE = [
     Row("INSTANCE", f"{ETC}/instance", PUBLIC, "one value", "", "On a cloud VM: the instance that was prepared."),
     Row("DISK_OWNER", f"{ETC}/disk-owner", PRIVATE, "KEY=VALUE", "",
         "On a cloud VM: the instance ID, system UUID and machine ID with which this disk last booted."),
-    Row("CLONED", f"{ETC}/cloned-from", PUBLIC, "one value", "", "On a cloud VM: the instance whose disk this was, until the new one is prepared."),
+    Row("CLONED", f"{ETC}/cloned-from", PRIVATE, "KEY=VALUE", "", "On a clone: the previous `disk-owner`, until the new instance is prepared."),
     Row("LEFT_KERNEL", f"{ETC}/left-kernel", PUBLIC, "one value", "", "On a cloud VM: the kernel that a reboot was meant to replace."),
     Row("INSTALL", f"{ETC}/install/", PUBLIC, "one value each", "",
         "The steps that have run once [after the OS was installed](install.md#what-is-written), with the disk's GUID, "

@@ -204,8 +204,8 @@ ROLE = [
     Key("kind", constant("Role"), None, "What the document is."),
     Key("name", NAME_TEMPLATE.required(), "name", """
         Host name of the machine, and name of its Node. On a cloud VM, this key and the values of `node.kubelet.labels` and
-        `node.kubelet.extraArgs` can have variables: `{instance-id}`, `{hostname}`, `{region}`, `{zone}`, the others of a
-        role's URL, and paths in cloud-init's instance data such as `{ds.meta_data.instance-type}`."""),
+        `node.kubelet.extraArgs` can have variables: `{instance-id}`, `{hostname}`, `{region}`, `{zone}`, `{uuid}`,
+        `{serial}`, `{asset}`, `{arch}`, and paths in cloud-init's instance data such as `{ds.meta_data.instance-type}`."""),
     Key("serial", SERIAL, "serial", """
         Counts the versions of this role. A machine refuses a role whose serial is lower than that of the
         last one that it accepted. A signed role must have it."""),

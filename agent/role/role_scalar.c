@@ -110,7 +110,11 @@ static const char *text_of(struct role_decoder *decoder, const struct field *fie
 	if (node->kind != TREE_SCALAR ||
 		(node->plain && value_kind_of(node->text) == VALUE_NULL)) {
 		role_refuse_kind(decoder, key, node,
-			field->lines ? "text, in quotes or below a '|'" : "text");
+			field->lines ? "text, in quotes or below a '|'"
+			: node->kind == TREE_MAP && node->is_flow && node->count == 1 &&
+					node->first->text && !*node->first->text
+				? "text (a variable needs quotes)"
+				: "text");
 		return NULL;
 	}
 	slip = role_slip_in_value(node->text, field->scope);

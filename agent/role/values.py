@@ -149,7 +149,7 @@ LABEL_KEY = _text("label_key", "a label", f"^{_LABEL_KEY}$", anyOf=[
               "failure-domain.beta.kubernetes.io/region"]},
     {"pattern": r"^(?:[^/]*\.)?(?:kubelet|node)\.kubernetes\.io/"},
     {"not": {"pattern": r"^(?:[^/]*\.)?(?:kubernetes|k8s)\.io/"}}])
-_VARIABLE = r"\{(?:uuid|serial|mac|mac-hexhyp|hostname|asset|arch|instance-id|region|zone|(?:v1|ds)\.[A-Za-z0-9_.-]+)\}"
+_VARIABLE = r"\{(?:uuid|serial|hostname|asset|arch|instance-id|region|zone|(?:v1|ds)\.[A-Za-z0-9_.-]+)\}"
 NAME_TEMPLATE = _text("name_template", HOST_NAME.words, anyOf=[
     {"pattern": HOST_NAME.schema["pattern"]}, {"pattern": f"^(?:[a-z0-9.-]*{_VARIABLE})+[a-z0-9.-]*$"}])
 LABEL_VALUE = _text("label_template", "its value", f"^(?:{_LABEL_NAME}|(?:[A-Za-z0-9_.-]*{_VARIABLE})+[A-Za-z0-9_.-]*)?$")

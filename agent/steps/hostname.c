@@ -13,6 +13,7 @@
 
 #include "base/fs.h"
 #include "formats/url.h"
+#include "record/record.h"
 #include "steps/network/node_ip.h"
 #include "steps/ops.h"
 
@@ -222,8 +223,9 @@ static void find_names(const struct step_context *context, struct names *ret)
 {
 	bool certain;
 
-	*ret = (struct names){
-		.name = context->role->name, .old_goes = context->facts->target.prepared};
+	*ret = (struct names){.name = context->role->name,
+		.old_goes = context->facts->target.prepared ||
+			    fs_exists(context->env->target_fd, RECORD_CLONED)};
 	if (fs_read_line(context->env->target_fd, "/etc/hostname", ret->old,
 		    sizeof(ret->old)) < 0 ||
 		strncasecmp(ret->old, "localhost", strlen("localhost")) == 0)

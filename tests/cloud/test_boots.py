@@ -86,7 +86,7 @@ class Boots(unittest.TestCase):
         self.check_prepared(machine, machine.wait())
         self.assertEqual(len(machine.requests("GET /role.yaml.id=i-1&at=r1,r1-a ")), 1)
         self.assertEqual(len(machine.requests("POST /phone .*instance_id=i-1&")), 1)
-        self.assertTrue(machine.requests('POST /report .*config-bootcmd.*"result": "SUCCESS"'))
+        self.assertTrue(machine.requests('POST /report .*config-ssh.*"result": "SUCCESS"'))
         with open(os.path.join(rig.TOP, "cloud-init/gate.conf"), encoding="ascii") as gate:
             text = "".join(line for line in gate if not line.startswith("#"))
         for name in (*GATED, "crio", "cri-docker"):

@@ -26,6 +26,7 @@ class ClusterFile(Folder):
         self.assertEqual((token.read_text() in workers, "$own/token" in first), (True, False))
         self.assertLess(len(workers), 8192)
         self.assertNotRegex(workers, r"[$%]\{|[^\n -~]")
+        self.assertEqual(self.user_data(text, "workers", "--renew", "--with", "missing").returncode, 2)
         self.assertEqual(self.user_data(text, "workers").stdout, workers)
 
     def test_mistakes_leave_no_output_and_no_site(self):
@@ -38,8 +39,8 @@ class ClusterFile(Folder):
                 (LAB.replace("cloud: true", "serial: A1"), "cp-01", "netboots"),
                 (LAB.replace("cloud: true", "cloud: false"), "cp-01", "leave 'cloud' out"),
                 (LAB.replace("cloud: true", "cloud: true, serial: A1"), "cp-01", "without other keys"),
-                (LAB.replace("{}", '{name: "w-{zone}"}'), "workers", "differs between instances"),
-                (LAB.replace("{}", '{name: "{instance_id}"}'), "workers", "known variables"),
+                (LAB.replace("instances: {}", 'instances: {name: "w-{zone}"}'), "workers", "differs between instances"),
+                (LAB.replace("instances: {}", 'instances: {name: "{instance_id}"}'), "workers", "known variables"),
                 (LAB.replace("workers:", "cp-01:"), "cp-01", "name of a machine"),
                 (LAB + "    role: control-plane\n", "workers", "always workers"),
                 (LAB + "    os: {pivot: kexec}\n", "workers", "keeps the OS of its image"),
@@ -48,6 +49,9 @@ class ClusterFile(Folder):
                 (flag('provider-id: "aws:///{az}"'), "workers", "unknown variable"),
                 (flag('provider-id: "aws:///${zone}/x"'), "workers", "unknown variable"),
                 (flag('provider-id: "x://{{v1.instance_id}}"'), "workers", "unknown variable"),
+                (flag("provider-id: aws:///a/i-1"), "workers", "all instances would have this ID"),
+                (flag("node-ip: 10.0.0.5"), "workers", "write their subnet"),
+                (LAB.replace("instances: {}", "instances: {name: {hostname}}"), "workers", "a variable needs quotes"),
                 (flag("node-ip: eth1"), "workers", "neither an address nor a subnet"),
                 (flag("node-ip: 10.0.0.0/8").replace("groups:", "  - {name: m, groups: [workers], match: {serial: A1}}\ngroups:"), "workers",
                  "machine 'm': '10.0.0.0/8': only cloud VMs")):
@@ -55,6 +59,11 @@ class ClusterFile(Folder):
                 done = self.user_data(text, name)
                 self.assertIn(said, done.stderr)
                 self.assertEqual((done.returncode, done.stdout, os.path.exists(self.path("lab"))), (2, "", False))
+
+    def test_flags_that_break_the_node_are_warned_of(self):
+        kubelet = '{labels: {a: b}, extraArgs: {hostname-override: "{hostname}", cloud-provider: aws, node-labels: c=d}}'
+        self.assertRegex(self.user_data(f"{LAB}    node: {{kubelet: {kubelet}}}\n", "workers").stderr,
+                         "(?s)no built-in cloud providers.*never becomes Ready.*registers its Node again")
 
     def test_the_generator_checks_its_files(self):
         for words, status, said in (({"ROLE": self.write("lab.yaml", LAB)}, 2, "promenade render"),

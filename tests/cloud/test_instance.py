@@ -56,6 +56,7 @@ class Instance(Folder):
         self.boot("i-1", uuid="a", extraArgs={"node-ip": "10.0.0.99"})
         self.boot("i-2", uuid="b")
         self.assertNotIn("10.0.0.99", self.read(FLAGS))
+        self.assertNotIn("w-i-1", self.read("etc/hosts"))
         self.assertRegex(self.read("etc/machine-id"), "^(?!1{32})[0-9a-f]{32}\n$")
 
     def test_only_the_same_vm_keeps_credentials_that_nothing_checks(self):
@@ -66,5 +67,6 @@ class Instance(Folder):
         self.assertEqual(self.read("etc/machine-id"), "1" * 32)
         for _ in range(2):
             self.assertIn("cluster credentials of instance 'i-2'", self.boot("i-3", 1, uuid="b"))
+        self.assertIn("w-i-2", self.read(FLAGS))
         os.rename(self.path("etc/promenade/cloned-from"), self.path("etc/promenade/cloned-from.old"))
         self.boot("i-3", uuid="b")

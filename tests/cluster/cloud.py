@@ -89,7 +89,7 @@ class Story:
             assert self.enroll(group, name).startswith(b"\x04"), "not a sealed credential"
         self.cloud.file["machines"].append({"name": "cp-02", "match": {"cloud": True}})
         self.cloud.save()
-        self.cloud.says("machine 'cp-02': an instance of group 'spare' has a certificate")
+        self.cloud.says("machine 'cp-02': the token of 'spare' has enrolled")
         self.cloud.file["machines"].pop()
         self.cloud.save()
 
@@ -116,18 +116,21 @@ class Story:
         self.cloud.serve()
         self.cloud.says("4 of 5 machines are Ready")
 
-    def case_an_instance_follows_an_update(self):
-        cloud, one = self.cloud, self.workers["workers-i-22"]
+    def case_instances_follow_an_update(self):
+        cloud = self.cloud
+        for one in cloud.instances:
+            one.call("systemctl", "stop", "promenade-update.timer", "promenade-update.service")
         cloud.file["update"] = {"generation": 1}
         cloud.file["defaults"]["node"]["files"] = [{"path": "/etc/motd", "content": "updated\n"}]
         cloud.save()
         cloud.says("the document has changed")
-        assert "it reboots" in (said := one.call("promenade", "update")), said
-        one.os.process.wait(300)
-        one.stop()
-        one.start().await_ready("workers-i-22")
-        assert one.call("cat", "/etc/motd") == "updated"
-        cloud.until("it is uncordoned", lambda: not cloud.node("workers-i-22")["spec"].get("unschedulable"))
+        for name, one in (("cp-01", cloud.instances[0]), ("workers-i-22", self.workers["workers-i-22"])):
+            assert "it reboots" in (said := one.call("promenade", "update")), said
+            one.os.process.wait(300)
+            one.stop()
+            one.start().await_ready(name)
+            assert one.call("cat", "/etc/motd") == "updated"
+            cloud.until("it releases the reboot lock", lambda one=one: not (one.root / "etc/promenade/turn").exists())
 
     def case_a_clone_is_a_new_node(self):
         original = self.workers["workers-i-23"]
@@ -150,6 +153,7 @@ class Story:
         original = self.workers[name].start()
         assert "belongs to instance" in original.status() and "if that instance is gone, back up its Node" in original.status(), original.status()
         assert original.call("systemctl", "is-active", "kubelet") != "active"
+        assert "credentials of another instance" in original.call("promenade", "update")
 
     def case_a_missing_value_and_a_revoked_token_are_shown(self):
         cloud = self.cloud
@@ -160,6 +164,18 @@ class Story:
         cloud.says(r"i-26 .*HELD: .*no value for \{ds.meta_data.instance_type\}")
         cloud.says("REFUSED an instance of 'workers': its token is wrong or revoked")
         assert not cloud.node("workers-i-27")
+
+    def case_a_clone_of_the_control_plane_needs_consent(self):
+        self.cloud.close()
+        original = self.cloud.instances[0]
+        clone = Instance(self.cloud, 12, self.cloud.user_data("cp-01"), original)
+        original.host.run("ip", "link", "set", "eth0", "down")
+        clone.host.run("ip", "address", "add", f"{CONTROL_PLANE}/24", "dev", "eth0")
+        assert "has the cluster credentials of instance" in clone.start().status(), clone.status()
+        assert clone.call("systemctl", "is-active", "kubelet") != "active"
+        assert "credentials of another instance" in clone.call("promenade", "update")
+        clone.call("sh", "-c", "mv /etc/promenade/cloned-from /root; systemctl restart promenade")
+        clone.await_ready("cp-01")
 
 
 def main():

@@ -39,7 +39,8 @@ class Cloud:
         upstream.start(work).publish(files, {one["image"]: one["path"] for one in images.make(self.programs, ("pause", *lab.COMPONENTS))})
         web.Server(web.Files, SERVER, 80, directory=work / "seeds")
         self.file = {
-            "version": images.kubeadm_version(self.programs), "serve": {"netboot": False},
+            "version": images.kubeadm_version(self.programs),
+            "serve": {"netboot": False, "sources": {"containerd": "https://mirror.example/containerd-static-2.1.0-linux-amd64.tar.gz"}},
             "addons": {"flannel": False, "kubeProxy": False, "coreDNS": False},
             "defaults": {"checks": {"nic": {"broadcom": "ignore"}}, "node": {"swap": "keep", "kubelet": {"extraArgs": KUBELET}},
                          "cni": {"config": {"name": "10-none.conflist", "content": json.dumps(system.NETWORK)}}},
@@ -63,7 +64,7 @@ class Cloud:
 
     def until(self, what, look):
         def describe():
-            logs = [one.call("journalctl", "-n25", "-upromenade", "-ukubelet", "-ucontainerd") for one in self.instances[-2:] if one.os]
+            logs = [one.call("journalctl", "-n8", "-ocat", "-upromenade", "-ukubelet", "-ucontainerd") for one in self.instances if one.os]
             return "\n".join([what, commands.tail(self.work / "serve.log"), *logs])
         return wait.until(describe, look, 300, pause=1)
 

@@ -59,6 +59,9 @@ static int fetch_once(const struct delivery *delivery, const struct machine_key 
 	secret_done(&answer.body);
 	if (!delivery->advice)
 		sealed_show_code(delivery, key);
+	if (delivery->advice && answer.status == 404)
+		return err_set(err, E_NOT_YET, "the server has not issued the %s",
+			delivery->what);
 	if (rc == -E_HTTP)
 		return err_set(err, E_HTTP,
 			"get the %s from %s: HTTP %ld; a URL that works only once may have been used already: make a new %s there",

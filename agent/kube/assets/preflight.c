@@ -38,6 +38,30 @@ static void check_ssh_keys(const struct strlist *keys, struct strlist *warnings)
 	}
 }
 
+static void check_identity_flags(const struct role *role, struct strlist *warnings)
+{
+	const struct role_kubelet *kubelet = &role->node.kubelet;
+
+	for (size_t i = 0; i < kubelet->extra_args.count; i++) {
+		const char *key = kubelet->extra_args.items[i].key,
+			   *value = kubelet->extra_args.items[i].value, *text = NULL;
+
+		if (strcmp(key, "hostname-override") == 0 &&
+			strcasecmp(value, role->name) != 0 &&
+			role->cluster.action != ROLE_CLUSTER_NONE)
+			text = "kubelet's certificate is not valid for the name in hostname-override, so the node never becomes Ready: set 'name' instead, or a group's instances.name";
+		else if (strcmp(key, "cloud-provider") == 0 && *value &&
+			 strcmp(value, "external") != 0)
+			text = "kubelet 1.31 and later has no built-in cloud providers: set cloud-provider to 'external'";
+		else if ((strcmp(key, "node-labels") == 0 && kubelet->labels.count) ||
+			 (strcmp(key, "register-with-taints") == 0 &&
+				 kubelet->taints.count))
+			text = "node-labels and register-with-taints replace kubelet.labels and kubelet.taints if kubelet registers its Node again: use only those two keys";
+		if (text && !strlist_has(warnings, text))
+			strlist_add(warnings, text);
+	}
+}
+
 int preflight_role(const struct role *role, struct strlist *warnings, struct err *err)
 {
 	struct cluster_params params;
@@ -54,6 +78,7 @@ int preflight_role(const struct role *role, struct strlist *warnings, struct err
 		TRY(params_finish(&params, err));
 	}
 	params_list_gaps(role, warnings);
+	check_identity_flags(role, warnings);
 	check_ssh_keys(&role->os.install.ssh_keys, warnings);
 	return 0;
 }

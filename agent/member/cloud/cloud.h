@@ -13,13 +13,14 @@ const char *cloud_instance_id(const struct facts *facts) MUST_USE;
 /* True if this instance has been prepared. */
 bool cloud_is_prepared(const struct env *env, const struct facts *facts) MUST_USE;
 
-/* Records that the disk is this instance's. If it was another's, forgets what was specific to that one and writes
- * RECORD_CLONED. Errors: errno. */
+/* Records that the disk is this instance's. If it was another's, forgets what was specific to that one and, unless
+ * the system UUID is the same, writes RECORD_CLONED. Errors: errno. */
 int cloud_claim_disk(
 	struct env *env, const struct facts *facts, struct err *err) MUST_USE;
 
-/* Refuses a clone whose identity no step would check or replace. Errors: E_EXISTS. */
-int cloud_check_clone(const struct env *env, const struct facts *facts,
+/* Refuses a clone whose identity no step would check or replace. Any other worker's clone gets a new machine ID, and
+ * loses the original's kubelet state. Errors: E_EXISTS, errno. */
+int cloud_separate_clone(struct env *env, const struct facts *facts,
 	const struct role *role, struct err *err) MUST_USE;
 
 /* Fills in the role's variables and its node-ip subnet, in both text and role. A role without any is not touched.

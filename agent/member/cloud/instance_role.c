@@ -147,6 +147,9 @@ static int fill_name(const struct filler *filler, const char *template, json_t *
 		name.bytes[i] = (char)(name.bytes[i] == '_'
 					       ? '-'
 					       : tolower((unsigned char)name.bytes[i]));
+	if (variables_occur(template) && strcmp(buf_text(&name), "localhost") == 0)
+		return err_set(filler->err, E_ROLE,
+			"'name' would be 'localhost', because the cloud gives this instance no host name: use {instance-id}");
 	return OOM_IF(json_object_set_new(role, "name", json_string(buf_text(&name))) < 0,
 		filler->err);
 }

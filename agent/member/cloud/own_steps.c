@@ -50,17 +50,24 @@ static int run_script(const struct env *env, const char *path, struct err *err)
 	static const char *const environment[] = {
 		"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
 		"HOME=/root", "DEBIAN_FRONTEND=noninteractive", NULL};
-	const struct proc_spec spec = {
-		(const char *[]){path, NULL}, environment, .timeout_ms = SCRIPT_MS};
+	/* In a scope of its own, a mount helper that the script starts survives a restart of promenade.service. */
+	const char *const argv[] = {
+		"/usr/bin/systemd-run", "--quiet", "--scope", path, NULL};
+	const struct proc_spec spec = {systemd_runs(env) ? argv : argv + 3, environment,
+		.timeout_ms = SCRIPT_MS};
 	struct proc_result result CLEANUP(proc_result_done) = {.status = 0};
 	const char *name = str_base_name(path);
 	const struct str_path log = str_path("/var/log/before-join/%s.log", name);
 	char how[64];
+	struct stat status;
 
 	log_event(LOG_LEVEL_NOTICE, "instance", "script", "running '%s'", path);
-	if (proc_run(env->sys, &spec, &result, err) < 0)
-		return err_wrap(err,
-			"a before-join script must be executable and begin with '#!'");
+	if (fs_stat(env->target_fd, path, true, &status) < 0 ||
+		!(status.st_mode & S_IXUSR))
+		return err_set(err, E_CHILD,
+			"the before-join script '%s' is not executable: give it the permissions '0755'",
+			path);
+	TRY(proc_run(env->sys, &spec, &result, err));
 	TRY(env_write(env, log.text, &result.output, 0600, err));
 	proc_result_text(&result, how, sizeof(how));
 	if (result.status)
@@ -123,8 +130,8 @@ static bool lacks_runtime(const struct step_context *context)
 /* cloud-init creates a module's semaphore just before it runs the module. */
 static bool has_steps_to_come(struct env *env)
 {
-	static const char *const keys[] = {
-		"\npackages:", "\nruncmd:", "\nansible:", "\nsnap:"};
+	static const char *const keys[] = {"\npackages:", "\nruncmd:", "\nansible:",
+		"\nsnap:", "\npuppet:", "\nchef:", "\nsalt_minion:"};
 	struct strlist scripts CLEANUP(strlist_done) = STRLIST_INIT,
 			       configs CLEANUP(strlist_done) = STRLIST_INIT;
 	struct systemd_unit last;
@@ -137,10 +144,12 @@ static bool has_steps_to_come(struct env *env)
 		!last.queued ||
 		fs_glob(env->target_fd, INSTANCE "/scripts/*", &scripts) < 0 ||
 		fs_glob(env->target_fd, INSTANCE "/scripts/vendor/*", &scripts) < 0 ||
+		fs_glob(env->target_fd, "/var/lib/cloud/scripts/per-*/*", &scripts) < 0 ||
 		fs_glob(env->target_fd, INSTANCE "/*cloud-config.txt", &configs) < 0)
 		return false;
 	for (size_t i = 0; i < scripts.count; i++)
-		if (fs_stat(env->target_fd, scripts.items[i], true, &status) == 0 &&
+		if (!strstr(scripts.items[i], "/promenade: ") &&
+			fs_stat(env->target_fd, scripts.items[i], true, &status) == 0 &&
 			S_ISREG(status.st_mode))
 			return true;
 	for (size_t i = 0; i < configs.count; i++) {

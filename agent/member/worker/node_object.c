@@ -82,6 +82,10 @@ static int check_name(struct api *api, const struct node_object *node, enum riva
 		return err_set(err, E_EXISTS,
 			"node '%s' belongs to instance '%.80s': give each instance its own name, for example with {instance-id}; or, if that instance is gone, back up its Node and run 'kubectl delete node %s'",
 			node->name, owner, node->name);
+	/* Some clouds change the UUID of a stopped VM, so for a VM that has joined it counts only while the Node is Ready. */
+	if (*node->instance && *node->machine_uuid && *uuid_of(status) &&
+		(node_object_is_ready(status) || (!*owner && rivals != RIVALS_NONE)))
+		return refuse_name(status, node, err);
 	if (!status || rivals == RIVALS_NONE ||
 		(rivals == RIVALS_READY && !node_object_is_ready(status)) ||
 		is_ours(status, node))

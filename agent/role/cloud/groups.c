@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "role/cloud/variables.h"
+#include "role/role_decode.h"
 
 const struct tree_node *groups_next(
 	const struct cluster_document *document, const struct tree_node *previous)
@@ -77,11 +78,31 @@ static void refuse_os(const struct tree_node *written, struct role_mistakes *mis
 			mistakes);
 }
 
+static void refuse_shared_flags(
+	const struct tree_node *group, struct role_mistakes *mistakes)
+{
+	const struct tree_node *flags = tree_child(
+				       tree_child(tree_child(group, "node"), "kubelet"),
+				       "extraArgs"),
+			       *id = tree_child(flags, "provider-id"),
+			       *address = tree_child(flags, "node-ip");
+
+	if (id && !strpbrk(id->text, "{$"))
+		refuse(id,
+			"all instances would have this ID; use a variable such as {instance-id}",
+			mistakes);
+	if (address && !value_address(address->text) &&
+		!role_has_word("0.0.0.0 ::", address->text))
+		refuse(address,
+			"all instances would have this address; write their subnet instead",
+			mistakes);
+}
+
 static void check_group(const struct cluster_document *document,
 	const struct tree_node *group, struct role_mistakes *mistakes)
 {
 	static const char *const distinct[] = {"{instance-id}", "{hostname}", "{uuid}",
-		"{serial}", "{mac-hexhyp}", "{asset}", "{ds.", "{v1."};
+		"{serial}", "{asset}", "{ds.", "{v1."};
 	const struct tree_node *instances = tree_child(group, "instances"),
 			       *role = tree_child(group, "role");
 
@@ -110,6 +131,7 @@ void groups_check(const struct cluster_document *document,
 	for (const struct tree_node *group = NULL;
 		(group = groups_next(document, group));) {
 		check_group(document, group, mistakes);
+		refuse_shared_flags(group, mistakes);
 		refuse_os(
 			tree_child(tree_child(written, "groups"), group->key), mistakes);
 	}

@@ -6,8 +6,8 @@
 
 #include "role/role_decode.h"
 
-/* The variables of model/template.c. */
-#define NAMES "instance-id hostname region zone uuid serial mac mac-hexhyp asset arch"
+/* The variables of model/template.c, except those of the netboot NIC. */
+#define NAMES "instance-id hostname region zone uuid serial asset arch"
 #define KNOWN                                                                            \
 	"{instance-id}, {hostname}, {region}, {zone}, {uuid} or a path in the instance data like {ds.meta_data.NAME}"
 /* These flags have no other use for braces or dollar signs. */

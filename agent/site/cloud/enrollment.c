@@ -51,9 +51,11 @@ int enrollment_check_machines(const struct site *site, struct err *err)
 		struct claim claim;
 
 		TRY(read_claim(site, name, &claim, err));
-		if (*claim.group && strcmp(claim.group, name) != 0)
+		if (*claim.group &&
+			(strcmp(claim.group, name) != 0 ||
+				site->document.machines[i].role != ROLE_NODE_WORKER))
 			return err_set(err, E_ROLE,
-				"machine '%s': an instance of group '%s' has a certificate for this name, which cannot be revoked: choose another name",
+				"machine '%s': the token of '%s' has enrolled a worker with this name, whose certificate cannot be revoked: choose another name",
 				name, claim.group);
 	}
 	return 0;

@@ -19,7 +19,7 @@ void enrollment_take_request(const struct enrollment *enrollment, const json_t *
 /* After each new list of Nodes: updates the instances in the rack, and deletes answers that were never fetched. */
 void enrollment_tend(struct enrollment *enrollment);
 
-/* Refuses a machine whose name an instance of a group has a certificate for. Errors: E_ROLE. */
+/* Refuses a machine whose name was enrolled by a group, and a control plane whose name was enrolled at all. Errors: E_ROLE. */
 int enrollment_check_machines(const struct site *site, struct err *err) MUST_USE;
 
 #endif

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "site/cloud/user_data.h"
 
+#include <stdlib.h>
 #include <sys/file.h>
+#include <unistd.h>
 
+#include "base/proc.h"
 #include "crypto/password.h"
 #include "crypto/secret.h"
 #include "crypto/verify.h"
@@ -10,7 +13,7 @@
 #include "role/cloud/groups.h"
 #include "site/serve/site_parts.h"
 
-int user_data_check_name(const struct site *site, const char *name, struct err *err)
+static int check_name(const struct site *site, const char *name, struct err *err)
 {
 	const struct cluster_document *document = &site->document;
 	const struct cluster_machine *machine =
@@ -57,49 +60,102 @@ static int publish_agent(const struct site *site, struct strlist *ret, struct er
 	return site_put(site, PATH(RECORD_SITE_AGENTS "/%s", digest), &agent, err);
 }
 
-static int add_token(const struct site *site, const char *name, bool renew,
-	struct strlist *ret, struct err *err)
-{
-	const struct cluster_machine *machine =
-		cluster_document_find(&site->document, name);
-	const struct str_path path = str_path(RECORD_SITE_TOKENS "/%s", name);
-	const bool exists = fs_exists(site->fd, path.text);
-	struct buf token CLEANUP(secret_done) = BUF_INIT;
+struct generator {
+	char python[PATH_MAX], script[PATH_MAX];
+	const struct user_data *request;
+};
 
-	if (!site->document.version || (machine && machine->role != ROLE_NODE_WORKER))
-		return renew ? err_set(err, E_USAGE,
-				       "--renew: only the user-data of workers has a token")
-			     : 0;
-	strlist_printf(ret, "TOKEN=%s/%s", site->folder, path.text);
-	if (exists && !renew)
-		return 0;
-	TRY(password_make(&token, err));
-	TRY(site_put(site, path.text, &token, err));
-	if (exists)
-		screen_say(site->screen,
-			"the previous token of '%s' is revoked: put the new user-data into its launch template",
-			name);
-	return 0;
+static int execute(void *context)
+{
+	struct generator *generator = context;
+	const struct strlist *arguments = generator->request->arguments;
+	char **argv = (char **)calloc(arguments->count + 3, sizeof(*argv));
+
+	if (argv && dup2(generator->request->output_fd, STDOUT_FILENO) >= 0) {
+		argv[0] = generator->python;
+		argv[1] = generator->script;
+		for (size_t i = 0; i < arguments->count; i++)
+			argv[i + 2] = arguments->items[i];
+		(void)execv(argv[0], argv);
+	}
+	free((void *)argv);
+	return PROC_FAILED;
 }
 
-int user_data_prepare(struct site *site, const char *name, bool renew,
-	struct strlist *ret, struct err *err)
+static int generate(
+	const struct site *site, const struct user_data *request, struct err *err)
 {
-	char python[PATH_MAX], script[PATH_MAX];
+	struct generator generator = {.request = request};
+	int status;
 
-	TRY(site_find_program("python3", "python3", python, err));
-	if (!site_find_stock("cloud-init/user_data.py", script) &&
-		!site_find_stock("../cloud-init/user_data.py", script))
+	TRY(OOM_IF(request->arguments->failed, err));
+	TRY(site_find_program("python3", "python3", generator.python, err));
+	if (!site_find_stock("cloud-init/user_data.py", generator.script) &&
+		!site_find_stock("../cloud-init/user_data.py", generator.script))
 		return err_set(err, E_NOT_FOUND,
 			"cloud-init/user_data.py is not beside this program: install the package again");
-	strlist_add(ret, python);
-	strlist_add(ret, script);
-	strlist_printf(ret, "ROLE=%s/roles/cloud/%s.yaml", site->https, name);
-	strlist_printf(ret, "CA=%s/" SITE_CA_PATH, site->folder);
+	status = proc_fork(site->env->sys, execute, &generator);
+	if (status > 0)
+		status = proc_wait(status);
+	return status < 0 || status == PROC_FAILED
+		       ? err_set(err, E_CHILD, "'%s' did not run to its end",
+				 generator.script)
+		       : status;
+}
+
+/* A new token takes effect only when its user-data exists, so that a mistake in the options does not stop a scale-out. */
+static int generate_with_token(
+	const struct site *site, const struct user_data *request, struct err *err)
+{
+	const struct str_path path = str_path(RECORD_SITE_TOKENS "/%s", request->name),
+			      pending = str_path("%s~", path.text);
+	const bool exists = fs_exists(site->fd, path.text),
+		   is_new = !exists || request->renew;
+	struct buf token CLEANUP(secret_done) = BUF_INIT;
+	int status;
+
+	strlist_printf(request->arguments, "TOKEN=%s/%s", site->folder,
+		is_new ? pending.text : path.text);
+	if (!is_new)
+		return generate(site, request, err);
+	TRY(password_make(&token, err));
+	TRY(site_put(site, pending.text, &token, err));
+	status = generate(site, request, err);
+	TRY(fs_remove(site->env->sys, site->fd, pending.text, err));
+	if (status)
+		return status;
+	TRY(site_put(site, path.text, &token, err));
+	if (!exists)
+		return 0;
+	screen_say(site->screen,
+		"the previous token of '%s' is revoked: put the new user-data into its launch template",
+		request->name);
+	return fs_remove_tree(site->env->sys, site->fd, RECORD_SITE_ANSWERS,
+		err); /* valid requests are answered again */
+}
+
+int user_data_write(struct site *site, struct user_data *request, struct err *err)
+{
+	const struct cluster_machine *machine;
+	bool has_token;
+
+	TRY(check_name(site, request->name, err));
+	machine = cluster_document_find(&site->document, request->name);
+	has_token =
+		site->document.version && (!machine || machine->role == ROLE_NODE_WORKER);
+	if (request->renew && !has_token)
+		return err_set(err, E_USAGE,
+			"--renew: only the user-data of workers has a token");
+	site->hides_downloads = true;
+	TRY(site_check_roles(site, err));
 	TRY(site_make_folder(site, err));
 	(void)flock(site->fd,
 		LOCK_EX); /* Terraform may run this for several groups at once */
 	TRY(site_write_ca(site, err));
-	TRY(publish_agent(site, ret, err));
-	return add_token(site, name, renew, ret, err);
+	TRY(publish_agent(site, request->arguments, err));
+	strlist_printf(request->arguments, "ROLE=%s/roles/cloud/%s.yaml", site->https,
+		request->name);
+	strlist_printf(request->arguments, "CA=%s/" SITE_CA_PATH, site->folder);
+	strlist_add(request->arguments, "OUT=-");
+	return (has_token ? generate_with_token : generate)(site, request, err);
 }

@@ -5,13 +5,16 @@
 
 #include "site/serve/site.h"
 
-/* Checks that the cluster file has a cloud VM or a group of instances with this name, which may be NULL. Errors: E_USAGE. */
-int user_data_check_name(
-	const struct site *site, const char *name, struct err *err) MUST_USE;
+struct user_data {
+	const char *name; /* of the machine or group; may be NULL, which is an error */
+	bool renew;       /* replace the token, once the user-data is written */
+	int output_fd;
+	struct strlist *arguments; /* of the generator; the site's own are appended */
+};
 
-/* Puts the agent, the CA and the token of that machine or group into the site directory, and appends the generator's command
- * line to ret. With renew, the token is replaced. Errors: E_NOT_FOUND, E_USAGE, those of site_write_ca(). */
-int user_data_prepare(struct site *site, const char *name, bool renew,
-	struct strlist *ret, struct err *err) MUST_USE;
+/* Checks the roles, puts the agent, the CA and the token into the site directory, and runs the generator. Returns its exit
+ * status. Errors: E_NOT_FOUND, E_USAGE, those of site_check_roles() and site_write_ca(). */
+int user_data_write(
+	struct site *site, struct user_data *request, struct err *err) MUST_USE;
 
 #endif

@@ -45,11 +45,13 @@ void nodes_print(int fd, const json_t *node)
 {
 	const json_t *conditions =
 		json_object_get(json_object_get(node, "status"), "conditions");
+	const char *name = json_text_at(json_object_get(node, "metadata"), "name");
 
+	if (!api_json_find(
+		    conditions, "type", "Ready")) /* its name is taken all the same */
+		(void)dprintf(fd, "%s\n", name);
 	for (size_t i = 0; i < json_array_size(conditions); i++) {
 		const json_t *condition = json_array_get(conditions, i);
-		const char *name =
-			json_text_at(json_object_get(node, "metadata"), "name");
 
 		if (strcmp(json_text_at(condition, "type"), "Ready") != 0)
 			continue;
@@ -149,7 +151,7 @@ void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack)
 		const char *since = strsep(&line, " ");
 		const char *heartbeat = strsep(&line, " ");
 
-		if (line)
+		if (*name)
 			strlist_add(&nodes->names, name);
 		if (!machine || !line)
 			continue;

@@ -43,6 +43,7 @@ struct site {
 	const char
 		*ca_path; /* of the CAs that fetch trusts beside the system's, or NULL */
 	const struct key *signing_key; /* NULL: roles are not signed */
+	bool hides_downloads;          /* without fetch: do not list what is missing */
 
 	/* By site_open(). */
 	char path[PATH_MAX], folder[PATH_MAX]; /* absolute */

@@ -362,8 +362,9 @@ static int get_missing(struct artifact *artifact, const char *locked, struct err
 	int rc;
 
 	if (!artifact->site->fetch) {
-		screen_say_once(
-			artifact->site->screen, "not fetched yet: %s", artifact->source);
+		if (!artifact->site->hides_downloads)
+			screen_say_once(artifact->site->screen, "not fetched yet: %s",
+				artifact->source);
 		return 1;
 	}
 	rc = bring(artifact, locked, err);
