@@ -28,8 +28,8 @@ unpack() {
 enable() {
 	link=$units/multi-user.target.wants/promenade.service
 	[ ! -L "$link" ] || return 0
-	mkdir -p "$(dirname $link)"
-	ln -s ../promenade.service $link
+	mkdir -p "$(dirname "$link")"
+	ln -s ../promenade.service "$link"
 }
 # FILES
 # The engine and kubelet may wait in this very boot already: their gates hold them from here on. Waiting

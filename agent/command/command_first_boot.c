@@ -193,17 +193,26 @@ static int apply(struct env *env, const struct facts *facts, unsigned int patien
 	return prepare(env, &options, patience_ms, err);
 }
 
-/* At each boot, cloud-init rewrites /etc/hosts and the host name if user-data or vendor data tell it to. */
-static int restore_names(struct step_context *context, struct err *err)
+/* At each boot, cloud-init rewrites /etc/hosts and the host name if user-data or vendor data tell it to. Its final
+ * stage, which calls this command on the first boot, may also have replaced containerd's configuration. */
+static int restore_files(struct step_context *context, struct err *err)
 {
 	struct edits edits CLEANUP(edits_done) = EDITS_INIT;
 	const char *name = context->role->name;
+	struct systemd_unit last;
 
 	TRY(step_compute(context, &step_hostname_ops, &edits, err));
 	TRY(edits_apply(context->env, &edits, err));
 	if (systemd_runs(context->env) &&
 		context->env->sys->sethostname(name, strlen(name)) < 0)
 		return err_errno(err, errno, "name the running system '%s'", name);
+	if (context->role->node.engine == ROLE_ENGINE_CONTAINERD &&
+		systemd_runs(context->env) &&
+		systemd_look(context->env, "cloud-final.service", &last, NULL) == 0 &&
+		last.running && last.queued) {
+		TRY(step_compute(context, &step_engine_ops, &edits, err));
+		TRY(edits_apply(context->env, &edits, err));
+	}
 	return 0;
 }
 
@@ -219,8 +228,8 @@ static int resume(struct env *env, struct facts *facts, struct err *err)
 		cloud_claim_disk(env, facts, err) < 0 ||
 		record_read(env->target_fd, RECORD_ROLE, &text, err) < 0 ||
 		role_parse_known(&text, &role, NULL, err) < 0 ||
-		settings_keep(env, &role, err) < 0 ||
-		restore_names(
+		settings_keep(env, &role, err) < 0 || probe_target(env, facts, err) < 0 ||
+		restore_files(
 			&(struct step_context){.env = env, .facts = facts, .role = &role},
 			err) < 0)
 		log_event(LOG_LEVEL_WARN, "instance", "warn", "%s, ignoring", err->text);

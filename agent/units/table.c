@@ -115,5 +115,6 @@ const struct unit unit_table[] = {
 	{.name = "first-boot-notice.sh"}, /* by `promenade first-boot` */
 	{.name = "cloud-resume.sh"},
 	{.name = "cloud-skip.conf"},
+	{.name = "cloud-verify.sh"},
 	{.name = NULL},
 };

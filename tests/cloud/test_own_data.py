@@ -88,6 +88,28 @@ class OwnData(unittest.TestCase):
         machine.until(lambda: machine.is_active("containerd") == "active", "nobody starts the runtime")
         self.assertEqual((machine.read("ran"), machine.read("etc/motd")), ("inactive\n", "prepared\n"))
 
+    def test_runcmd_replaces_the_configuration_and_breaks_the_runtime(self):
+        machine = self.machine()
+        machine.write("etc/systemd/system/containerd.service.d/check.conf", "[Service]\nExecStartPre=/usr/bin/test ! -e /broken\n")
+        self.wrap(machine, "cloud-boothook", "#cloud-config\nruncmd: ['echo version = 2 >/etc/containerd/config.toml', touch /broken]\n")
+        machine.boot()
+        self.assertRegex(machine.wait(), "(?s)status: error.*the runtime does not start")
+        self.assertIn("SystemdCgroup = true", machine.read("etc/containerd/config.toml"))
+
+    def test_containerd_without_its_unit(self):
+        machine = self.stock(BEFORE="#!/bin/sh\ncp /bin/true /usr/local/bin/containerd\n")
+        machine.boot()
+        self.check_refused(machine, machine.wait(), "containerd is installed without containerd.service")
+
+    def test_the_advice_for_a_noexec_mount(self):
+        machine = self.machine()
+        os_tree.write(machine.root, {"var/lib/cloud": None})
+        commands.run("mount", "-t", "tmpfs", "-o", "noexec", "none", machine.path("root/var/lib/cloud"))
+        self.addCleanup(commands.run, "umount", "-l", machine.path("root/var/lib/cloud"))
+        commands.run("sed", "-i", "1c#cloud-config", machine.path("files/seed/user-data"))
+        machine.boot()
+        self.check_prepared(machine, machine.wait())
+
     def test_user_data_that_was_cut_off(self):
         machine = self.machine()
         with open(machine.path("files/seed/user-data"), "r+b") as file:

@@ -187,7 +187,9 @@ def main():
         try:
             story = Story(cloud)
             for name in cases:
-                if not tally.COUNTS["failed"]:
+                if tally.COUNTS["failed"]:
+                    tally.add(name.removeprefix("case_"), "not run, because an earlier case has failed")
+                else:
                     tally.call(name.removeprefix("case_"), getattr(story, name))
         finally:
             cloud.close()

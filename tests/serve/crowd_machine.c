@@ -86,7 +86,7 @@ static int boot(struct env *env, struct role_request *request, struct err *err)
 		report_finish(report, "step", REPORT_SUCCESS, "done");
 	}
 	TRY(delivery_get(&(struct delivery){env, request->fetch, "credential",
-				 role.cluster.credential_url, 65536, 600, &role},
+				 role.cluster.credential_url, 65536, 600, &role, NULL},
 		&secret, from, sizeof(from), err));
 	if (!strstr(buf_text(&secret), "BEGIN CERTIFICATE"))
 		return err_set(err, E_FORMAT, "no credential");

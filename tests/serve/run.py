@@ -14,6 +14,7 @@ import tempfile
 import adoption
 import artifacts
 import bootstrap
+import cloud
 import downloads
 import expiry
 import folder
@@ -28,7 +29,7 @@ import terminal
 from testrig import namespace, tally
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
-         for module in (adoption, artifacts, bootstrap, downloads, expiry, folder, machines, page, policy_files, process, releases, safekeeping, terminal)
+         for module in (adoption, artifacts, bootstrap, cloud, downloads, expiry, folder, machines, page, policy_files, process, releases, safekeeping, terminal)
          for name, function in vars(module).items() if name.startswith("case_")}
 
 

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* Orders the join after the user's own scripts and packages. */
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <sys/statvfs.h>
 
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/proc.h"
+#include "formats/holes.h"
 #include "host/systemd.h"
 #include "member/cloud/cloud.h"
 #include "member/worker/join.h"
@@ -20,6 +23,8 @@
 /* cloud-init runs the scripts in the order of their names, and shows the name of one that fails. */
 #define RESUME                                                                           \
 	INSTANCE "/scripts/~promenade: the node has not joined, see 'promenade status'"
+#define VERIFY                                                                           \
+	INSTANCE "/scripts/~promenade: the runtime does not start, see 'journalctl -u %s'"
 
 static const char *const engines[] = {"containerd", "docker", "crio", "cri-docker"};
 
@@ -97,8 +102,8 @@ int cloud_run_scripts(struct env *env, struct err *err)
 	return rc;
 }
 
-/* In the image, or from the role's own artifacts and units. */
-static bool has_engine(const struct step_context *context, const char *name)
+/* In the image, or from the role itself. */
+static bool has_service(const struct step_context *context, const char *name)
 {
 	const struct role_node *node = &context->role->node;
 	const struct str_path unit = str_path("%s.service", name);
@@ -107,8 +112,17 @@ static bool has_engine(const struct step_context *context, const char *name)
 	for (size_t i = 0; i < node->unit_count; i++)
 		if (node->units[i].content && strcmp(node->units[i].name, unit.text) == 0)
 			return true;
-	return runtime_has_program(context, name) ||
-	       unit_find(context->env, unit.text, path);
+	for (size_t i = 0; i < node->file_count; i++)
+		if (strcmp(str_base_name(node->files[i].path), unit.text) == 0)
+			return true;
+	return unit_find(context->env, unit.text, path) ||
+	       runtime_has_program(context, unit.text); /* as an artifact */
+}
+
+static bool has_engine(const struct step_context *context, const char *name)
+{
+	return has_service(context, name) ||
+	       (!systemd_runs(context->env) && runtime_has_program(context, name));
 }
 
 static bool lacks_runtime(const struct step_context *context)
@@ -127,6 +141,16 @@ static bool lacks_runtime(const struct step_context *context)
 	return role->cluster.action != ROLE_CLUSTER_NONE;
 }
 
+/* Hardened images mount /var with noexec. */
+static bool runs_scripts(const struct env *env)
+{
+	int fd CLEANUP(fd_close) = fs_open(env->target_fd, INSTANCE, O_DIRECTORY);
+	struct statvfs status;
+
+	return systemd_runs(env) && fd >= 0 && fstatvfs(fd, &status) == 0 &&
+	       !(status.f_flag & ST_NOEXEC);
+}
+
 /* cloud-init creates a module's semaphore just before it runs the module. */
 static bool has_steps_to_come(struct env *env)
 {
@@ -137,7 +161,7 @@ static bool has_steps_to_come(struct env *env)
 	struct systemd_unit last;
 	struct stat status;
 
-	if (!systemd_runs(env) ||
+	if (!runs_scripts(env) ||
 		fs_exists(env->target_fd, INSTANCE "/sem/config_scripts_user") ||
 		fs_exists(env->run_fd, "run/cloud-init/result.json") ||
 		systemd_look(env, "cloud-final.service", &last, NULL) < 0 ||
@@ -148,7 +172,7 @@ static bool has_steps_to_come(struct env *env)
 		fs_glob(env->target_fd, INSTANCE "/*cloud-config.txt", &configs) < 0)
 		return false;
 	for (size_t i = 0; i < scripts.count; i++)
-		if (!strstr(scripts.items[i], "/promenade: ") &&
+		if (!strstr(scripts.items[i], "promenade: ") &&
 			fs_stat(env->target_fd, scripts.items[i], true, &status) == 0 &&
 			S_ISREG(status.st_mode))
 			return true;
@@ -162,11 +186,25 @@ static bool has_steps_to_come(struct env *env)
 	return false;
 }
 
+/* The runtime starts only after promenade.service, so cloud-init's last script checks it. */
+static int write_verification(
+	const struct env *env, enum role_engine engine, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	if (engine == ROLE_ENGINE_NONE || !runs_scripts(env))
+		return 0;
+	holes_expand(unit_text("cloud-verify.sh"), HOLES({"engine", engine_name(engine)}),
+		&text);
+	return env_write(env, PATH(VERIFY, engine_name(engine)), &text, 0700, err);
+}
+
 int cloud_await_runtime(struct env *env, const struct role *role, struct err *err)
 {
 	const struct step_context context = {.env = env, .role = role};
 	const bool is_docker = role->node.engine == ROLE_ENGINE_DOCKER;
 
+	TRY(write_verification(env, role->node.engine, err));
 	if (!lacks_runtime(&context))
 		return 0;
 	/* Waiting opens the gates, which must stay closed to a kubelet with another instance's credentials. */
@@ -175,6 +213,10 @@ int cloud_await_runtime(struct env *env, const struct role *role, struct err *er
 			env, RESUME, BUF_OF(unit_text("cloud-resume.sh")), 0700, err));
 		return 1;
 	}
+	if (!is_docker && runtime_has_program(&context, "containerd") &&
+		!fs_exists(env->target_fd, "/opt/promenade/containerd"))
+		return err_set(err, E_CHECK,
+			"containerd is installed without containerd.service: install that unit too, for example with node.units");
 	if (role->node.runtime.containerd.url && !is_docker)
 		return 0;
 	return err_set(err, E_CHECK,

@@ -462,7 +462,9 @@ int site_learn_address(
 	first->is_final = is_proven;
 	if (is_proven && !site->document.serve.range)
 		screen_say(site->screen,
-			"the cluster's API is at %s for good: reserve that address for %s in your DHCP server",
-			address, first->name);
+			"the cluster's API is at %s for good: reserve that address for %s in your %s",
+			address, first->name,
+			find_first(&site->document, "")->match.cloud ? "cloud"
+								     : "DHCP server");
 	return site_write_roles(site, err);
 }
