@@ -7,7 +7,9 @@
 
 #include <cmocka.h>
 
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "formats/json.h"
 #include "member/worker/node_object.h"
@@ -18,6 +20,7 @@
 #define ADDRESS(text) "\"addresses\":[{\"type\":\"InternalIP\",\"address\":\"" text "\"}]"
 #define SYSTEM(uuid) "\"nodeInfo\":{\"systemUUID\":\"" uuid "\"}"
 
+static struct env env;    /* its target is a temporary directory */
 static const char *there; /* the status of the Node; NULL: there is none */
 static json_t *posted;
 static const char *const *nodes; /* what the next calls read, in place of there */
@@ -75,6 +78,9 @@ static struct node_object machine(const char *uuid)
 		.machine_uuid = uuid,
 		.address = "192.0.2.10",
 		.labels = &no_labels,
+		.instance = "",
+		.env = &env,
+		.extra_args = &no_labels,
 		.taints = &no_taints,
 		.now = 1795365982};
 }
@@ -175,13 +181,74 @@ static void keeps_taints_of_others(void **state)
 	nodes = NULL;
 }
 
+#define OF(id, status)                                                                   \
+	"{\"metadata\":{\"annotations\":{\"promenade/instance-id\":\"" id                \
+	"\"}},\"status\":{" status "}}"
+
+static void tells_instances_apart(void **state UNUSED)
+{
+	static const struct {
+		const char *node;
+		int at_join, at_reboot;
+	} cases[] = {
+		{OF("i-1", CONDITION("False")), 1, 0},
+		{OF("i-2", CONDITION("False")), -E_EXISTS, -E_EXISTS},
+		{OF("i-2", CONDITION("True") "," SYSTEM(UUID)), 1, 0},
+		{OF("i-1", CONDITION("Unknown") "," SYSTEM("other")), 1, 0},
+		{OF("i-1", CONDITION("True") "," SYSTEM("other")), -E_EXISTS, -E_EXISTS},
+		{OF("", CONDITION("Unknown") "," SYSTEM("other")), -E_EXISTS, 0},
+	};
+	struct node_object node = machine(UUID);
+	struct err err = ERR_INIT;
+
+	node.instance = "i-1";
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		nodes = &cases[i].node;
+		assert_int_equal(
+			node_object_is_proven(NULL, &node, &err), cases[i].at_join);
+		nodes = &cases[i].node;
+		assert_int_equal(node_object_check_instance(NULL, &node, &err),
+			cases[i].at_reboot);
+	}
+	nodes = NULL;
+}
+
+static void reads_the_kubelet_settings_of_the_os(void **state UNUSED)
+{
+	const json_t *spec;
+
+	assert_int_equal(
+		env_write(&env, "/etc/systemd/system/kubelet.service",
+			BUF_OF("[Service]\nExecStart=/kubelet --cloud-provider external --config-dir=/etc/k\n"),
+			0644, NULL),
+		0);
+	assert_int_equal(env_write(&env, "/etc/k/id.conf",
+				 BUF_OF("providerID: x://1\nregisterWithTaints: [" TAINT(
+					 "own") "]\n"),
+				 0644, NULL),
+		0);
+	assert_null(socket_of(NULL));
+	spec = json_object_get(posted, "spec");
+	assert_string_equal(json_text_at(spec, "providerID"), "x://1");
+	assert_int_equal(json_array_size(json_object_get(spec, "taints")), 2);
+	json_done(&posted);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(tells_whose_it_is),
 		cmocka_unit_test(names_the_runtime_to_kubeadm),
 		cmocka_unit_test(keeps_taints_of_others),
+		cmocka_unit_test(tells_instances_apart),
+		cmocka_unit_test(reads_the_kubelet_settings_of_the_os),
 	};
+	char root[] = "/tmp/node-object-XXXXXX";
+	int failed;
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	if (!mkdtemp(root) || env_init(&env, NULL) < 0 ||
+		env_set_target(&env, root, NULL) < 0)
+		return 1;
+	failed = cmocka_run_group_tests(tests, NULL, NULL);
+	return env_remove_tree(&env, "/etc", NULL) < 0 || rmdir(root) < 0 || failed;
 }

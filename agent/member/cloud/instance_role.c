@@ -48,8 +48,8 @@ static int add_variable(const struct filler *filler, const char *name, struct bu
 
 static int expand(const struct filler *filler, const char *text, struct buf *ret)
 {
-	while (*text) {
-		const size_t len = variables_length(text);
+	for (const char *start = text; *text;) {
+		const size_t len = variables_length(start, text);
 
 		if (len)
 			TRY(add_variable(

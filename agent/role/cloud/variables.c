@@ -14,11 +14,12 @@
 #define IDENTITY_FLAGS                                                                   \
 	"provider-id node-ip hostname-override node-labels register-with-taints"
 
-size_t variables_length(const char *text)
+size_t variables_length(const char *start, const char *text)
 {
 	size_t len = 1;
 
-	if (*text != '{' || !isalpha((unsigned char)text[1]))
+	if (*text != '{' || !isalpha((unsigned char)text[1]) ||
+		(text > start && strchr("$%{", text[-1])))
 		return 0;
 	while (isalnum((unsigned char)text[len]) ||
 		(text[len] && strchr("_.-", text[len])))
@@ -29,7 +30,7 @@ size_t variables_length(const char *text)
 bool variables_occur(const char *text)
 {
 	for (const char *at = text; *at; at++)
-		if (variables_length(at))
+		if (variables_length(text, at))
 			return true;
 	return false;
 }
@@ -43,10 +44,11 @@ static bool is_known(const char *variable, size_t len)
 
 struct str_path variables_mask(const char *text, char mask)
 {
+	const char *start = text;
 	struct str_path ret = {""};
 
 	for (size_t used = 0; *text && used < sizeof(ret.text) - 1; used++) {
-		const size_t len = variables_length(text);
+		const size_t len = variables_length(start, text);
 
 		if (len && is_known(text, len)) {
 			ret.text[used] = mask;
@@ -98,7 +100,7 @@ int variables_check_flag(const struct role_pair *flag, struct err *err)
 {
 	struct str_path sample = variables_mask(flag->value, '\1');
 
-	if (variables_occur(sample.text) || strstr(sample.text, "$\1") ||
+	if (variables_occur(sample.text) ||
 		(role_has_word(IDENTITY_FLAGS, flag->key) && strpbrk(sample.text, "{}$")))
 		return err_set(err, E_ROLE,
 			"kubelet.extraArgs '%s': '%.100s' has an unknown variable; use " KNOWN,

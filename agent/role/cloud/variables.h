@@ -5,8 +5,9 @@
 
 #include "role/role.h"
 
-/* The length of the {NAME} at the start of text, whether NAME is known or not; 0 if there is none. */
-size_t variables_length(const char *text) MUST_USE;
+/* The length of the {NAME} at text, a position in the string at start, whether NAME is known or not; 0 if there is none.
+ * ${NAME}, %{NAME} and {{NAME}} belong to other tools. */
+size_t variables_length(const char *start, const char *text) MUST_USE;
 
 /* True if text has such a variable. */
 bool variables_occur(const char *text) MUST_USE;
