@@ -33,7 +33,7 @@ COPIED = {
     **dict.fromkeys(("initramfs/node-os/*.py", "initramfs/node-os/configure.sh", "initramfs/node-os/packages", "agent/deps/apt.sh"),
                     "usr/lib/promenade/node-os"),
     **{f"cloud-init/{name}": "usr/lib/promenade/cloud-init"
-       for name in ("user_data.py", "parts.py", "bootcmd.sh", "get-agent", "gate.conf", "promenade.service", "install.sh")},
+       for name in ("user_data.py", "parts.py", "bootcmd.sh", "get-agent", "gate.conf", "promenade.service")},
     "ipxe/*": "usr/share/promenade/ipxe",
     "agent/*.schema.json": "usr/share/promenade",
     "README.md": DOC,

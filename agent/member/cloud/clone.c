@@ -27,7 +27,7 @@ static const char *const stale[] = {KUBELET_FLAGS_PATH,
 static struct owner read_owner(const struct env *env, const char *path)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	struct owner owner;
+	struct owner owner = {.instance = ""};
 
 	IGNORE_RESULT(record_read(
 		env->target_fd, path, &text, NULL)); /* earlier releases wrote none */

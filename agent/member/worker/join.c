@@ -130,7 +130,7 @@ static int get_credential(struct join *join, struct err *err)
 		.timeout_s = cluster->timeouts.api};
 	struct identity_wanted wanted = wanted_of(&join->config);
 	struct buf pem CLEANUP(secret_done) = BUF_INIT;
-	char from[512], name[560];
+	char from[512] = "", name[560];
 
 	TRY((cluster->credential_group ? enroll_request : delivery_get)(
 		&delivery, &pem, from, sizeof(from), err));
