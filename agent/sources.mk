@@ -14,10 +14,12 @@ SRC_role := \
 	role_network role_scalar role_slip role_spelling role_tree role_value role_value_k8s yaml yaml_write
 SRC_role/cloud := \
 	groups variables
+SRC_role/config := \
+	check files flags
 SRC_role/rack := \
 	append csv inventory merge
 SRC_role/tree := \
-	nodes syntax text
+	kube_yaml nodes syntax text
 SRC_model := \
 	cmdline cmdline_network cmdline_os facts facts_text install install_contents lvm nic_ids plan plan_root \
 	raid storage template
@@ -61,6 +63,8 @@ SRC_kube/api := \
 SRC_kube/assets := \
 	blueprint host_path kubelet_config kubelet_config_merge manifests objects params params_role preflight \
 	settings settings_apply settings_files settings_flagz
+SRC_kube/config := \
+	effects overlay overlay_update registry vault
 SRC_kube/etcd := \
 	data_dir etcd etcd_files etcd_json etcd_lock etcd_member
 SRC_kube/images := \
@@ -73,7 +77,7 @@ SRC_steps := \
 	panic report_step run services state step sysctl time units
 SRC_steps/containers := \
 	engine engine_containerd engine_containerd_files engine_docker engine_docker_driver engine_docker_keep \
-	engine_overlay engine_package images runtime
+	engine_overlay engine_package engine_registries images runtime
 SRC_steps/edit := \
 	edit exec_flags original own_units store trial unit_file
 SRC_steps/install := \
@@ -94,6 +98,8 @@ SRC_member/bootstrap := \
 	bootstrap bootstrap_conditions bootstrap_objects bootstrap_program bootstrap_record bootstrap_servers
 SRC_member/cloud := \
 	clone instance_role own_steps
+SRC_member/config := \
+	agreement pod_settings secrets
 SRC_member/control := \
 	control_plane control_plane_adopt control_plane_files control_plane_join control_plane_join_etcd \
 	control_plane_join_keys control_plane_join_settings control_plane_renew join_record promote survivors \
@@ -101,7 +107,7 @@ SRC_member/control := \
 SRC_member/data := \
 	aside at_rest claim local_etcd member_pod
 SRC_member/etcd := \
-	backup encryption members networks recover recover_check scratch space tend wal
+	backup backup_cipher encryption members networks recover recover_check scratch space tend wal
 SRC_member/identity := \
 	leave move reclaim
 SRC_member/kubelet := \
@@ -123,32 +129,37 @@ SRC_boot := \
 	boot_role boot_watch
 SRC_site := \
 	cluster_file loop
+SRC_site/addons := \
+	apply build built_in follow helm pod_network
 SRC_site/adopt := \
 	adopt candidates terminal
 SRC_site/ask := \
 	ask ask_explain pxe
+SRC_site/change := \
+	change inputs kubeadm revisions snapshot
 SRC_site/cloud := \
 	enrollment user_data
 SRC_site/rack := \
 	instances rack rack_view verdict
 SRC_site/render := \
-	cluster_record expiry render render_credential render_files render_review render_role render_write
+	cluster_record expiry render render_credential render_files render_review render_role render_settings \
+	render_write
 SRC_site/seal := \
 	seal seal_follow
 SRC_site/serve := \
 	certificates nodes page screen servers site site_artifacts site_boot site_complete site_host site_link \
-	site_retry site_roles site_runtime site_trust site_versions watch
+	site_registries site_retry site_roles site_runtime site_trust site_versions watch
 SRC_command := \
-	command_certificates command_check command_etcd command_first_boot command_leases command_network \
-	command_new command_node command_parts command_promote command_render command_role command_seal \
-	command_self_host command_serve command_settle command_status command_update first_boot_notice main node \
-	service
+	command_certificates command_check command_convert command_etcd command_first_boot command_leases \
+	command_network command_new command_node command_parts command_promote command_render command_role \
+	command_seal command_self_host command_serve command_settle command_status command_update \
+	first_boot_notice main node service
 FOLDERS := \
-	base formats crypto role role/cloud role/rack role/tree model record host host/module host/probe host/volume units \
+	base formats crypto role role/cloud role/config role/rack role/tree model record host host/module host/probe host/volume units \
 	net net/ipv6 net/wire fetch fetch/artifact fetch/unpack report check check/log check/nic kube/api \
-	kube/assets kube/etcd kube/images kube/pki steps steps/containers steps/edit steps/install steps/kernel \
-	steps/network steps/root steps/swap member/bootstrap member/cloud member/control member/data member/etcd \
+	kube/assets kube/config kube/etcd kube/images kube/pki steps steps/containers steps/edit steps/install steps/kernel \
+	steps/network steps/root steps/swap member/bootstrap member/cloud member/config member/control member/data member/etcd \
 	member/identity member/kubelet member/running member/steps member/upgrade member/worker pid1 boot site \
-	site/adopt site/ask site/cloud site/rack site/render site/seal site/serve command
+	site/addons site/adopt site/ask site/change site/cloud site/rack site/render site/seal site/serve command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.
-OPERATOR := site/% command/command_new.o command/command_render.o command/command_seal.o command/command_serve.o
+OPERATOR := site/% command/command_convert.o command/command_new.o command/command_render.o command/command_seal.o command/command_serve.o

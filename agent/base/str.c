@@ -154,6 +154,12 @@ void strlist_add_all(struct strlist *list, const struct strlist *more)
 		strlist_add(list, more->items[i]);
 }
 
+void strlist_add_words(struct strlist *list, const char *const *words)
+{
+	for (; *words; words++)
+		strlist_add(list, *words);
+}
+
 int strlist_printf(struct strlist *list, const char *fmt, ...)
 {
 	struct buf buf = BUF_INIT;

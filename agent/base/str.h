@@ -73,6 +73,9 @@ int strlist_add(struct strlist *list, const char *text);
 /* Appends a copy of each item of more; list->failed tells of a failure. */
 void strlist_add_all(struct strlist *list, const struct strlist *more);
 
+/* The same for an array that ends with NULL. */
+void strlist_add_words(struct strlist *list, const char *const *words);
+
 /* Appends formatted text. Errors: -ENOMEM. */
 int strlist_printf(struct strlist *list, const char *fmt, ...) PRINTF(2, 3);
 

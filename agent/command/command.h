@@ -11,17 +11,18 @@
 
 /* The command line, once; passed down, never global. Strings are argv's. */
 struct options {
-	const char *root;    /* --root, default "/" */
-	const char *facts;   /* --facts FILE or NULL */
-	const char *out;     /* --out FILE or NULL */
-	const char *ca;      /* --ca FILE or NULL */
-	bool system_cas;     /* those of the system beside them */
-	const char *role;    /* ROLE or NULL */
-	const char *cluster; /* --cluster FILE or NULL */
-	const char *key;     /* --key FILE or NULL */
-	const char *from;    /* --from DIR or NULL */
-	const char *follow;  /* --follow ACCESS-LOG or NULL */
-	const char *limit;   /* --limit BYTES or NULL */
+	const char *root;          /* --root, default "/" */
+	const char *facts;         /* --facts FILE or NULL */
+	const char *out;           /* --out FILE or NULL */
+	const char *ca;            /* --ca FILE or NULL */
+	bool system_cas;           /* those of the system beside them */
+	const char *role;          /* ROLE or NULL */
+	const char *cluster;       /* --cluster FILE or NULL */
+	const char *key;           /* --key FILE or NULL */
+	const char *from;          /* --from DIR or NULL */
+	const char *follow;        /* --follow ACCESS-LOG or NULL */
+	const char *group, *hours; /* --group NAME and --hours N, or NULL */
+	const char *limit;         /* --limit BYTES or NULL */
 	/* Each --with FILE and each --before FILE, then NULL. */
 	const char *with[OPTION_REPEATS_MAX + 1], *before[OPTION_REPEATS_MAX + 1];
 	bool json, svg;
@@ -106,5 +107,14 @@ command_run command_new;
 
 /* Writes the user-data of the machine or group options->key of the cluster file options->role. */
 command_run command_user_data;
+
+/* `promenade plan` of a cluster file. */
+command_run command_plan_cluster;
+
+/* Prints a short-lived kubeconfig for a user. */
+command_run command_kubeconfig;
+
+/* Prints the cluster file that corresponds to a kubeadm configuration. */
+command_run command_convert;
 
 #endif

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "kube/config/overlay.h"
 #include "kube/etcd/etcd_member.h"
 #include "member/etcd/backup.h"
 #include "member/etcd/encryption.h"
@@ -158,7 +159,9 @@ static int run_backup(
 			backup.path, MIB(backup.size_bytes), backup.keys,
 			backup.revision);
 	encryption = encryption_look(&node->env, &node->role, backup.path);
-	if (encryption.state != ENCRYPTION_NONE)
+	if (encryption_is_broken(&encryption) ||
+		(encryption.state != ENCRYPTION_NONE &&
+			strcmp(encryption.file, OVERLAY_ENCRYPTION_FILE) != 0))
 		service_tell(service, REPORT_WARN, "%s",
 			encryption_advice(&encryption, advice));
 	return upload(service, &backup, err);
@@ -215,6 +218,7 @@ static int run_watch(
 			percent(&local, &status), *status.trouble ? "; it says: " : "",
 			status.trouble);
 	tend(service);
+	service_tend_agreement(service);
 	if (members_check_one_cluster(&local, &node->role, err) < 0)
 		service_tell(service, REPORT_WARN, "%s", err->text);
 	if (rc < 0) {

@@ -60,11 +60,26 @@ static void show_disks(const struct node *node)
 	}
 }
 
+/* A pipe is not read here, because it can be read only once. */
+static bool is_cluster_file(const char *path)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct stat status;
+
+	return strcmp(path, "-") != 0 && stat(path, &status) == 0 &&
+	       S_ISREG(status.st_mode) &&
+	       command_read_path(path, CLUSTER_BYTES_MAX, &text, NULL) == 0 &&
+	       text_decode_utf16(&text) == 0 &&
+	       cluster_document_is(buf_text(&text), text.len);
+}
+
 int command_plan(const struct options *options, struct err *err)
 {
 	struct node node CLEANUP(node_done) = NODE_INIT;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
+	if (is_cluster_file(options->role))
+		return command_plan_cluster(options, err);
 	if (preview(&node, options, &text, err) < 0) {
 		if (options->facts && node.role.os.install.present)
 			show_disks(&node);

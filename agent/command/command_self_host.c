@@ -26,7 +26,7 @@ static int tend(
 	if (!node->role.cluster.self_hosted)
 		return err_set(
 			err, E_USAGE, "the accepted role has no cluster.selfHosted");
-	rc = self_host_tend(&node->env, node->role.name, &changes, &warnings, err);
+	rc = self_host_tend(&node->env, &node->role, &changes, &warnings, err);
 	for (size_t i = 0; i < changes.count; i++)
 		service_tell(service, REPORT_SUCCESS, "%s", changes.items[i]);
 	for (size_t i = 0; i < warnings.count; i++)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `promenade serve`, `promenade user-data`, and `promenade validate` of a cluster document: on the operator's machine (serve.md). */
+/* The commands that work on a cluster file and its site directory: `serve`, `user-data`, `kubeconfig`, `plan` and `validate`. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -15,13 +15,21 @@
 #include "command/command_role.h"
 #include "crypto/secret.h"
 #include "kube/assets/params.h"
+#include "kube/pki/pki.h"
+#include "record/format.h"
 #include "record/record.h"
 #include "role/cluster_review.h"
+#include "role/role_value.h"
+#include "site/change/change.h"
 #include "site/cloud/user_data.h"
 #include "site/cluster_file.h"
+#include "site/render/render.h"
 #include "site/serve/page.h"
 #include "site/serve/watch.h"
 
+#define USER_HOURS 8U
+#define USER_HOURS_MAX 720U
+#define SUBJECT_BYTES_MAX 64U /* RFC 5280, ub-common-name */
 #define KEY_BYTES_MAX (64U * 1024U)
 
 struct work {
@@ -151,6 +159,72 @@ int command_validate_cluster(const struct options *options, struct err *err)
 			? ""
 			: ", but makes no cluster: that needs 'version'");
 	return command_flush(err);
+}
+
+static int check_access(const struct site *site, struct err *err)
+{
+	if (site->fd < 0)
+		return 0;
+	if (faccessat(site->fd, ".", R_OK, 0) < 0)
+		return err_errno(
+			err, errno, "run this with sudo: read '%s'", site->folder);
+	return record_check_format(site->fd, RECORD_SITE_FORMAT, err);
+}
+
+int command_plan_cluster(const struct options *options, struct err *err)
+{
+	struct work work CLEANUP(work_done) = WORK_INIT;
+
+	if (options->facts || strcmp(options->root, "/") != 0)
+		return err_set(err, E_USAGE,
+			"--root and --facts are for a role, and '%s' is a cluster file",
+			options->role);
+	TRY(open_site(&work, options, true, err));
+	TRY(check_access(&work.site, err));
+	TRY(change_check(&work.site, err));
+	TRY(site_check_roles(&work.site, err));
+	TRY(change_plan(&work.site, err));
+	return command_flush(err);
+}
+
+/* A certificate cannot be revoked, and RBAC cannot take away the rights of Kubernetes' own users and groups. */
+static int check_subject(const char *what, const char *name, struct err *err)
+{
+	if (!name || value_text(name) || strlen(name) > SUBJECT_BYTES_MAX)
+		return err_set(err, E_USAGE, "'kubeconfig' needs a %s of 1 to %u bytes",
+			what, SUBJECT_BYTES_MAX);
+	if (str_has_prefix(name, "system:"))
+		return err_set(err, E_USAGE,
+			"names that begin with 'system:' are reserved; administrators use the group " PKI_ADMIN_GROUP);
+	return 0;
+}
+
+int command_kubeconfig(const struct options *options, struct err *err)
+{
+	struct work work CLEANUP(work_done) = WORK_INIT;
+	struct buf text CLEANUP(secret_done) = BUF_INIT;
+	struct site *site = &work.site;
+	uint64_t hours = USER_HOURS;
+
+	TRY(check_subject("USER", options->key, err));
+	if (options->group)
+		TRY(check_subject("--group", options->group, err));
+	if (options->hours &&
+		(!str_to_u64(options->hours, USER_HOURS_MAX, &hours) || !hours))
+		return err_set(
+			err, E_USAGE, "--hours must be from 1 to %u", USER_HOURS_MAX);
+	TRY(site_open(site, options->role, err));
+	TRY(check_access(site, err));
+	if (site->fd < 0 || !fs_exists(site->fd, RECORD_SITE_ADMIN))
+		return err_set(err, E_NOT_FOUND,
+			"'%s' has no cluster yet: run 'promenade serve' first",
+			site->folder);
+	TRY(render_issue_user(&(struct render_input){.document = &site->document,
+				      .out_fd = site->fd,
+				      .now = (int64_t)time(NULL)},
+		&(struct render_user){options->key, options->group, (unsigned int)hours},
+		&text, err));
+	return command_print(&text, err);
 }
 
 static void introduce(const struct site *site)

@@ -22,9 +22,14 @@ static int go_back(struct service *service, const struct upgrade_record *record,
 	if (rc < 0)
 		service_tell(
 			service, REPORT_WARN, "%s; a netboot does the rest", err->text);
-	service_tell(service, REPORT_FAIL,
-		"the upgrade to %s has failed, and the machine reboots into the version that it had: %s; a role that is changed is tried again",
-		record->to.kubernetes, record->reason);
+	if (upgrade_is_of_settings(record))
+		service_tell(service, REPORT_FAIL,
+			"the node does not work with its new settings, and reboots with the previous ones: %s",
+			record->reason);
+	else
+		service_tell(service, REPORT_FAIL,
+			"the upgrade to %s has failed, and the machine reboots into the version that it had: %s; a role that is changed is tried again",
+			record->to.kubernetes, record->reason);
 	return service_reboot(service, err);
 }
 
@@ -40,7 +45,8 @@ static int finish(struct service *service, struct upgrade_record *record, struct
 	if (node->role.cluster.version &&
 		strcmp(node->role.cluster.version, record->to.kubernetes) == 0)
 		TRY(env_remove(env, RECORD_ROLE_OF_VERSION, err));
-	if (node->role.cluster.role != ROLE_NODE_WORKER)
+	if (node->role.cluster.role != ROLE_NODE_WORKER &&
+		!upgrade_is_of_settings(record))
 		rc = settle_cluster(&node->env, &node->role, record, &kept, err);
 	if (rc < 0)
 		return rc;
@@ -48,8 +54,9 @@ static int finish(struct service *service, struct upgrade_record *record, struct
 		service_tell(service, REPORT_WARN, "%s", kept.items[i]);
 	service_tell(service, REPORT_SUCCESS, "this machine is on Kubernetes %s%s",
 		record->to.kubernetes,
-		rc ? ""
-		   : ", as all control planes and the add-ons are: workers may follow");
+		upgrade_is_of_settings(record) ? ", and works with its new settings"
+		: rc                           ? ""
+		     : ", as all control planes and the add-ons are: workers may follow");
 	record->state = UPGRADE_NONE;
 	return upgrade_write(env, record, err);
 }
@@ -75,11 +82,15 @@ static int settle(
 	if (next.action == NEXT_ROLL_BACK)
 		return go_back(service, record, next.reboots, err);
 	if (next.state == UPGRADE_FAILED) {
-		(void)err_set(err, E_VERIFY,
-			"this machine went back from Kubernetes %s: %s",
-			record->to.kubernetes, record->reason);
+		(void)err_set(err, E_VERIFY, "this machine went back from %s: %s",
+			upgrade_is_of_settings(record)
+				? "its new settings"
+				: PATH("Kubernetes %s", record->to.kubernetes),
+			record->reason);
 		service_tell_fallback(service, err->text);
 	}
+	if (record->state == UPGRADE_PROVEN)
+		service_tend_agreement(service);
 	TRY(turn_read(env, &survey.records.lock, err));
 	if (survey_decide(env, &survey, role).action == NEXT_END_LOCK)
 		TRY(update_settle(service, &survey, err));

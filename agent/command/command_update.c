@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "command/command_etcd.h"
 #include "host/probe/probe.h"
+#include "kube/config/effects.h"
 #include "member/cloud/cloud.h"
 #include "member/steps/member_guard.h"
 #include "member/upgrade/drain.h"
@@ -187,6 +188,13 @@ static int decide(struct node *node, const struct offer *offer, struct upgrade_n
 	TRY(survey_read(&node->env, role, offer ? &offer->text.bytes : &node->role_text,
 		&survey, err));
 	survey.facts.generation = node->role.cluster.update.generation;
+	if (offer && role->cluster.update.on_change) {
+		char accepted[65], offered[65];
+
+		TRY(effect_revision(&node->role_text, accepted, err));
+		TRY(effect_revision(&offer->text.bytes, offered, err));
+		survey.facts.has_other_revision = strcmp(accepted, offered) != 0;
+	}
 	survey.facts.kured_is_told = fs_exists(node->env.run_fd, KURED_PATH);
 	if (offer && member_guard_role(&node->env, role, err) < 0)
 		survey.facts.answer = *err;

@@ -52,6 +52,8 @@ static const struct command commands[] = {
 		{"--write", "--watch", "--install", "--ask", "--key", "--ca"}},
 	{"user-data", command_user_data, FILE_AND_NAME, NO_LOG,
 		{"--before", "--with", "--renew", "--limit"}},
+	{"kubeconfig", command_kubeconfig, FILE_AND_NAME, NO_LOG, {"--group", "--hours"}},
+	{"convert", command_convert, MAY_HAVE_ROLE, NO_LOG, {NULL}},
 	{"render", command_render, NO_ROLE, NO_LOG,
 		{"--cluster", "--out", "--key", "--renew"}},
 	{"seal", command_seal, NAME_AND_KEY, NO_LOG, {"--from", "--out", "--follow"}},
@@ -123,6 +125,8 @@ static struct place find_place(struct options *options, const char *word)
 		{"--key", .value = &options->key},
 		{"--from", .value = &options->from},
 		{"--follow", .value = &options->follow},
+		{"--group", .value = &options->group},
+		{"--hours", .value = &options->hours},
 		{"--limit", .value = &options->limit},
 		{"--with", .value = options->with, .repeats = true},
 		{"--before", .value = options->before, .repeats = true},
@@ -163,6 +167,8 @@ static int parse_options(int argc, char **argv, const struct command *command,
 			if (i + 1 == argc)
 				return usage(
 					err, "'%s' needs a value behind it", argv[i]);
+			if (place.value == &options->group && options->group)
+				return usage(err, "a certificate gets only one --group");
 			while (place.repeats && place.value[used])
 				used++;
 			if (used == OPTION_REPEATS_MAX)

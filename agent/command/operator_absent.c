@@ -33,3 +33,18 @@ int command_user_data(const struct options *options, struct err *err)
 {
 	return command_serve(options, err);
 }
+
+int command_plan_cluster(const struct options *options, struct err *err)
+{
+	return command_serve(options, err);
+}
+
+int command_kubeconfig(const struct options *options, struct err *err)
+{
+	return command_serve(options, err);
+}
+
+int command_convert(const struct options *options, struct err *err)
+{
+	return command_serve(options, err);
+}

@@ -8,6 +8,7 @@
 #include "command/command_parts.h"
 #include "host/probe/probe.h"
 #include "host/systemd.h"
+#include "member/config/agreement.h"
 #include "member/steps/settings.h"
 #include "record/format.h"
 
@@ -138,4 +139,19 @@ int service_reboot(struct service *service, struct err *err)
 	log_event(LOG_LEVEL_NOTICE, service->step, "reboot",
 		"systemd does not run this OS: reboot the machine yourself");
 	return 0;
+}
+
+void service_tend_agreement(struct service *service)
+{
+	struct strlist changes CLEANUP(strlist_done) = STRLIST_INIT;
+	struct node *node = &service->node;
+	struct err err = ERR_INIT;
+
+	if (role_runs_control_plane(&node->role) &&
+		agreement_tend(&node->env, &node->role, &changes, &err) < 0)
+		service_tell(service, REPORT_WARN,
+			"agree with the other control planes: %s; this is retried every hour",
+			err.text);
+	for (size_t i = 0; i < changes.count; i++)
+		service_tell(service, REPORT_SUCCESS, "%s", changes.items[i]);
 }

@@ -4,6 +4,7 @@
 #define PROMENADE_FORMATS_JSON_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 #include "base/compiler.h"
 
@@ -12,5 +13,23 @@ void json_done(json_t **value);
 
 /* The text at key of an object; "" when there is none. The object owns it. */
 const char *json_text_at(const json_t *object, const char *key) MUST_USE;
+
+/* The value at a path such as "spec.template.spec", or NULL. Borrowed. */
+json_t *json_find(const json_t *object, const char *path) MUST_USE;
+
+/* The text at such a path, or "". Borrowed. */
+const char *json_find_text(const json_t *object, const char *path) MUST_USE;
+
+/* The object at such a path, which is created if necessary. Borrowed; NULL without memory. */
+json_t *json_ensure(json_t *object, const char *path) MUST_USE;
+
+/* Sets the value at such a path, and takes ownership of it. Errors: -ENOMEM. */
+int json_put(json_t *object, const char *path, json_t *value) MUST_USE;
+
+/* Appends to the array at such a path, which is created if necessary, and takes ownership of item. Errors: -ENOMEM. */
+int json_push(json_t *object, const char *path, json_t *item) MUST_USE;
+
+/* As json_equal(), but also true if both are NULL. */
+bool json_same(const json_t *one, const json_t *other) MUST_USE;
 
 #endif

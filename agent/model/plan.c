@@ -21,6 +21,8 @@ static const char *const kind_names[STEP_KIND_COUNT] = {
 	[STEP_KIND_SETTINGS] = "settings",
 	[STEP_KIND_LEAVE] = "leave",
 	[STEP_KIND_VERSION] = "version",
+	[STEP_KIND_SECRETS] = "secrets",
+	[STEP_KIND_REGISTRIES] = "registries",
 	[STEP_KIND_UPGRADE] = "upgrade",
 	[STEP_KIND_MODULES] = "modules",
 	[STEP_KIND_SWAP] = "swap",
@@ -266,6 +268,18 @@ static void add_cluster(const struct role *role, struct plan *plan)
 			cluster->endpoint, role->name, cluster->version, by);
 }
 
+/* After the step cluster, whose credentials give access to the secrets. */
+static void add_registries(const struct role_cluster *cluster, struct plan *plan)
+{
+	if (cluster->action != ROLE_CLUSTER_NONE &&
+		(cluster->registry_count || *cluster->secrets.backup_key))
+		add_step(plan, STEP_KIND_SECRETS,
+			"passwords and keys that the role names");
+	if (cluster->registry_count)
+		add_step(plan, STEP_KIND_REGISTRIES, "%zu host(s)",
+			cluster->registry_count);
+}
+
 static void add_os_files(
 	const struct facts *facts, const struct role *role, struct plan *plan)
 {
@@ -399,6 +413,7 @@ static void add_os_steps(const struct facts *facts, const struct role *role,
 	add_downloads(role, plan);
 	add_os_files(facts, role, plan);
 	add_cluster(role, plan);
+	add_registries(cluster, plan);
 	if (plan->next.upgrades)
 		add_step(plan, STEP_KIND_UPGRADE, "to Kubernetes %.30s, on trial",
 			cluster->version);

@@ -47,13 +47,15 @@ enum step_kind {
 	STEP_KIND_UNITS,
 	STEP_KIND_HOSTNAME,
 	STEP_KIND_ADDRESS,
-	STEP_KIND_SYSCTL,    /* and modules-load */
-	STEP_KIND_TIME,      /* the time client of the OS */
-	STEP_KIND_CLUSTER,   /* bootstrap or join */
-	STEP_KIND_UPGRADE,   /* static pods of the new version; its trial begins */
-	STEP_KIND_STATE,     /* the role, once all of it is done, and the serial */
-	STEP_KIND_LEFTOVERS, /* what earlier roles had and this one does not name */
-	STEP_KIND_SERVICES,  /* what the pivot brings into effect elsewhere */
+	STEP_KIND_SYSCTL,     /* and modules-load */
+	STEP_KIND_TIME,       /* the time client of the OS */
+	STEP_KIND_CLUSTER,    /* bootstrap or join */
+	STEP_KIND_SECRETS,    /* registry passwords and the key of the backups */
+	STEP_KIND_REGISTRIES, /* containerd's hosts.toml files */
+	STEP_KIND_UPGRADE,    /* static pods of the new version; its trial begins */
+	STEP_KIND_STATE,      /* the role, once all of it is done, and the serial */
+	STEP_KIND_LEFTOVERS,  /* what earlier roles had and this one does not name */
+	STEP_KIND_SERVICES,   /* what the pivot brings into effect elsewhere */
 	STEP_KIND_REPORT,
 	STEP_KIND_PIVOT,
 	STEP_KIND_COUNT

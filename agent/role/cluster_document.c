@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "role/cloud/groups.h"
+#include "role/config/configuration.h"
 #include "role/rack/inventory.h"
 #include "role/rack/merge.h"
 #include "role/role_decode.h"
@@ -201,7 +202,9 @@ static int parse(const struct cluster_source *source, struct cluster_document *r
 		(ret->endpoint || !tree_child(ret->tree.root, "endpoint")))
 		role_check_resolvable(tree_child(ret->tree.root, "resolveEndpoint"),
 			ret->endpoint, mistakes);
-	role_check_single_stack(tree_child(ret->tree.root, "networking"), mistakes);
+	configuration_check_cluster(ret->tree.root, mistakes);
+	if (!mistakes->count)
+		TRY(configuration_complete(source, ret, mistakes));
 	role_check_leases(
 		tree_child(ret->tree.root, "leases"), &ret->shared.leases, mistakes);
 	return mistakes->count ? -E_ROLE : 0;
@@ -258,6 +261,8 @@ void cluster_document_done(struct cluster_document *document)
 	fields_free(&cluster_fields, document);
 	tree_done(&document->tree);
 	strlist_done(&document->warnings);
+	strlist_done(&document->file_names);
+	strlist_done(&document->file_texts);
 	*document = (struct cluster_document){.tree = {0}};
 }
 

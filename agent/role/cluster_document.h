@@ -33,7 +33,7 @@ extern const struct tree_format cluster_format;
 struct cluster_source {
 	const char *bytes;
 	size_t len;
-	/* Reads the file that 'inventory' names, or is NULL. */
+	/* Reads a file that the cluster file names, or is NULL. */
 	int (*read)(
 		const void *context, const char *name, struct buf *ret, struct err *err);
 	const void *context;

@@ -11,6 +11,21 @@
 #include "role/role.h"
 #include "role/role_tree.h"
 
+struct cluster_addon {
+	bool present; /* addons.cilium or addons.calico is on */
+	char *file; /* manifests[].file */
+	char *url; /* manifests[].url */
+	char sha256[65]; /* manifests[].sha256 */
+	char *chart; /* manifests[].chart */
+	char *repo; /* manifests[].repo */
+	char *version; /* manifests[].version */
+	struct strlist values_files; /* manifests[].valuesFiles */
+	char *values; /* manifests[].values */
+	bool mirror_images; /* manifests[].mirrorImages */
+	char *name; /* manifests[].name */
+	char *namespace; /* manifests[].namespace */
+};
+
 struct cluster_serve {
 	char *link; /* serve.link */
 	char *address; /* serve.address */
@@ -31,6 +46,7 @@ struct cluster_serve {
 	bool node_os; /* serve.nodeOS */
 	bool runtime; /* serve.runtime */
 	char *kubernetes_url; /* serve.sources.kubernetes */
+	char *helm_url; /* serve.sources.helm */
 	char *cni_url; /* serve.sources.cni */
 	char *containerd_url; /* serve.sources.containerd */
 	char *runc_url; /* serve.sources.runc */
@@ -64,6 +80,13 @@ struct cluster_document {
 	char *endpoint; /* endpoint */
 	struct strlist endpoints; /* endpoints */
 	struct role_cluster shared; /* what all machines have in section cluster of their roles */
+	bool encryption; /* encryption */
+	bool audit; /* audit */
+	struct cluster_addon cilium; /* addons.cilium */
+	struct cluster_addon calico; /* addons.calico */
+	bool follow; /* addons.follow */
+	struct cluster_addon *manifests; /* manifests */
+	size_t manifest_count;
 	bool resolve_endpoint; /* resolveEndpoint */
 	char *credentials_url; /* credentials.url */
 	unsigned int credential_hours; /* validity.credentialHours */
@@ -78,6 +101,7 @@ struct cluster_document {
 	size_t machine_count;
 	struct tree tree; /* of the whole file; each machine has its merged settings */
 	struct strlist warnings; /* about the merge and the inventory */
+	struct strlist file_names, file_texts; /* of the components' and the registries' files */
 };
 
 #endif

@@ -11,6 +11,7 @@
 #define IN_CLUSTER_FILE "networking"
 #define IN_ROLE "cluster.networking"
 #define HOST_SIZE 256
+#define FAMILIES 2U
 
 /* Consecutive addresses: a subnet, a DHCP range or a single address. */
 struct span {
@@ -21,7 +22,8 @@ struct span {
 
 /* The pod range or the Service range. */
 struct range {
-	const char *key, *text;
+	const char *key;
+	char text[64];
 	struct span span;
 	bool is_reported; /* one overlap with the nodes is enough to report */
 };
@@ -29,6 +31,7 @@ struct range {
 struct review {
 	const char *section; /* the path of the map with the ranges */
 	struct range pods, services;
+	const struct role_map *manager_args;
 	struct strlist *warnings;
 	/* Where a refusal is added with its line, and the map with the ranges; both may be NULL. */
 	struct role_mistakes *mistakes;
@@ -66,21 +69,42 @@ static bool overlap(struct span one, struct span other)
 	       memcmp(other.first, one.last, sizeof(one.first)) <= 0;
 }
 
-/* The defaults of kube-controller-manager's --node-cidr-mask-size. */
-static unsigned int node_prefix(struct span pods)
+/* kube-controller-manager's --node-cidr-mask-size, or its default. */
+static unsigned int node_prefix(const struct review *review)
 {
-	return pods.bits == 32 ? 24 : 64;
+	const bool is_ipv4 = review->pods.span.bits == 32;
+	const char *value = role_map_get(review->manager_args,
+		is_ipv4 ? "node-cidr-mask-size-ipv4" : "node-cidr-mask-size-ipv6");
+	uint64_t prefix;
+
+	if (!value)
+		value = role_map_get(review->manager_args, "node-cidr-mask-size");
+	if (value && str_to_u64(value, review->pods.span.bits, &prefix) && prefix >= 16)
+		return (unsigned int)prefix;
+	return is_ipv4 ? 24 : 64;
 }
 
-static struct review review_of(const struct role_networking *networking,
+static struct range range_of(const char *key, const char *list, unsigned int index)
+{
+	struct range range = {.key = key};
+	const char *text = list && index ? strchr(list, ',') : list;
+
+	if (text)
+		str_copy_bytes(range.text, sizeof(range.text), text + index,
+			strcspn(text + index, ","));
+	range.span = span_of(range.text);
+	return range;
+}
+
+/* Index 1 is the second family of a dual-stack cluster. */
+static struct review review_of(const struct role_cluster *cluster, unsigned int index,
 	const char *section, struct strlist *warnings)
 {
-	const char *pods = networking->pod_cidr ? networking->pod_cidr : "";
-	const char *services = networking->service_cidr ? networking->service_cidr : "";
-
 	return (struct review){.section = section,
-		.pods = {"podCIDR", pods, span_of(pods), false},
-		.services = {"serviceCIDR", services, span_of(services), false},
+		.pods = range_of("podCIDR", cluster->networking.pod_cidr, index),
+		.services =
+			range_of("serviceCIDR", cluster->networking.service_cidr, index),
+		.manager_args = &cluster->controller_manager.args,
 		.warnings = warnings};
 }
 
@@ -114,10 +138,11 @@ static int check_sizes(const struct review *review, const char *version, struct 
 	const struct span pods = review->pods.span, services = review->services.span;
 	const bool has_bitmap = version && strverscmp(version, "1.34") < 0;
 
-	TRY(check_size(review, &review->pods, pods.bits == 32 ? 0 : 48, node_prefix(pods),
-		pods.bits == 32
-			? "kube-controller-manager gives each node a /24, and would exit"
-			: "kube-controller-manager gives each node a /64 out of at most 65536, and would exit",
+	TRY(check_size(review, &review->pods,
+		pods.bits == 32 ? 0 : node_prefix(review) - 16, node_prefix(review),
+		PATH("kube-controller-manager gives each node a /%u%s, and would exit",
+			node_prefix(review),
+			pods.bits == 32 ? "" : " out of at most 65536"),
 		err));
 	TRY(check_size(review, &review->services, 0, services.bits - 5,
 		"it must have at least 32 addresses", err));
@@ -134,23 +159,28 @@ static int check_sizes(const struct review *review, const char *version, struct 
 int review_cluster_ranges(const struct cluster_document *document,
 	struct role_mistakes *mistakes, struct err *err)
 {
-	struct review review =
-		review_of(&document->shared.networking, IN_CLUSTER_FILE, NULL);
+	for (unsigned int i = 0; i < FAMILIES && document->version; i++) {
+		struct review review =
+			review_of(&document->shared, i, IN_CLUSTER_FILE, NULL);
 
-	review.mistakes = mistakes;
-	review.node = tree_child(document->tree.root, "networking");
-	if (!document->version || check_sizes(&review, document->version, err) == 0)
-		return 0;
-	return mistakes->count
-		       ? role_mistakes_report(mistakes, "cluster document", -E_ROLE, err)
-		       : -E_ROLE;
+		review.mistakes = mistakes;
+		review.node = tree_child(document->tree.root, "networking");
+		if (check_sizes(&review, document->version, err) < 0)
+			return mistakes->count ? role_mistakes_report(mistakes,
+							 "cluster document", -E_ROLE, err)
+					       : -E_ROLE;
+	}
+	return 0;
 }
 
 int review_role_ranges(const struct role *role, struct err *err)
 {
-	const struct review review = review_of(&role->cluster.networking, IN_ROLE, NULL);
+	for (unsigned int i = 0; i < FAMILIES; i++) {
+		const struct review review = review_of(&role->cluster, i, IN_ROLE, NULL);
 
-	return check_sizes(&review, role->cluster.version, err);
+		TRY(check_sizes(&review, role->cluster.version, err));
+	}
+	return 0;
 }
 
 /* Warns once for each of the cluster's ranges that overlaps one of the subnets. */
@@ -195,9 +225,10 @@ static void compare_ranges(const struct review *review)
 		strlist_printf(review->warnings,
 			"'%s.podCIDR' %s overlaps '%s.serviceCIDR' %s: change one of them before the cluster is created",
 			review->section, pods->text, review->section, services->text);
-	if (pods->span.bits != services->span.bits)
+	if (pods->span.bits && services->span.bits &&
+		pods->span.bits != services->span.bits)
 		strlist_printf(review->warnings,
-			"'%s.podCIDR' %s and '%s.serviceCIDR' %s are of different IP families, so pods cannot reach Services: dual stack is not supported; use one family for both",
+			"'%s.podCIDR' %s and '%s.serviceCIDR' %s are of different IP families, so pods cannot reach Services: give both the same families",
 			review->section, pods->text, review->section, services->text);
 }
 
@@ -338,7 +369,7 @@ static bool has_docker(const struct cluster_document *document)
 static void check_capacity(const struct review *review, size_t nodes)
 {
 	const struct range *pods = &review->pods;
-	const unsigned int share = node_prefix(pods->span);
+	const unsigned int share = node_prefix(review);
 	unsigned int needed = share;
 
 	while (nodes > (size_t)1 << (share - needed))
@@ -396,8 +427,6 @@ static void check_endpoint(const struct cluster_document *document, size_t contr
 int review_cluster(const struct cluster_document *document, const char *link,
 	struct strlist *ret, struct err *err)
 {
-	struct review review =
-		review_of(&document->shared.networking, IN_CLUSTER_FILE, ret);
 	const struct cluster_machine *first = document->machines;
 	size_t nodes = 0, control_planes = 0;
 	struct err refusal = ERR_INIT;
@@ -412,13 +441,18 @@ int review_cluster(const struct cluster_document *document, const char *link,
 		control_planes +=
 			is_member(machine) && machine->role == ROLE_NODE_CONTROL_PLANE;
 	}
-	if (check_sizes(&review, document->version, &refusal) < 0)
-		strlist_add(ret, refusal.text);
-	check_capacity(&review, nodes);
-	compare_ranges(&review);
-	if (has_docker(document))
-		compare_docker(&review);
-	compare_site(&review, document, link);
+	for (unsigned int i = 0; i < FAMILIES; i++) {
+		struct review review =
+			review_of(&document->shared, i, IN_CLUSTER_FILE, ret);
+
+		if (check_sizes(&review, document->version, &refusal) < 0)
+			strlist_add(ret, refusal.text);
+		check_capacity(&review, nodes);
+		compare_ranges(&review);
+		if (has_docker(document))
+			compare_docker(&review);
+		compare_site(&review, document, link);
+	}
 	if (document->serve.range && !document->serve.dns.count &&
 		document->shared.addons.core_dns && !document->defaults.network.present)
 		strlist_add(ret,
@@ -442,7 +476,7 @@ int review_role(const struct role *role, const struct buf *text, struct strlist 
 	struct role_mistakes *mistakes, struct err *err)
 {
 	const struct role_cluster *cluster = &role->cluster;
-	struct review review = review_of(&cluster->networking, IN_ROLE, ret);
+	struct review review = review_of(cluster, 0, IN_ROLE, ret);
 	struct tree tree CLEANUP(tree_done) = {NULL, NULL};
 
 	TRY(OOM_IF(tree_read(buf_text(text), text->len,
@@ -451,6 +485,7 @@ int review_role(const struct role *role, const struct buf *text, struct strlist 
 	review.mistakes = mistakes;
 	review.node = tree_child(tree_child(tree.root, "cluster"), "networking");
 	TRY(check_sizes(&review, cluster->version, err));
+	TRY(review_role_ranges(role, err));
 	if (cluster->action != ROLE_CLUSTER_BOOTSTRAP && !review.node)
 		return 0;
 	compare_ranges(&review);

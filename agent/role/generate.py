@@ -94,7 +94,7 @@ def c_members(document, path, structs):
         if value.member and row.member and "." not in row.member:  # else it is in a Member
             members.append(f"{value.member % row.member}; /* {row.path} */")
             if value.type == "FIELD_ITEMS":
-                members.append(f"size_t {row.member.removesuffix('s')}_count;")
+                members.append(f"size_t {re.sub('ies$', 'y', row.member).removesuffix('s')}_count;")
         if is_map(row) and not value.like:
             inner = c_members(document, inside(row), structs)
             if value.struct:
@@ -203,7 +203,7 @@ def schema_of_key(document, row, partial):
     if isinstance(row, LikeRole):
         return {**schema, "$ref": f"#/$defs/{row.role_path}"}
     if value.type == "FIELD_SECTION":
-        return {**schema, **schema_of_map(document, inside(row), partial)}
+        return {**schema, **schema_of_map(document, inside(row), partial), **value.schema}
     schema.update(values.reference(value))
     if value.names:
         schema.update(propertyNames=value.names,

@@ -190,6 +190,61 @@ NETWORK = [
     Key("network.vlans", named(LINK_NAME, 64, like=LINK), None, "VLANs."),
 ]
 
+API = "cluster.apiServer"
+
+
+def component(key, member, program):
+    """The keys that all four control plane components have. Only the API server's lists are described."""
+    path = f"cluster.{key}"
+
+    def items(name, struct):
+        return maps(struct, 32, like="" if path == API else f"{API}.{name}[]")
+    return [
+        Key(path, map_with("role_component"), member, f"Settings of {program} on every control plane, with kubeadm's names.", since=3),
+        Key(f"{path}.extraArgs", ARGUMENTS, "args", "Flags, which replace the default flags of the same name. In a list, a name can be repeated."),
+        Key(f"{path}.extraVolumes", items("extraVolumes", "role_volume"), "volumes", "Host paths to mount."),
+        Key(f"{path}.extraEnvs", items("extraEnvs", "role_variable"), "variables", "Environment variables."),
+        Key(f"{path}.files", items("files", "role_pod_file"), "files", "Files to write on the host and to mount at the same path."),
+    ]
+
+
+CONFIGURATION = [
+    *component("apiServer", "api_server", "kube-apiserver"),
+    Key(f"{API}.extraVolumes[].name", WORD.required(), "name", "Name of the volume."),
+    Key(f"{API}.extraVolumes[].hostPath", TEXT.required(), "host_path", "The path on the host."),
+    Key(f"{API}.extraVolumes[].mountPath", TEXT.required(), "mount_path", "The path in the container."),
+    Key(f"{API}.extraVolumes[].readOnly", BOOL, "read_only", "Mounts it read-only."),
+    Key(f"{API}.extraVolumes[].pathType", TEXT, "path_type", "The `type` of the hostPath volume, such as `DirectoryOrCreate`."),
+    Key(f"{API}.extraEnvs[].name", TEXT.required(), "name", "Name of the variable."),
+    Key(f"{API}.extraEnvs[].value", ARGUMENT, "value", "Its value, which is not secret."),
+    Key(f"{API}.extraEnvs[].valueFrom", ANY_MAP, "value_from", "A `fieldRef` or `resourceFieldRef`, instead of `value`."),
+    Key(f"{API}.files[].path", WORD_PATH.required(), "path", "A path in */etc/kubernetes*."),
+    Key(f"{API}.files[].content", CONTENT, "content", "The text of a file that is not secret."),
+    Key(f"{API}.files[].file", TEXT, "file", "Only in a cluster file: a text file of at most 64 KiB, relative to it. It is delivered sealed."),
+    Key(f"{API}.files[].sealed", SHA256, "sealed", "Only in a role: the ID of the sealed `file`."),
+    Key(f"{API}.certSANs", list_of(CERTIFICATE_NAME, 32), "names", "Additional names for the serving certificate."),
+    *component("controllerManager", "controller_manager", "kube-controller-manager"),
+    *component("scheduler", "scheduler", "kube-scheduler"),
+    *component("etcd", "etcd", "etcd"),  # last, because it has every member of struct role_component
+    Key("cluster.etcd.serverCertSANs", list_of(CERTIFICATE_NAME, 32), "names", "Additional names for the serving certificate."),
+    Key("cluster.etcd.peerCertSANs", list_of(CERTIFICATE_NAME, 32), "peer_names", "Additional names for the peer certificate."),
+    Key("cluster.audit", BOOL, "audit", "The API server writes a rotated audit log to */var/log/kubernetes/audit*.", since=3),
+    Key("cluster.secrets", map_with("role_secrets"), "secrets", "Sealed files. `promenade serve` and `render` fill this in.", since=3),
+    Key("cluster.secrets.url", URL_HTTPS, "url", "A control plane appends a file's ID to this URL, unless the file came with its credential."),
+    Key("cluster.secrets.encryptionKey", SHA256, "encryption_key", "The ID of *pki/encryption.key*. It turns on encryption at rest."),
+    Key("cluster.secrets.backupKey", SHA256, "backup_key", "The ID of *pki/backup.key*."),
+    Key("cluster.registries", maps("role_registry", 32), "registries", """
+        Mirrors, CAs and credentials of container registries. A mirror that needs a CA or a password has an entry of its own.""", since=3),
+    Key("cluster.registries[].host", REGISTRY.required(), "host", "The registry, as image names or mirror URLs have it."),
+    Key("cluster.registries[].mirrors", list_of(URL, 8), "mirrors", """
+        They are tried in order, before the registry itself. A URL's path is put in front of the repository name."""),
+    Key("cluster.registries[].ca", CONTENT, "ca", "The CAs of this host, in PEM."),
+    Key("cluster.registries[].caFile", TEXT, "ca_file", "Only in a cluster file: a file with `ca`, relative to it."),
+    Key("cluster.registries[].username", TEXT, "username", "The user to log in as."),
+    Key("cluster.registries[].passwordFile", TEXT, "password_file", "Only in a cluster file: a file with the password, relative to it."),
+    Key("cluster.registries[].sealed", SHA256, "sealed", "Only in a role: the ID of the sealed password."),
+]
+
 # The descriptions of the two schemas.
 ABOUT_ROLE = (
     "What a machine shall become. promenade-role(5) is the reference. The agent also refuses what a schema cannot "
@@ -416,6 +471,8 @@ ROLE = [
     Key("node.kubelet.extraArgs", map_of(FLAG, LINE, 128, "integer boolean"), "extra_args", """
         Further options of kubelet. Whole numbers, true and false need no quotes. On a cloud VM, `node-ip` can be a subnet,
         which stands for the VM's address in it."""),
+    Key("node.kubelet.config", ANY_MAP, "config", """
+        Fields of a KubeletConfiguration, which override those of the cluster. Needs Kubernetes 1.30 or later.""", since=3),
     Key("node.kubelet.labels", map_of(LABEL_KEY, LABEL_VALUE, 128), "labels", """
         Labels of the Node. Of the kubernetes.io and k8s.io prefixes a kubelet may give its own Node only those
         beneath node.kubernetes.io and kubelet.kubernetes.io, and kubernetes.io/hostname, /os, /arch,
@@ -424,6 +481,10 @@ ROLE = [
     Key("node.kubelet.taints", list_of(TAINT, 32), "taints", """
         Taints that the Node has from its registration on. The effect is NoSchedule, PreferNoSchedule or
         NoExecute."""),
+    Key("node.kubeProxy", map_with(), None, "kube-proxy on this machine.", since=3),
+    Key("node.kubeProxy.config", ANY_MAP, "kube_proxy_config", """
+        Fields of a KubeProxyConfiguration. A bootstrap applies them to the whole cluster. `promenade serve` applies later
+        changes, and differences between machines."""),
 
     *NETWORK,
 
@@ -514,12 +575,12 @@ ROLE = [
         the node's address (see `node.pinAddress`). Where nothing tells it, a new control plane needs this key. It
         stays the same for the life of the control plane."""),
     Key("cluster.networking", map_with("role_networking"), "networking", "Networks of the cluster."),
-    Key("cluster.networking.podCIDR", CIDR.default("10.244.0.0/16"), "pod_cidr", """
+    Key("cluster.networking.podCIDR", CIDRS.default("10.244.0.0/16"), "pod_cidr", """
         Subnet of the pods. Each node gets a /24 of it, or with IPv6 a /64. It must be /24 or larger, or with IPv6 from
-        /48 to /64. Dual stack is not supported."""),
-    Key("cluster.networking.serviceCIDR", CIDR.default("10.96.0.0/12"), "service_cidr", """
+        /48 to /64."""),
+    Key("cluster.networking.serviceCIDR", CIDRS.default("10.96.0.0/12"), "service_cidr", """
         Subnet of the Services: /27 or larger, or with IPv6 from /64 to /123. Before Kubernetes 1.34 the largest is /12,
-        or with IPv6 /108. Dual stack is not supported."""),
+        or with IPv6 /108. With dual stack, the first one has the family of the control planes' addresses."""),
     Key("cluster.networking.dnsDomain", DNS_NAME.default("cluster.local"), "dns_domain", "DNS domain of the Services."),
     Key("cluster.images", map_with("role_images"), "images", """
         Container images of the control plane and the add-ons.
@@ -547,6 +608,7 @@ ROLE = [
     Key("cluster.addons.coreDNS", BOOL.default(True), "core_dns", "CoreDNS, the DNS server of the cluster."),
     Key("cluster.addons.kubeProxy", BOOL.default(True), "kube_proxy", "kube-proxy, which forwards to Services."),
     Key("cluster.addons.flannel", BOOL.default(True), "flannel", "flannel, the network of the pods."),
+    *CONFIGURATION,
     Key("cluster.keys", KEY_KIND.default("ecdsa-p256"), "keys", "Kind of the keys that are made."),
     Key("cluster.timeouts", map_with("role_timeouts"), "timeouts", "How long to wait for other machines."),
     Key("cluster.timeouts.api", SECONDS.default(600), "api", "Until the API server answers."),
@@ -560,6 +622,8 @@ ROLE = [
     Key("cluster.update.everyMinutes", number(1, 10080).default(30), "every_minutes", "How often it asks, on average."),
     Key("cluster.update.generation", number(0, 2**31 - 1).default(0), "generation", """
         Raise it to have any other change of the role applied, or to try again what has failed."""),
+    Key("cluster.update.onChange", BOOL, "on_change", """
+        The machine also reboots for every other change that needs a reboot, without a higher `generation`.""", since=3),
     Key("cluster.update.atOnce", number(1, 1000).default(1), "at_once", """
         How many workers may have a turn at the same time. A control plane always has it alone."""),
     Key("cluster.update.drainSeconds", number(0, 86400).default(300), "drain_seconds", """
@@ -577,6 +641,8 @@ ROLE = [
     Key("cluster.backup.url", URL_HTTPS, "url", """
         A folder on a server, into which each snapshot is uploaded by PUT as *CLUSTER*`-`*MACHINE*`-`*TIME*`.db`.
         A query is kept. A snapshot has every Secret of the cluster. Default: no upload."""),
+    Key("cluster.backup.encrypt", BOOL, "encrypt", """
+        Encrypts each snapshot with the site's *pki/backup.key* before the upload, and appends `.enc` to its name.""", since=3),
     Key("cluster.backup.everyHours", number(0, 8760).default(6), "every_hours", "Time between two snapshots; 0: none is made by itself."),
     Key("cluster.backup.keep", number(1, 1000).default(4), "keep", "How many snapshots stay on the machine."),
     Key("cluster.recover", map_with("role_recover"), "recover", """
@@ -679,6 +745,8 @@ SERVE = [
         Where binaries are fetched. Each file has its digest beside it, as *NAME*`.sha256` unless noted."""),
     Key("serve.sources.kubernetes", URL_HTTPS.default("https://dl.k8s.io/release"), "kubernetes_url", f"""
         Has `v`*VERSION*`/bin/linux/{ARCH.go}/kubelet` and `kubectl`."""),
+    Key("serve.sources.helm", URL_HTTPS.default(f"https://get.helm.sh/helm-v{VERSIONS['HELM']}-linux-{ARCH.go}.tar.gz"), "helm_url",
+        "Helm's release archive, which is fetched for the first chart. Its digest is in *NAME*`.sha256sum`."),
     Key("serve.sources.cni", URL_HTTPS.default(
         f"https://github.com/containernetworking/plugins/releases/download/{CNI_VERSION}/cni-plugins-linux-{ARCH.go}-{CNI_VERSION}.tgz"),
         "cni_url", "The archive of the CNI plugins. Without this key, a site keeps the version that it has fetched."),
@@ -688,6 +756,40 @@ SERVE = [
             ("containerd", "containerd/containerd", "containerd-static-{0}-linux-{1}.tar.gz", "Its digest is in *NAME*`.sha256sum`."),
             ("runc", "opencontainers/runc", "runc.{1}", "Its digest is in `runc.sha256sum`."),
             ("crictl", "kubernetes-sigs/cri-tools", "crictl-v{0}-linux-{1}.tar.gz", "The release archive."))),
+]
+
+
+def chart(path):
+    return [
+        Key(f"{path}.chart", TEXT, "chart", "A Helm chart: its name in `repo`, an `oci://` reference, or a local directory or archive."),
+        Key(f"{path}.repo", URL_HTTPS, "repo", "The chart repository."),
+        Key(f"{path}.version", TEXT, "version", "The version of a chart that is downloaded."),
+        Key(f"{path}.valuesFiles", list_of(TEXT, 16), "values_files", "Files with the chart's values, relative to the cluster file."),
+        Key(f"{path}.values", ANY_MAP, "values", "The chart's values. They override `valuesFiles`."),
+        Key(f"{path}.mirrorImages", BOOL.default(True), "mirror_images", """
+            `promenade serve` fetches the images for the machines. Anyone on the boot network can then download them."""),
+    ]
+
+
+ADDONS = [
+    Key("addons", map_with(), None, "The built-in add-ons."),
+    *(LikeRole(f"addons.{key}", f"shared.addons.{member}", f"cluster.addons.{key}")
+      for key, member in (("coreDNS", "core_dns"), ("kubeProxy", "kube_proxy"), ("flannel", "flannel"))),
+    Key("addons.cilium", switch_with("cluster_addon"), "cilium", f"""
+        Cilium {VERSIONS["CILIUM"]} replaces flannel, and also kube-proxy unless `kubeProxy` is set to `true`."""),
+    *chart("addons.cilium"),
+    Key("addons.calico", switch_with("cluster_addon", like="addons.cilium"), "calico", f"""
+        Calico {VERSIONS["CALICO"]} replaces flannel. With `kubeProxy: false` it uses its eBPF data plane. It has the keys of `cilium`."""),
+    Key("addons.follow", BOOL.default(None), "follow", """
+        `promenade serve` applies changes of `addons`, `manifests` and `node.kubeProxy` to the running cluster. Default: `true` for a new site."""),
+    Key("manifests", maps("cluster_addon", 64), "manifests", "More objects for the cluster. Each entry has one of `file`, `url` and `chart`."),
+    Member("manifests[]", "bool present", "addons.cilium or addons.calico is on"),
+    Key("manifests[].file", TEXT, "file", "A manifest or a directory of manifests, relative to the cluster file."),
+    Key("manifests[].url", URLS, "url", "A manifest to download once. Without `sha256` it must be an https URL."),
+    Key("manifests[].sha256", SHA256, "sha256", "The digest of that file."),
+    *chart("manifests[]"),
+    Key("manifests[].name", WORD, "name", "The chart's release name. Default: the name of the chart."),
+    Key("manifests[].namespace", WORD, "namespace", "The namespace of objects that name none. It is created if necessary. Default: `default`."),
 ]
 
 CLUSTER = [
@@ -706,7 +808,14 @@ CLUSTER = [
     Member("", "struct role_cluster shared", "what all machines have in section cluster of their roles"),
     # site/render/render_role.c copies these keys to each role.
     *(LikeRole(key, f"shared.{key}", f"cluster.{key}")
-      for key in ("networking", "images", "archives", "manifests", "addons", "keys", "timeouts", "update")),
+      for key in ("networking", "images", "archives", "keys", "timeouts", "update", "registries", "scheduler", "etcd")),
+    LikeRole("apiServer", "shared.api_server", API),
+    LikeRole("controllerManager", "shared.controller_manager", "cluster.controllerManager"),
+    Key("encryption", BOOL.default(None), "encryption", """
+        Encrypts Secrets in etcd with the site's *pki/encryption.key*. Default: `true` for a new site, and once that key exists."""),
+    Key("audit", BOOL.default(None), "audit", """
+        Each API server writes a rotated audit log to */var/log/kubernetes/audit*. Default: `true` for a new site."""),
+    *ADDONS,
     *(LikeRole(key, f"shared.{key}", f"cluster.{key}") for key in ("backup", "recover")),
     Key("resolveEndpoint", BOOL, "resolve_endpoint", """
         All machines resolve the name of `endpoint` to the `advertiseAddress` of all control planes, so that the cluster needs
@@ -776,4 +885,5 @@ CLUSTER = [
     *part_of_role("machines[]", "own"),
     Member("", "struct tree tree", "of the whole file; each machine has its merged settings"),
     Member("", "struct strlist warnings", "about the merge and the inventory"),
+    Member("", "struct strlist file_names, file_texts", "of the components' and the registries' files"),
 ]

@@ -204,3 +204,11 @@ int role_check_bootstrap(const struct role *role, struct err *err)
 			"a bootstrap with match.cloud needs a sealed credential, or every VM with this user-data creates a cluster: set cluster.credential, and do not set exposeCAKeys");
 	return 0;
 }
+
+const char *role_map_get(const struct role_map *map, const char *key)
+{
+	for (size_t i = map->count; i-- > 0;)
+		if (strcmp(map->items[i].key, key) == 0)
+			return map->items[i].value;
+	return NULL;
+}

@@ -102,4 +102,7 @@ enum role_pivot role_pivot_of(const struct role *role) MUST_USE;
 /* A role that bootstraps must have match. Errors: E_ROLE. */
 int role_check_bootstrap(const struct role *role, struct err *err) MUST_USE;
 
+/* The last value of a key, or NULL. Borrowed. */
+const char *role_map_get(const struct role_map *map, const char *key) MUST_USE;
+
 #endif

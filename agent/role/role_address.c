@@ -92,8 +92,6 @@ const char *value_cidr(const char *text)
 	char address[64];
 	uint64_t bits;
 
-	if (strchr(text, ',') && strchr(text, '.') && strchr(text, ':'))
-		return "one subnet (dual stack is not supported)";
 	if (!slash || (size_t)(slash - text) >= sizeof(address))
 		return wanted;
 	str_copy_bytes(address, sizeof(address), text, (size_t)(slash - text));
@@ -288,4 +286,30 @@ const char *value_syslog(const char *text)
 	return str_has_prefix(text, "udp://") || str_has_prefix(text, "tcp://")
 		       ? check_host_port(text + 6, wanted)
 		       : wanted;
+}
+
+const char *value_cidrs(const char *text)
+{
+	const char *comma = strchr(text, ',');
+	const struct str_path first = str_path("%.*s", (int)strcspn(text, ","), text);
+
+	if (!comma)
+		return value_cidr(text);
+	if (value_cidr(first.text) || value_cidr(comma + 1) ||
+		!strchr(first.text, ':') == !strchr(comma, ':'))
+		return "one IPv4 and one IPv6 subnet, like 10.244.0.0/16,fd00:10:244::/56";
+	return NULL;
+}
+
+const char *value_certificate_name(const char *text)
+{
+	return value_address_or_name(str_has_prefix(text, "*.") ? text + 2 : text);
+}
+
+const char *value_registry(const char *text)
+{
+	return strlen(text) > 255 || strpbrk(text, "/?") ||
+			       value_url_https(PATH("https://%s", text))
+		       ? "a host with an optional port, like registry.example.com:5000"
+		       : NULL;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "role/config/configuration.h"
 #include "role/role_decode.h"
 
 struct checker {
@@ -362,7 +363,8 @@ static void check_bootstrap(const struct checker *checker)
 		   *services = checker->role->cluster.networking.service_cidr;
 
 	/* kube-apiserver would exit: "service IP family must match public address family". */
-	if (own && services && !strchr(own, ':') != !strchr(services, ':'))
+	if (own && services &&
+		!strchr(own, ':') != (services[strcspn(services, ":,")] != ':'))
 		forbid(checker, "cluster.advertiseAddress",
 			"'networking.serviceCIDR' must be of its family, such as 10.96.0.0/12 or fd00:10:96::/112");
 	if (!find(checker, "cluster.role") || says(checker, "cluster.role", "worker"))
@@ -390,20 +392,6 @@ void role_check_leases(const struct tree_node *node, const struct role_leases *l
 	if (leases->renew_deadline * 10 <= leases->retry_period * 12)
 		role_mistake_add(mistakes, node->place,
 			"'leases': renewDeadlineSeconds must be greater than 1.2 times retryPeriodSeconds");
-}
-
-void role_check_single_stack(
-	const struct tree_node *networking, struct role_mistakes *mistakes)
-{
-	for (const struct tree_node *node = networking && networking->kind == TREE_MAP
-						    ? networking->first
-						    : NULL;
-		node; node = node->next)
-		if (node->kind == TREE_LIST && node->count > 1 &&
-			str_has_suffix(node->key, "CIDR"))
-			role_mistake_add(mistakes, node->key_place,
-				"'%s': dual stack is not supported, so choose IPv4 or IPv6",
-				role_show(node->key).text);
 }
 
 void role_check_resolvable(const struct tree_node *node, const char *endpoint,
@@ -439,8 +427,13 @@ static void check_control_planes(const struct checker *checker)
 static bool is_in_any(const char *address, const char *const *networks, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
-		if (networks[i] && role_address_is_in(address, networks[i]))
-			return true;
+		for (const char *at = networks[i]; at && *at; at += *at == ',') {
+			const int len = (int)strcspn(at, ",");
+
+			if (role_address_is_in(address, PATH("%.*s", len, at)))
+				return true;
+			at += len;
+		}
 	return false;
 }
 
@@ -505,7 +498,7 @@ static void check_cluster(const struct checker *checker)
 
 	role_check_leases(
 		find(checker, "cluster.leases"), &cluster->leases, checker->mistakes);
-	role_check_single_stack(find(checker, "cluster.networking"), checker->mistakes);
+	configuration_check_role(checker->root, checker->mistakes);
 	if (says(checker, "node.engine.name", "docker"))
 		forbid(checker, "cluster.archives",
 			"only with containerd: docker does not serve images to kubelet");

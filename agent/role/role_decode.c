@@ -417,7 +417,7 @@ void fields_free(const struct field_section *section, void *decoded)
 
 		if (field->unkept)
 			continue;
-		if (field->type == FIELD_TEXT)
+		if (field->type == FIELD_TEXT || field->type == FIELD_JSON)
 			free(*(char **)member);
 		else if (field->type == FIELD_TEXTS)
 			strlist_done(member);

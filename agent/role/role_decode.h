@@ -27,11 +27,6 @@ void fields_free(const struct field_section *section, void *decoded);
 void role_check_leases(const struct tree_node *node, const struct role_leases *leases,
 	struct role_mistakes *mistakes);
 
-/* Says that dual stack is not supported where a range in the map `networking`, which may be
- * NULL, is a list. */
-void role_check_single_stack(
-	const struct tree_node *networking, struct role_mistakes *mistakes);
-
 /* Adds a mistake at node, which may be NULL, where endpoint cannot be resolved to the control
  * planes by /etc/hosts. */
 void role_check_resolvable(const struct tree_node *node, const char *endpoint,

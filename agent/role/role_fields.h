@@ -25,6 +25,7 @@ enum field_type {
 	FIELD_CHOICE,   /* an enum, or bool with flag */
 	FIELD_TEXTS,    /* struct strlist: list of texts */
 	FIELD_PAIRS,    /* struct role_map: map of texts */
+	FIELD_JSON,     /* char *: any map, as JSON with sorted keys */
 	FIELD_SECTION,  /* a map with keys of its own, whose offsets begin at this one */
 	FIELD_ITEMS /* list of such maps: T *items, followed by size_t count; with check_key
 			   a map of names to them */
@@ -52,7 +53,8 @@ struct field {
 	bool partial;     /* SECTION: what it requires may come from elsewhere */
 	bool alone;       /* ITEMS: one map may stand for the list */
 	bool takes_int;   /* PAIRS: whole numbers need no quotes */
-	bool takes_bool;  /* PAIRS: true and false need no quotes */
+	bool takes_bool;  /* PAIRS: true and false need no quotes; SECTION: true is {} */
+	bool takes_list;  /* PAIRS: also a list of maps with 'name' and 'value' */
 	bool takes_words; /* BOOL, NUMBER: in quotes, too, and yes, no, on and off */
 	bool takes_options; /* TEXTS: an entry may be a map whose one key is the text */
 	size_t offset;

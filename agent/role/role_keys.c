@@ -158,9 +158,14 @@ static const struct field_section map_node_kubelet = {.fields = (const struct fi
 	{.key = "clusterDomain", .type = FIELD_TEXT, .check = value_dns_name, .absent_text = "cluster.local", .offset = offsetof(struct role_kubelet, cluster_domain)},
 	{.key = "clusterDNS", .type = FIELD_TEXTS, .check = value_address, .max = 3, .offset = offsetof(struct role_kubelet, cluster_dns)},
 	{.key = "extraArgs", .type = FIELD_PAIRS, .check_key = value_flag, .check = value_line, .scope = ROLE_SLIP_LINE, .max = 128, .takes_int = true, .takes_bool = true, .offset = offsetof(struct role_kubelet, extra_args)},
+	{.key = "config", .type = FIELD_JSON, .lines = true, .since = 3, .offset = offsetof(struct role_kubelet, config)},
 	{.key = "labels", .type = FIELD_PAIRS, .check_key = value_label_key, .check = value_label_template, .max = 128, .offset = offsetof(struct role_kubelet, labels)},
 	{.key = "taints", .type = FIELD_TEXTS, .check = value_taint, .max = 32, .offset = offsetof(struct role_kubelet, taints)},
 	{.key = NULL}}, .has_present = true};
+
+static const struct field_section map_node_kubeProxy = {.fields = (const struct field[]){
+	{.key = "config", .type = FIELD_JSON, .lines = true, .offset = offsetof(struct role_node, kube_proxy_config)},
+	{.key = NULL}}};
 
 static const struct field_section map_node = {.fields = (const struct field[]){
 	{.key = "swap", .type = FIELD_CHOICE, .absent = ROLE_SWAP_DISABLED, .choices = (const struct field_choice[]){{"disabled", ROLE_SWAP_DISABLED}, {"keep", ROLE_SWAP_KEEP}, {NULL, 0}}, .offset = offsetof(struct role_node, swap)},
@@ -173,6 +178,7 @@ static const struct field_section map_node = {.fields = (const struct field[]){
 	{.key = "files", .type = FIELD_ITEMS, .max = 256, .section = &map_node_files, .offset = offsetof(struct role_node, files)},
 	{.key = "units", .type = FIELD_ITEMS, .max = 256, .section = &map_node_units, .offset = offsetof(struct role_node, units)},
 	{.key = "kubelet", .type = FIELD_SECTION, .section = &map_node_kubelet, .offset = offsetof(struct role_node, kubelet)},
+	{.key = "kubeProxy", .type = FIELD_SECTION, .since = 3, .section = &map_node_kubeProxy},
 	{.key = NULL}}};
 
 static const struct field_section map_network_ethernets_nameservers = {.fields = (const struct field[]){
@@ -323,8 +329,8 @@ static const struct field_section map_cluster_certificateKey = {.fields = (const
 	{.key = NULL}}};
 
 static const struct field_section map_cluster_networking = {.fields = (const struct field[]){
-	{.key = "podCIDR", .type = FIELD_TEXT, .check = value_cidr, .absent_text = "10.244.0.0/16", .offset = offsetof(struct role_networking, pod_cidr)},
-	{.key = "serviceCIDR", .type = FIELD_TEXT, .check = value_cidr, .absent_text = "10.96.0.0/12", .offset = offsetof(struct role_networking, service_cidr)},
+	{.key = "podCIDR", .type = FIELD_TEXT, .check = value_cidrs, .absent_text = "10.244.0.0/16", .offset = offsetof(struct role_networking, pod_cidr)},
+	{.key = "serviceCIDR", .type = FIELD_TEXT, .check = value_cidrs, .absent_text = "10.96.0.0/12", .offset = offsetof(struct role_networking, service_cidr)},
 	{.key = "dnsDomain", .type = FIELD_TEXT, .check = value_dns_name, .absent_text = "cluster.local", .offset = offsetof(struct role_networking, dns_domain)},
 	{.key = NULL}}};
 
@@ -355,6 +361,74 @@ static const struct field_section map_cluster_addons = {.fields = (const struct 
 	{.key = "flannel", .type = FIELD_BOOL, .absent = true, .offset = offsetof(struct role_addons, flannel)},
 	{.key = NULL}}};
 
+static const struct field_section map_cluster_apiServer_extraVolumes = {.fields = (const struct field[]){
+	{.key = "name", .type = FIELD_TEXT, .check = value_word, .required = true, .offset = offsetof(struct role_volume, name)},
+	{.key = "hostPath", .type = FIELD_TEXT, .check = value_text, .required = true, .offset = offsetof(struct role_volume, host_path)},
+	{.key = "mountPath", .type = FIELD_TEXT, .check = value_text, .required = true, .offset = offsetof(struct role_volume, mount_path)},
+	{.key = "readOnly", .type = FIELD_BOOL, .offset = offsetof(struct role_volume, read_only)},
+	{.key = "pathType", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct role_volume, path_type)},
+	{.key = NULL}}, .item_size = sizeof(struct role_volume)};
+
+static const struct field_section map_cluster_apiServer_extraEnvs = {.fields = (const struct field[]){
+	{.key = "name", .type = FIELD_TEXT, .check = value_text, .required = true, .offset = offsetof(struct role_variable, name)},
+	{.key = "value", .type = FIELD_TEXT, .check = value_argument, .scope = ROLE_SLIP_LINE, .offset = offsetof(struct role_variable, value)},
+	{.key = "valueFrom", .type = FIELD_JSON, .lines = true, .offset = offsetof(struct role_variable, value_from)},
+	{.key = NULL}}, .item_size = sizeof(struct role_variable)};
+
+static const struct field_section map_cluster_apiServer_files = {.fields = (const struct field[]){
+	{.key = "path", .type = FIELD_TEXT, .check = value_word_path, .required = true, .offset = offsetof(struct role_pod_file, path)},
+	{.key = "content", .type = FIELD_TEXT, .check = value_content, .hidden = true, .lines = true, .scope = ROLE_SLIP_FILE, .offset = offsetof(struct role_pod_file, content)},
+	{.key = "file", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct role_pod_file, file)},
+	{.key = "sealed", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .offset = offsetof(struct role_pod_file, sealed)},
+	{.key = NULL}}, .item_size = sizeof(struct role_pod_file)};
+
+static const struct field_section map_cluster_apiServer = {.fields = (const struct field[]){
+	{.key = "extraArgs", .type = FIELD_PAIRS, .check_key = value_flag, .check = value_argument, .scope = ROLE_SLIP_LINE, .max = 128, .takes_list = true, .offset = offsetof(struct role_component, args)},
+	{.key = "extraVolumes", .type = FIELD_ITEMS, .max = 32, .section = &map_cluster_apiServer_extraVolumes, .offset = offsetof(struct role_component, volumes)},
+	{.key = "extraEnvs", .type = FIELD_ITEMS, .max = 32, .section = &map_cluster_apiServer_extraEnvs, .offset = offsetof(struct role_component, variables)},
+	{.key = "files", .type = FIELD_ITEMS, .max = 32, .section = &map_cluster_apiServer_files, .offset = offsetof(struct role_component, files)},
+	{.key = "certSANs", .type = FIELD_TEXTS, .check = value_certificate_name, .max = 32, .offset = offsetof(struct role_component, names)},
+	{.key = NULL}}};
+
+static const struct field_section map_cluster_controllerManager = {.fields = (const struct field[]){
+	{.key = "extraArgs", .type = FIELD_PAIRS, .check_key = value_flag, .check = value_argument, .scope = ROLE_SLIP_LINE, .max = 128, .takes_list = true, .offset = offsetof(struct role_component, args)},
+	{.key = "extraVolumes", .type = FIELD_ITEMS, .max = 32, .section = &map_cluster_apiServer_extraVolumes, .offset = offsetof(struct role_component, volumes)},
+	{.key = "extraEnvs", .type = FIELD_ITEMS, .max = 32, .section = &map_cluster_apiServer_extraEnvs, .offset = offsetof(struct role_component, variables)},
+	{.key = "files", .type = FIELD_ITEMS, .max = 32, .section = &map_cluster_apiServer_files, .offset = offsetof(struct role_component, files)},
+	{.key = NULL}}};
+
+static const struct field_section map_cluster_scheduler = {.fields = (const struct field[]){
+	{.key = "extraArgs", .type = FIELD_PAIRS, .check_key = value_flag, .check = value_argument, .scope = ROLE_SLIP_LINE, .max = 128, .takes_list = true, .offset = offsetof(struct role_component, args)},
+	{.key = "extraVolumes", .type = FIELD_ITEMS, .max = 32, .section = &map_cluster_apiServer_extraVolumes, .offset = offsetof(struct role_component, volumes)},
+	{.key = "extraEnvs", .type = FIELD_ITEMS, .max = 32, .section = &map_cluster_apiServer_extraEnvs, .offset = offsetof(struct role_component, variables)},
+	{.key = "files", .type = FIELD_ITEMS, .max = 32, .section = &map_cluster_apiServer_files, .offset = offsetof(struct role_component, files)},
+	{.key = NULL}}};
+
+static const struct field_section map_cluster_etcd = {.fields = (const struct field[]){
+	{.key = "extraArgs", .type = FIELD_PAIRS, .check_key = value_flag, .check = value_argument, .scope = ROLE_SLIP_LINE, .max = 128, .takes_list = true, .offset = offsetof(struct role_component, args)},
+	{.key = "extraVolumes", .type = FIELD_ITEMS, .max = 32, .section = &map_cluster_apiServer_extraVolumes, .offset = offsetof(struct role_component, volumes)},
+	{.key = "extraEnvs", .type = FIELD_ITEMS, .max = 32, .section = &map_cluster_apiServer_extraEnvs, .offset = offsetof(struct role_component, variables)},
+	{.key = "files", .type = FIELD_ITEMS, .max = 32, .section = &map_cluster_apiServer_files, .offset = offsetof(struct role_component, files)},
+	{.key = "serverCertSANs", .type = FIELD_TEXTS, .check = value_certificate_name, .max = 32, .offset = offsetof(struct role_component, names)},
+	{.key = "peerCertSANs", .type = FIELD_TEXTS, .check = value_certificate_name, .max = 32, .offset = offsetof(struct role_component, peer_names)},
+	{.key = NULL}}};
+
+static const struct field_section map_cluster_secrets = {.fields = (const struct field[]){
+	{.key = "url", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .offset = offsetof(struct role_secrets, url)},
+	{.key = "encryptionKey", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .offset = offsetof(struct role_secrets, encryption_key)},
+	{.key = "backupKey", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .offset = offsetof(struct role_secrets, backup_key)},
+	{.key = NULL}}};
+
+static const struct field_section map_cluster_registries = {.fields = (const struct field[]){
+	{.key = "host", .type = FIELD_TEXT, .check = value_registry, .required = true, .offset = offsetof(struct role_registry, host)},
+	{.key = "mirrors", .type = FIELD_TEXTS, .check = value_url, .hidden = true, .max = 8, .offset = offsetof(struct role_registry, mirrors)},
+	{.key = "ca", .type = FIELD_TEXT, .check = value_content, .hidden = true, .lines = true, .scope = ROLE_SLIP_FILE, .offset = offsetof(struct role_registry, ca)},
+	{.key = "caFile", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct role_registry, ca_file)},
+	{.key = "username", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct role_registry, username)},
+	{.key = "passwordFile", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct role_registry, password_file)},
+	{.key = "sealed", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .offset = offsetof(struct role_registry, sealed)},
+	{.key = NULL}}, .item_size = sizeof(struct role_registry)};
+
 static const struct field_section map_cluster_timeouts = {.fields = (const struct field[]){
 	{.key = "api", .type = FIELD_NUMBER, .min = 1, .max = 86400, .absent = 600, .offset = offsetof(struct role_timeouts, api)},
 	{.key = "certificate", .type = FIELD_NUMBER, .min = 1, .max = 86400, .absent = 300, .offset = offsetof(struct role_timeouts, certificate)},
@@ -365,6 +439,7 @@ static const struct field_section map_cluster_timeouts = {.fields = (const struc
 static const struct field_section map_cluster_update = {.fields = (const struct field[]){
 	{.key = "everyMinutes", .type = FIELD_NUMBER, .min = 1, .max = 10080, .absent = 30, .offset = offsetof(struct role_update, every_minutes)},
 	{.key = "generation", .type = FIELD_NUMBER, .min = 0, .max = 2147483647, .offset = offsetof(struct role_update, generation)},
+	{.key = "onChange", .type = FIELD_BOOL, .since = 3, .offset = offsetof(struct role_update, on_change)},
 	{.key = "atOnce", .type = FIELD_NUMBER, .min = 1, .max = 1000, .absent = 1, .offset = offsetof(struct role_update, at_once)},
 	{.key = "drainSeconds", .type = FIELD_NUMBER, .min = 0, .max = 86400, .absent = 300, .offset = offsetof(struct role_update, drain_seconds)},
 	{.key = "fleetLock", .type = FIELD_TEXT, .check = value_url, .hidden = true, .offset = offsetof(struct role_update, fleet_lock)},
@@ -374,6 +449,7 @@ static const struct field_section map_cluster_update = {.fields = (const struct 
 
 static const struct field_section map_cluster_backup = {.fields = (const struct field[]){
 	{.key = "url", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .offset = offsetof(struct role_backup, url)},
+	{.key = "encrypt", .type = FIELD_BOOL, .since = 3, .offset = offsetof(struct role_backup, encrypt)},
 	{.key = "everyHours", .type = FIELD_NUMBER, .min = 0, .max = 8760, .absent = 6, .offset = offsetof(struct role_backup, every_hours)},
 	{.key = "keep", .type = FIELD_NUMBER, .min = 1, .max = 1000, .absent = 4, .offset = offsetof(struct role_backup, keep)},
 	{.key = NULL}}};
@@ -422,6 +498,13 @@ static const struct field_section map_cluster = {.fields = (const struct field[]
 	{.key = "archives", .type = FIELD_ITEMS, .max = 64, .section = &map_cluster_archives, .offset = offsetof(struct role_cluster, archives)},
 	{.key = "manifests", .type = FIELD_ITEMS, .max = 64, .section = &map_cluster_manifests, .offset = offsetof(struct role_cluster, manifests)},
 	{.key = "addons", .type = FIELD_SECTION, .section = &map_cluster_addons, .offset = offsetof(struct role_cluster, addons)},
+	{.key = "apiServer", .type = FIELD_SECTION, .since = 3, .section = &map_cluster_apiServer, .offset = offsetof(struct role_cluster, api_server)},
+	{.key = "controllerManager", .type = FIELD_SECTION, .since = 3, .section = &map_cluster_controllerManager, .offset = offsetof(struct role_cluster, controller_manager)},
+	{.key = "scheduler", .type = FIELD_SECTION, .since = 3, .section = &map_cluster_scheduler, .offset = offsetof(struct role_cluster, scheduler)},
+	{.key = "etcd", .type = FIELD_SECTION, .since = 3, .section = &map_cluster_etcd, .offset = offsetof(struct role_cluster, etcd)},
+	{.key = "audit", .type = FIELD_BOOL, .since = 3, .offset = offsetof(struct role_cluster, audit)},
+	{.key = "secrets", .type = FIELD_SECTION, .since = 3, .section = &map_cluster_secrets, .offset = offsetof(struct role_cluster, secrets)},
+	{.key = "registries", .type = FIELD_ITEMS, .max = 32, .since = 3, .section = &map_cluster_registries, .offset = offsetof(struct role_cluster, registries)},
 	{.key = "keys", .type = FIELD_CHOICE, .absent = ROLE_KEYS_ECDSA_P256, .choices = (const struct field_choice[]){{"ecdsa-p256", ROLE_KEYS_ECDSA_P256}, {"rsa-2048", ROLE_KEYS_RSA_2048}, {NULL, 0}}, .offset = offsetof(struct role_cluster, keys)},
 	{.key = "timeouts", .type = FIELD_SECTION, .section = &map_cluster_timeouts, .offset = offsetof(struct role_cluster, timeouts)},
 	{.key = "update", .type = FIELD_SECTION, .section = &map_cluster_update, .offset = offsetof(struct role_cluster, update)},
@@ -458,6 +541,38 @@ const struct field_section role_fields = {.fields = (const struct field[]){
 	{.key = "ntp", .type = FIELD_TEXTS, .check = value_address_or_name, .max = 8, .offset = offsetof(struct role, ntp)},
 	{.key = NULL}}};
 
+static const struct field_section map_addons_cilium = {.fields = (const struct field[]){
+	{.key = "chart", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_addon, chart)},
+	{.key = "repo", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .offset = offsetof(struct cluster_addon, repo)},
+	{.key = "version", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_addon, version)},
+	{.key = "valuesFiles", .type = FIELD_TEXTS, .check = value_text, .max = 16, .offset = offsetof(struct cluster_addon, values_files)},
+	{.key = "values", .type = FIELD_JSON, .lines = true, .offset = offsetof(struct cluster_addon, values)},
+	{.key = "mirrorImages", .type = FIELD_BOOL, .absent = true, .offset = offsetof(struct cluster_addon, mirror_images)},
+	{.key = NULL}}, .has_present = true};
+
+static const struct field_section map_addons = {.fields = (const struct field[]){
+	{.key = "coreDNS", .type = FIELD_BOOL, .absent = true, .offset = offsetof(struct cluster_document, shared.addons.core_dns)},
+	{.key = "kubeProxy", .type = FIELD_BOOL, .absent = true, .offset = offsetof(struct cluster_document, shared.addons.kube_proxy)},
+	{.key = "flannel", .type = FIELD_BOOL, .absent = true, .offset = offsetof(struct cluster_document, shared.addons.flannel)},
+	{.key = "cilium", .type = FIELD_SECTION, .takes_bool = true, .section = &map_addons_cilium, .offset = offsetof(struct cluster_document, cilium)},
+	{.key = "calico", .type = FIELD_SECTION, .takes_bool = true, .section = &map_addons_cilium, .offset = offsetof(struct cluster_document, calico)},
+	{.key = "follow", .type = FIELD_BOOL, .offset = offsetof(struct cluster_document, follow)},
+	{.key = NULL}}};
+
+static const struct field_section map_manifests = {.fields = (const struct field[]){
+	{.key = "file", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_addon, file)},
+	{.key = "url", .type = FIELD_TEXT, .check = value_url, .hidden = true, .max = 8, .offset = offsetof(struct cluster_addon, url)},
+	{.key = "sha256", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .offset = offsetof(struct cluster_addon, sha256)},
+	{.key = "chart", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_addon, chart)},
+	{.key = "repo", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .offset = offsetof(struct cluster_addon, repo)},
+	{.key = "version", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_addon, version)},
+	{.key = "valuesFiles", .type = FIELD_TEXTS, .check = value_text, .max = 16, .offset = offsetof(struct cluster_addon, values_files)},
+	{.key = "values", .type = FIELD_JSON, .lines = true, .offset = offsetof(struct cluster_addon, values)},
+	{.key = "mirrorImages", .type = FIELD_BOOL, .absent = true, .offset = offsetof(struct cluster_addon, mirror_images)},
+	{.key = "name", .type = FIELD_TEXT, .check = value_word, .offset = offsetof(struct cluster_addon, name)},
+	{.key = "namespace", .type = FIELD_TEXT, .check = value_word, .offset = offsetof(struct cluster_addon, namespace)},
+	{.key = NULL}}, .item_size = sizeof(struct cluster_addon)};
+
 static const struct field_section map_credentials = {.fields = (const struct field[]){
 	{.key = "url", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .required = true, .offset = offsetof(struct cluster_document, credentials_url)},
 	{.key = NULL}}};
@@ -476,6 +591,7 @@ static const struct field_section map_serve_dhcp = {.fields = (const struct fiel
 
 static const struct field_section map_serve_sources = {.fields = (const struct field[]){
 	{.key = "kubernetes", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://dl.k8s.io/release", .offset = offsetof(struct cluster_serve, kubernetes_url)},
+	{.key = "helm", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://get.helm.sh/helm-v4.3.3-linux-amd64.tar.gz", .offset = offsetof(struct cluster_serve, helm_url)},
 	{.key = "cni", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://github.com/containernetworking/plugins/releases/download/v1.9.1/cni-plugins-linux-amd64-v1.9.1.tgz", .offset = offsetof(struct cluster_serve, cni_url)},
 	{.key = "containerd", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://github.com/containerd/containerd/releases/download/v2.4.3/containerd-static-2.4.3-linux-amd64.tar.gz", .offset = offsetof(struct cluster_serve, containerd_url)},
 	{.key = "runc", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .absent_text = "https://github.com/opencontainers/runc/releases/download/v1.5.4/runc.amd64", .offset = offsetof(struct cluster_serve, runc_url)},
@@ -558,11 +674,18 @@ const struct field_section cluster_fields = {.fields = (const struct field[]){
 	{.key = "networking", .type = FIELD_SECTION, .section = &map_cluster_networking, .offset = offsetof(struct cluster_document, shared.networking)},
 	{.key = "images", .type = FIELD_SECTION, .section = &map_cluster_images, .offset = offsetof(struct cluster_document, shared.images)},
 	{.key = "archives", .type = FIELD_ITEMS, .max = 64, .section = &map_cluster_archives, .offset = offsetof(struct cluster_document, shared.archives)},
-	{.key = "manifests", .type = FIELD_ITEMS, .max = 64, .section = &map_cluster_manifests, .offset = offsetof(struct cluster_document, shared.manifests)},
-	{.key = "addons", .type = FIELD_SECTION, .section = &map_cluster_addons, .offset = offsetof(struct cluster_document, shared.addons)},
 	{.key = "keys", .type = FIELD_CHOICE, .absent = ROLE_KEYS_ECDSA_P256, .choices = (const struct field_choice[]){{"ecdsa-p256", ROLE_KEYS_ECDSA_P256}, {"rsa-2048", ROLE_KEYS_RSA_2048}, {NULL, 0}}, .offset = offsetof(struct cluster_document, shared.keys)},
 	{.key = "timeouts", .type = FIELD_SECTION, .section = &map_cluster_timeouts, .offset = offsetof(struct cluster_document, shared.timeouts)},
 	{.key = "update", .type = FIELD_SECTION, .section = &map_cluster_update, .offset = offsetof(struct cluster_document, shared.update)},
+	{.key = "registries", .type = FIELD_ITEMS, .max = 32, .since = 3, .section = &map_cluster_registries, .offset = offsetof(struct cluster_document, shared.registries)},
+	{.key = "scheduler", .type = FIELD_SECTION, .since = 3, .section = &map_cluster_scheduler, .offset = offsetof(struct cluster_document, shared.scheduler)},
+	{.key = "etcd", .type = FIELD_SECTION, .since = 3, .section = &map_cluster_etcd, .offset = offsetof(struct cluster_document, shared.etcd)},
+	{.key = "apiServer", .type = FIELD_SECTION, .since = 3, .section = &map_cluster_apiServer, .offset = offsetof(struct cluster_document, shared.api_server)},
+	{.key = "controllerManager", .type = FIELD_SECTION, .since = 3, .section = &map_cluster_controllerManager, .offset = offsetof(struct cluster_document, shared.controller_manager)},
+	{.key = "encryption", .type = FIELD_BOOL, .offset = offsetof(struct cluster_document, encryption)},
+	{.key = "audit", .type = FIELD_BOOL, .offset = offsetof(struct cluster_document, audit)},
+	{.key = "addons", .type = FIELD_SECTION, .section = &map_addons},
+	{.key = "manifests", .type = FIELD_ITEMS, .max = 64, .section = &map_manifests, .offset = offsetof(struct cluster_document, manifests)},
 	{.key = "backup", .type = FIELD_SECTION, .section = &map_cluster_backup, .offset = offsetof(struct cluster_document, shared.backup)},
 	{.key = "recover", .type = FIELD_SECTION, .section = &map_cluster_recover, .offset = offsetof(struct cluster_document, shared.recover)},
 	{.key = "resolveEndpoint", .type = FIELD_BOOL, .offset = offsetof(struct cluster_document, resolve_endpoint)},

@@ -114,6 +114,7 @@ struct role_kubelet {
 	char *cluster_domain; /* node.kubelet.clusterDomain */
 	struct strlist cluster_dns; /* node.kubelet.clusterDNS */
 	struct role_map extra_args; /* node.kubelet.extraArgs */
+	char *config; /* node.kubelet.config */
 	struct role_map labels; /* node.kubelet.labels */
 	struct strlist taints; /* node.kubelet.taints */
 };
@@ -135,6 +136,7 @@ struct role_node {
 	struct role_unit *units; /* node.units */
 	size_t unit_count;
 	struct role_kubelet kubelet; /* node.kubelet */
+	char *kube_proxy_config; /* node.kubeProxy.config */
 };
 
 struct role_network {
@@ -193,6 +195,55 @@ struct role_addons {
 	bool flannel; /* cluster.addons.flannel */
 };
 
+struct role_volume {
+	char *name; /* cluster.apiServer.extraVolumes[].name */
+	char *host_path; /* cluster.apiServer.extraVolumes[].hostPath */
+	char *mount_path; /* cluster.apiServer.extraVolumes[].mountPath */
+	bool read_only; /* cluster.apiServer.extraVolumes[].readOnly */
+	char *path_type; /* cluster.apiServer.extraVolumes[].pathType */
+};
+
+struct role_variable {
+	char *name; /* cluster.apiServer.extraEnvs[].name */
+	char *value; /* cluster.apiServer.extraEnvs[].value */
+	char *value_from; /* cluster.apiServer.extraEnvs[].valueFrom */
+};
+
+struct role_pod_file {
+	char *path; /* cluster.apiServer.files[].path */
+	char *content; /* cluster.apiServer.files[].content */
+	char *file; /* cluster.apiServer.files[].file */
+	char sealed[65]; /* cluster.apiServer.files[].sealed */
+};
+
+struct role_component {
+	struct role_map args; /* cluster.etcd.extraArgs */
+	struct role_volume *volumes; /* cluster.etcd.extraVolumes */
+	size_t volume_count;
+	struct role_variable *variables; /* cluster.etcd.extraEnvs */
+	size_t variable_count;
+	struct role_pod_file *files; /* cluster.etcd.files */
+	size_t file_count;
+	struct strlist names; /* cluster.etcd.serverCertSANs */
+	struct strlist peer_names; /* cluster.etcd.peerCertSANs */
+};
+
+struct role_secrets {
+	char *url; /* cluster.secrets.url */
+	char encryption_key[65]; /* cluster.secrets.encryptionKey */
+	char backup_key[65]; /* cluster.secrets.backupKey */
+};
+
+struct role_registry {
+	char *host; /* cluster.registries[].host */
+	struct strlist mirrors; /* cluster.registries[].mirrors */
+	char *ca; /* cluster.registries[].ca */
+	char *ca_file; /* cluster.registries[].caFile */
+	char *username; /* cluster.registries[].username */
+	char *password_file; /* cluster.registries[].passwordFile */
+	char sealed[65]; /* cluster.registries[].sealed */
+};
+
 struct role_timeouts {
 	unsigned int api; /* cluster.timeouts.api */
 	unsigned int certificate; /* cluster.timeouts.certificate */
@@ -204,6 +255,7 @@ struct role_update {
 	bool present;
 	unsigned int every_minutes; /* cluster.update.everyMinutes */
 	unsigned int generation; /* cluster.update.generation */
+	bool on_change; /* cluster.update.onChange */
 	unsigned int at_once; /* cluster.update.atOnce */
 	unsigned int drain_seconds; /* cluster.update.drainSeconds */
 	char *fleet_lock; /* cluster.update.fleetLock */
@@ -213,6 +265,7 @@ struct role_update {
 
 struct role_backup {
 	char *url; /* cluster.backup.url */
+	bool encrypt; /* cluster.backup.encrypt */
 	unsigned int every_hours; /* cluster.backup.everyHours */
 	unsigned int keep; /* cluster.backup.keep */
 };
@@ -268,6 +321,14 @@ struct role_cluster {
 	struct role_archive *manifests; /* cluster.manifests */
 	size_t manifest_count;
 	struct role_addons addons; /* cluster.addons */
+	struct role_component api_server; /* cluster.apiServer */
+	struct role_component controller_manager; /* cluster.controllerManager */
+	struct role_component scheduler; /* cluster.scheduler */
+	struct role_component etcd; /* cluster.etcd */
+	bool audit; /* cluster.audit */
+	struct role_secrets secrets; /* cluster.secrets */
+	struct role_registry *registries; /* cluster.registries */
+	size_t registry_count;
 	enum role_keys keys; /* cluster.keys */
 	struct role_timeouts timeouts; /* cluster.timeouts */
 	struct role_update update; /* cluster.update */

@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "formats/json.h"
 #include "role/role_slip.h"
+#include "role/tree/kube_yaml.h"
 
 static char *copy_text(struct role_decoder *decoder, const char *text)
 {
@@ -377,32 +379,72 @@ static void decode_choice(struct role_decoder *decoder, const struct field *fiel
 		list);
 }
 
+static void add_pair(struct role_decoder *decoder, const struct field *field,
+	const struct tree_node *entry, struct role_map *map)
+{
+	const char *wanted = field->check_key(entry->key);
+	const char *text = checked_text(decoder, field, entry->key, entry);
+
+	if (wanted)
+		role_mistake_add(decoder->mistakes, entry->key_place,
+			"'%s' in '%s': must be %s", role_show(entry->key).text,
+			field->key, wanted);
+	if (wanted || !text)
+		return;
+	map->items[map->count].key = copy_text(decoder, entry->key);
+	map->items[map->count].value = copy_text(decoder, text);
+	map->count++;
+}
+
+static void add_listed_pair(struct role_decoder *decoder, const struct field *field,
+	const struct tree_node *item, struct role_map *map)
+{
+	const struct tree_node *name = tree_child(item, "name"),
+			       *value = tree_child(item, "value");
+	struct tree_node entry;
+
+	if (!name || name->kind != TREE_SCALAR || !value || item->count != 2) {
+		role_mistake_add(decoder->mistakes, item->place,
+			"'%s': write a map of flags, or give each entry a 'name' and a 'value'",
+			field->key);
+		return;
+	}
+	entry = *value;
+	entry.key = name->text;
+	entry.key_place = name->place;
+	add_pair(decoder, field, &entry, map);
+}
+
 static void decode_pairs(struct role_decoder *decoder, const struct field *field,
 	const struct tree_node *node, void *member)
 {
+	const bool is_list = field->takes_list && node->kind == TREE_LIST;
 	struct role_map *map = member;
 
-	if (!role_is_bounded(decoder, field, node, TREE_MAP) || !node->count)
+	if (!role_is_bounded(decoder, field, node, is_list ? TREE_LIST : TREE_MAP) ||
+		!node->count)
 		return;
 	map->items = calloc(node->count, sizeof(*map->items));
 	if (!map->items) {
 		decoder->out_of_memory = true;
 		return;
 	}
-	for (const struct tree_node *entry = node->first; entry; entry = entry->next) {
-		const char *wanted = field->check_key(entry->key);
-		const char *text = checked_text(decoder, field, entry->key, entry);
+	for (const struct tree_node *entry = node->first; entry; entry = entry->next)
+		(is_list ? add_listed_pair : add_pair)(decoder, field, entry, map);
+}
 
-		if (wanted)
-			role_mistake_add(decoder->mistakes, entry->key_place,
-				"'%s' in '%s': must be %s", role_show(entry->key).text,
-				field->key, wanted);
-		if (wanted || !text)
-			continue;
-		map->items[map->count].key = copy_text(decoder, entry->key);
-		map->items[map->count].value = copy_text(decoder, text);
-		map->count++;
-	}
+static void decode_json(struct role_decoder *decoder, const struct field *field,
+	const struct tree_node *node, void *member)
+{
+	json_t *value CLEANUP(json_done) = NULL;
+
+	if (node->kind != TREE_MAP)
+		role_refuse_kind(decoder, field->key, node, "a map");
+	if (decoder->mistakes->count || !node->count)
+		return;
+	value = kube_yaml_of_node(node);
+	*(char **)member = json_dumps(value, JSON_COMPACT | JSON_SORT_KEYS);
+	decoder->out_of_memory |= !*(char **)member;
 }
 
 void role_scalar_decode(struct role_decoder *decoder, const struct field *field,
@@ -420,6 +462,7 @@ void role_scalar_decode(struct role_decoder *decoder, const struct field *field,
 		[FIELD_CHOICE] = decode_choice,
 		[FIELD_TEXTS] = decode_texts,
 		[FIELD_PAIRS] = decode_pairs,
+		[FIELD_JSON] = decode_json,
 	};
 
 	decode[field->type](decoder, field, node, member);

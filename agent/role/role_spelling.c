@@ -62,6 +62,10 @@ static int respell_scalar(
 		((field->check == value_mac || field->check == value_link_mac) &&
 			respell_mac(text)))
 		node->plain = false;
+	if (field->check == value_argument && value_kind_of(text) != VALUE_NULL)
+		node->plain = false;
+	if (field->check == value_cidrs && strchr(text, ','))
+		remove_all(text, " ");
 	if (field->check == value_kube_version && *text == 'v' &&
 		!value_kube_version(text + 1))
 		text++;
@@ -76,9 +80,34 @@ static int respell_scalar(
 	return strcmp(text, node->text) == 0 ? 0 : tree_set_text(tree, node, text);
 }
 
+static int join_ranges(struct tree *tree, struct tree_node *list)
+{
+	const struct tree_node *first = list->first, *last = list->last;
+
+	if (!first || list->count > 2 || first->kind != TREE_SCALAR ||
+		last->kind != TREE_SCALAR)
+		return 0;
+	TRY(tree_set_text(tree, list,
+		first == last ? first->text : PATH("%s,%s", first->text, last->text)));
+	list->kind = TREE_SCALAR;
+	list->first = list->last = NULL;
+	list->count = 0;
+	return 0;
+}
+
+static void respell_switch(struct tree_node *map, struct tree_node *entry)
+{
+	if (strcmp(entry->text, "true") == 0)
+		entry->kind = TREE_MAP;
+	else if (strcmp(entry->text, "false") == 0)
+		(void)tree_detach(map, entry->key);
+}
+
 static int respell_value(
 	struct tree *tree, const struct field *field, struct tree_node *node)
 {
+	if (node->kind == TREE_LIST && field->check == value_cidrs)
+		return join_ranges(tree, node);
 	if (node->kind == TREE_SCALAR)
 		return field->section ? 0 : respell_scalar(tree, field, node);
 	if (node->kind == TREE_MAP && field->section && !field->check_key)
@@ -94,8 +123,13 @@ int fields_respell(
 {
 	for (struct tree_node *entry = map->first; entry && entry->key;
 		entry = entry->next)
-		for (const struct field *field = section->fields; field->key; field++)
-			if (strcmp(field->key, entry->key) == 0)
-				TRY(respell_value(tree, field, entry));
+		for (const struct field *field = section->fields; field->key; field++) {
+			if (strcmp(field->key, entry->key) != 0)
+				continue;
+			if (field->section && field->takes_bool &&
+				entry->kind == TREE_SCALAR)
+				respell_switch(map, entry);
+			TRY(respell_value(tree, field, entry));
+		}
 	return 0;
 }

@@ -95,4 +95,13 @@ value_check value_name_template;
 /* A label's value that may have variables. */
 value_check value_label_template;
 
+/* One subnet, or one of each IP family with a comma between them. */
+value_check value_cidrs;
+/* An address, a host name or a wildcard. */
+value_check value_certificate_name;
+/* HOST or HOST:PORT. */
+value_check value_registry;
+/* A line that is text even if it looks like a number. */
+value_check value_argument;
+
 #endif

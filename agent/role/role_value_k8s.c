@@ -146,3 +146,8 @@ const char *value_kube_version(const char *text)
 		       ? NULL
 		       : wanted;
 }
+
+const char *value_argument(const char *text)
+{
+	return value_line(text);
+}

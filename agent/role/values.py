@@ -78,6 +78,12 @@ ADDRESS_OR_NAME = _text("address_or_name", "an address or a host name",
 CIDR = _text("cidr", "a subnet with its prefix length",
              rf"^(?:{_IPV4}/(?:3[0-2]|[12]?[0-9])|"
              r"(?=[^/]*:)[0-9A-Fa-f:.]+/(?:12[0-8]|1[01][0-9]|[1-9]?[0-9]))$")
+_SUBNET = CIDR.schema["pattern"][1:-1]
+CIDRS = _text("cidrs", "a subnet, or an IPv4 and an IPv6 subnet with a comma between them or as a list",
+              f"^{_SUBNET}(?:, *{_SUBNET})?$", type=["string", "array"], items=CIDR.schema, minItems=1, maxItems=2)
+CERTIFICATE_NAME = _text("certificate_name", "an address or a host name, which may be a wildcard",
+                         anyOf=[*_ADDRESSES, {"pattern": rf"^(?:\*\.)?{_HOST_NAME}$"}])
+REGISTRY = _text("registry", "*HOST* or *HOST*`:`*PORT*", rf"^{_HOST}(?::{_PORT})?$", maxLength=255)
 _MAC = r"H{2}([:. -])(?:H{2}\1){4}H{2}|H{4}([:. -])H{4}\2H{4}|H{6}[:. -]?H{6}".replace("H", "[0-9A-Fa-f]")
 MAC = _text("mac", "a MAC address, with colons, hyphens, dots or no separator", f"^ *(?:{_MAC}) *$", field=_LOWER)
 URL = _text("url", "a *url*", rf"^https?://{_HOST}{_BEHIND_HOST}$", maxLength=2048, field=_HIDDEN,
@@ -164,6 +170,14 @@ CNI_NAME = _text("cni_name", "a file name that ends in .conflist, .conf or .json
 TEXT = _text("text", "a text of 1 to 255 bytes", _NO_CONTROL, minLength=1, maxLength=255)
 SERIAL_NUMBER = dataclasses.replace(TEXT, name="", schema={**TEXT.schema, "type": ["string", "number"]})
 LINE = _text("line", "its value", _NO_CONTROL, maxLength=4095, field=_OTHER_SYNTAX)
+ARGUMENT = _text("argument", "a text, a number, `true` or `false`", _NO_CONTROL, maxLength=4095,
+                 type=["string", "number", "boolean"], field=_OTHER_SYNTAX)
+ARGUMENTS = Value("FIELD_PAIRS", "struct role_map %s", "a map of at most 128 flags without their dashes, or a list of `name` and `value`", {
+    "type": ["object", "array"], "maxProperties": 128, "maxItems": 128, "propertyNames": FLAG.schema, "additionalProperties": ARGUMENT.schema,
+    "items": {"type": "object", "required": ["name", "value"], "additionalProperties": False,
+              "properties": {"name": FLAG.schema, "value": ARGUMENT.schema}}},
+                  f".check_key = value_flag, {ARGUMENT.field}, .max = 128, .takes_list = true")
+ANY_MAP = Value("FIELD_JSON", "char *%s", "a map", {"type": "object"}, ".lines = true")
 CONTENT = _text("content", "a *content*", r"^[^\u0000-\u0008\u000b-\u001f\u007f-\u009f]*$",
                 field=_HIDDEN + ", .lines = true, .scope = ROLE_SLIP_FILE",
                 help="A text that may have several lines, usually as a block after `|`. Private keys are "
@@ -261,11 +275,17 @@ def map_with(struct="", present=False, not_empty=False, like=""):
                  struct=struct, present=present, not_empty=not_empty, like=like)
 
 
-def maps(struct, most, alone=False):
+def switch_with(struct, like=""):
+    """A map for which `true` is the same as `{}`, and `false` the same as leaving it out."""
+    return dataclasses.replace(map_with(struct, present=True, like=like), words="`true`, `false` or a map",
+                               schema={"type": ["object", "boolean"]}, field=".takes_bool = true")
+
+
+def maps(struct, most, alone=False, like=""):
     """A list of such maps; in the struct T *items, size_t item_count. alone: one may stand without the list."""
     return Value("FIELD_ITEMS", f"struct {struct} *%s", f"{'a map, or ' * alone}a list of at most {most} maps",
                  {"type": "array", "maxItems": most}, f".max = {most}{', .alone = true' * alone}", struct=struct,
-                 alone=alone)
+                 alone=alone, like=like)
 
 
 def named(key, most, like="", struct=""):

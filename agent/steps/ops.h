@@ -26,6 +26,7 @@ extern const struct step_ops step_cni_ops;
 extern const struct step_ops step_images_ops;
 extern const struct step_ops step_network_ops;
 extern const struct step_ops step_files_ops;
+extern const struct step_ops step_registries_ops;
 extern const struct step_ops step_units_ops;
 extern const struct step_ops step_hostname_ops;
 extern const struct step_ops step_sysctl_ops;

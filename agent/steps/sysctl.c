@@ -8,6 +8,7 @@
 #include "steps/kernel/kernel_parts.h"
 #include "steps/ops.h"
 
+#define IPV6_FORWARDING "net.ipv6.conf.all.forwarding"
 #define MODULES_PATH "/etc/modules-load.d/promenade.conf"
 #define ALLOWED_PATH "/etc/modprobe.d/promenade.conf"
 
@@ -36,8 +37,13 @@ static const struct role_pair *role_value(const struct role_map *map, const char
 }
 
 /* "key = value" lines: the role's, then the pods' needs that the role does not decide. */
-static void list_sysctl(const struct role_node *node, struct strlist *ret)
+static void list_sysctl(const struct role *role, struct strlist *ret)
 {
+	const struct role_node *node = &role->node;
+	const char *pods = role->cluster.networking.pod_cidr;
+
+	if (pods && strchr(pods, ':') && !role_value(&node->sysctl, IPV6_FORWARDING))
+		strlist_add(ret, IPV6_FORWARDING " = 1");
 	for (size_t i = 0; i < node->sysctl.count; i++)
 		strlist_printf(ret, "%s = %s", node->sysctl.items[i].key,
 			node->sysctl.items[i].value);
@@ -102,7 +108,7 @@ static int sysctl_compute(
 	struct strlist modules CLEANUP(strlist_done) = STRLIST_INIT;
 	struct strlist allowed CLEANUP(strlist_done) = STRLIST_INIT;
 
-	list_sysctl(node, &keys);
+	list_sysctl(context->role, &keys);
 	list_modules(node, &names);
 	for (size_t i = 0; i < ARRAY_LEN(network_modules); i++)
 		if (node->engine != ROLE_ENGINE_NONE)

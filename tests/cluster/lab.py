@@ -100,7 +100,7 @@ def host_port(address, port):
 def key_pieces(rendered):
     """A piece of each private key that `promenade render` made, as PEM files and a control plane's credential have it."""
     keys = [path.read_text() for path in (*rendered.rglob("*.key"), *rendered.glob("credentials/*.pem"))]
-    pieces = [text.split("PRIVATE KEY-----\n")[1][:40] for text in keys]
+    pieces = [text.split("PRIVATE KEY-----\n", 1)[-1][:40] for text in keys]
     for path in rendered.glob("credentials/*.json"):
         data = json.loads(path.read_text())["data"]
         pieces += [value[60:100] for name, value in data.items() if name.endswith(".key")]

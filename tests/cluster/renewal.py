@@ -408,7 +408,7 @@ class Disk(unittest.TestCase):
             role.write_text(json.dumps({**plain, "node": {**plain["node"], "files": [{"path": KEYS, "content": text} for text in texts]}}))
             return self.boot()
 
-        self.edit(API_POD, "    - --allow-privileged", f"    - --encryption-provider-config={KEYS}\n    - --allow-privileged")
+        self.edit(API_POD, "=/etc/kubernetes/pki/promenade-encryption.yaml", f"={KEYS}")
         deliver(first)
         file.write_text(second)
         self.refused("encryption keys in .* were edited")

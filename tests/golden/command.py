@@ -18,7 +18,7 @@ import sys
 from testrig import tally
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-VALUED = ("--root", "--facts", "--out", "--ca", "--cluster", "--key", "--from", "--follow", "--before", "--with", "--limit")
+VALUED = ("--root", "--facts", "--out", "--ca", "--cluster", "--key", "--from", "--follow", "--before", "--with", "--limit", "--group", "--hours")
 CASES = os.path.join(TOP, "tests/golden/command")
 
 

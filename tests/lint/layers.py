@@ -41,7 +41,7 @@ USERS = {
     "psa/": ("crypto/", "kube/pki/kubeadm_certs"),
     "libkmod.h": ("host/module/",),
     "blkid/": ("host/probe/block",),
-    "jansson.h": ("formats/", "crypto/jws", "check/", "kube/", "report/", "site/", "member/", "role/yaml",
+    "jansson.h": ("formats/", "crypto/jws", "check/", "kube/", "report/", "site/", "member/", "role/yaml", "role/tree/kube_yaml",
                   "steps/containers/engine", "steps/network/network_map",
                   "host/probe/probe_instance"),
 }

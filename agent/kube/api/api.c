@@ -211,6 +211,7 @@ int api_each(struct api *api, const char *path,
 /* apimachinery types/patch.go */
 static const char *const patch_types[] = {
 	[API_PATCH_MERGE] = "application/merge-patch+json",
+	[API_PATCH_APPLY] = "application/apply-patch+yaml",
 	[API_PATCH_STRATEGIC] = "application/strategic-merge-patch+json",
 };
 

@@ -86,7 +86,8 @@ int api_each(struct api *api, const char *path,
 
 enum api_patch {
 	API_PATCH_MERGE, /* RFC 7386 */
-	API_PATCH_STRATEGIC
+	API_PATCH_STRATEGIC,
+	API_PATCH_APPLY /* server-side; the path has the field manager */
 };
 
 /* Changes a part of an object. */

@@ -28,6 +28,8 @@ static const struct {
 	FILE_OF(BLUEPRINT_CORE_DNS, core_dns),
 	FILE_OF(BLUEPRINT_FLANNEL, flannel),
 	FILE_OF(BLUEPRINT_LEAVE, leave),
+	FILE_OF(BLUEPRINT_AUDIT_POLICY, audit_policy),
+	FILE_OF(BLUEPRINT_REGISTRIES, registries),
 #undef FILE_OF
 };
 

@@ -136,3 +136,22 @@ const char *kubelet_config_socket(
 {
 	return minor < INSTANCE_MINOR ? local->runtime_endpoint : NULL;
 }
+
+struct str_path kubelet_drop_in_path(const struct role_kubelet *kubelet)
+{
+	const char *own = role_map_get(&kubelet->extra_args, "config-dir");
+
+	return str_path(
+		"%s/50-promenade.conf", own && *own == '/' ? own : KUBELET_DROP_IN_DIR);
+}
+
+void kubelet_drop_in_write(const struct role_kubelet *kubelet, struct buf *ret)
+{
+	json_t *config CLEANUP(json_done) = json_pack("{s:s, s:s}", "apiVersion",
+		"kubelet.config.k8s.io/v1beta1", "kind", "KubeletConfiguration");
+
+	ret->failed |= json_object_update_new(config,
+			       json_loads(kubelet->config ? kubelet->config : "{}", 0,
+				       NULL)) < 0 ||
+		       yaml_write(config, ret) < 0;
+}

@@ -89,4 +89,12 @@ void kubelet_config_restore_fraction(json_t *config);
 const char *kubelet_config_socket(
 	const struct kubelet_config_local *local, unsigned int minor) MUST_USE;
 
+#define KUBELET_DROP_IN_DIR "/etc/kubernetes/kubelet.conf.d"
+
+/* The drop-in file that holds node.kubelet.config. */
+struct str_path kubelet_drop_in_path(const struct role_kubelet *kubelet) MUST_USE;
+
+/* Appends its text. ret holds a failure. */
+void kubelet_drop_in_write(const struct role_kubelet *kubelet, struct buf *ret);
+
 #endif

@@ -9,6 +9,7 @@
 #include "formats/url.h"
 #include "kube/assets/blueprint.h"
 #include "kube/assets/host_path.h"
+#include "kube/config/overlay.h"
 #include "role/yaml.h"
 
 static const char *const names[COMPONENT_COUNT] = {
@@ -61,16 +62,30 @@ static void slow_down(json_t *pod, unsigned int factor)
 	}
 }
 
+int manifest_make_with(const struct cluster_params *params, enum component component,
+	const json_t *overlay, json_t **ret, struct err *err)
+{
+	json_t *pods CLEANUP(json_done) = NULL, *pod CLEANUP(json_done) = NULL;
+
+	TRY(blueprint_expand(BLUEPRINT_STATIC_PODS, params, &pods, err));
+	pod = json_deep_copy(json_array_get(pods, component));
+	TRY(OOM_IF(!pod || (overlay &&
+				   overlay_update_pod(pod,
+					   json_array_get(pods, component), overlay) < 0),
+		err));
+	if (params->probe_factor > 1)
+		slow_down(pod, params->probe_factor);
+	*ret = json_incref(pod);
+	return 0;
+}
+
 int manifest_make(const struct cluster_params *params, enum component component,
 	json_t **ret, struct err *err)
 {
-	json_t *pods CLEANUP(json_done) = NULL;
+	json_t *overlay CLEANUP(json_done) = overlay_make(params->settings, component);
 
-	TRY(blueprint_expand(BLUEPRINT_STATIC_PODS, params, &pods, err));
-	*ret = json_incref(json_array_get(pods, component));
-	if (params->probe_factor > 1)
-		slow_down(*ret, params->probe_factor);
-	return 0;
+	return overlay ? manifest_make_with(params, component, overlay, ret, err)
+		       : ERR_OOM(err);
 }
 
 int manifest_write(const struct cluster_params *params, enum component component,
@@ -118,6 +133,21 @@ const char *manifest_api_port(const json_t *pod)
 	return *port ? port : URL_API_PORT;
 }
 
+/* A plain process does not have the pod's mounts and variables, so it gets the host's paths. An admission
+ * configuration names further files by their paths in the pod, and is left out. */
+static void add_for_host(const json_t *pod, const char *word, struct strlist *ret)
+{
+	const char *value = strstr(word, "=/");
+	char host[HOST_PATH_SIZE];
+
+	if (value && host_path_of(pod, value + 1, host) && strcmp(host, value + 1) != 0) {
+		if (!str_has_prefix(word, "--admission-control-config-file="))
+			strlist_printf(ret, "%.*s=%s", (int)(value - word), word, host);
+	} else if (!strstr(word, "$(")) {
+		strlist_add(ret, word);
+	}
+}
+
 int manifest_command(const struct cluster_params *params, enum component component,
 	struct strlist *ret, struct err *err)
 {
@@ -129,7 +159,7 @@ int manifest_command(const struct cluster_params *params, enum component compone
 	command = json_object_get(manifest_container(pod), "command");
 	json_array_foreach(command, i, word)
 	{
-		strlist_add(ret, json_string_value(word));
+		add_for_host(pod, json_string_value(word), ret);
 	}
 	return OOM_IF(ret->failed, err);
 }

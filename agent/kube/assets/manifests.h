@@ -71,4 +71,8 @@ int manifest_command(const struct cluster_params *params, enum component compone
  * process differs from the pod. The list holds a failure. */
 void command_set(struct strlist *command, const char *name, const char *value);
 
+/* As manifest_make(), but with this overlay instead of that of params->settings. NULL gives the default pod. */
+int manifest_make_with(const struct cluster_params *params, enum component component,
+	const json_t *overlay, json_t **ret, struct err *err) MUST_USE;
+
 #endif

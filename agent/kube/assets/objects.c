@@ -6,8 +6,10 @@
 
 #include "crypto/verify.h"
 #include "formats/json.h"
+#include "kube/api/api_status.h"
 #include "kube/assets/blueprint.h"
 #include "kube/assets/kubelet_config.h"
+#include "kube/config/overlay.h"
 #include "kube/pki/kubeconfig.h"
 #include "role/yaml.h"
 
@@ -75,8 +77,12 @@ static int add_kubeadm_config(
 {
 	json_t *documents CLEANUP(json_done) = NULL;
 	json_t *map CLEANUP(json_done) = config_map("kube-system", "kubeadm-config");
+	json_t *overlays CLEANUP(json_done) = overlay_make_all(params->settings);
 
 	TRY(blueprint_expand(BLUEPRINT_CLUSTER_CONFIG, params, &documents, err));
+	TRY(OOM_IF(
+		overlay_update_kubeadm(map, json_array_get(documents, 0), overlays) < 0,
+		err));
 	TRY(put_yaml(map, "ClusterConfiguration", json_array_get(documents, 0), err));
 	return add_object(objects, map, err);
 }
@@ -94,8 +100,24 @@ static int add_kubelet_config(
 	return add_object(objects, map, err);
 }
 
+/* The digest in the pod template makes a change of the configuration restart the pods. */
+static int configure_kube_proxy(
+	const char *text, json_t *config, json_t *set, struct err *err)
+{
+	json_t *own CLEANUP(json_done) = json_loads(text, 0, NULL);
+	char digest[65];
+
+	TRY(verify_sha256_of(text, strlen(text), digest, err));
+	return OOM_IF(
+		json_object_update_recursive(config, own) < 0 ||
+			json_put(set,
+				"spec.template.metadata.annotations.promenade/config",
+				json_string(digest)) < 0,
+		err);
+}
+
 /* kube-proxy's configuration goes into the ConfigMap of its blueprint. */
-static int add_kube_proxy(
+int objects_add_kube_proxy(
 	json_t *objects, const struct cluster_params *params, struct err *err)
 {
 	json_t *config CLEANUP(json_done) = NULL, *documents CLEANUP(json_done) = NULL;
@@ -104,6 +126,10 @@ static int add_kube_proxy(
 
 	TRY(blueprint_expand(BLUEPRINT_KUBE_PROXY_CONFIG, params, &config, err));
 	TRY(blueprint_expand(BLUEPRINT_KUBE_PROXY, params, &documents, err));
+	if (params->kube_proxy_config)
+		TRY(configure_kube_proxy(params->kube_proxy_config,
+			json_array_get(config, 0),
+			api_json_find(documents, "kind", "DaemonSet"), err));
 	json_array_foreach(documents, i, object)
 	{
 		if (json_object_get(object, "data")) {
@@ -145,7 +171,7 @@ int objects_make(const struct cluster_params *params, const char *ca_pem, json_t
 	TRY(add_kubelet_config(objects, params, err));
 	TRY(add_cluster_info(objects, params, ca_pem, err));
 	if (params->kube_proxy)
-		TRY(add_kube_proxy(objects, params, err));
+		TRY(objects_add_kube_proxy(objects, params, err));
 	if (params->core_dns)
 		TRY(add_blueprint(objects, BLUEPRINT_CORE_DNS, params, err));
 	TRY(add_blueprint(objects, BLUEPRINT_LEAVE, params, err));

@@ -23,4 +23,8 @@ int objects_make(const struct cluster_params *params, const char *ca_pem, json_t
  * node_object_mark(). Caller json_decref()s. NULL: out of memory. */
 json_t *objects_control_plane_marks(const struct cluster_params *params) MUST_USE;
 
+/* Appends only the objects of kube-proxy. Errors: as objects_make(). */
+int objects_add_kube_proxy(
+	json_t *objects, const struct cluster_params *params, struct err *err) MUST_USE;
+
 #endif

@@ -60,6 +60,10 @@ struct cluster_params {
 		images;   /* "" before params_finish(): the version's default */
 	bool schedulable; /* a control plane gets no taint */
 	bool core_dns, kube_proxy, flannel; /* default true */
+	/* Both are borrowed from the role, and may be NULL. */
+	const struct role_cluster *settings; /* see kube/config/overlay.h */
+	const char *kube_proxy_config;       /* JSON */
+
 	/* Of this control-plane machine. */
 	char node_name[64];
 	char advertise_address[PARAMS_ADDRESS_SIZE];

@@ -77,6 +77,7 @@ int params_from_role(const struct role *role, struct cluster_params *ret, struct
 	copy_cluster(&params, &role->cluster);
 	copy_param(params.node_name, sizeof(params.node_name), role->name);
 	params.schedulable = role->cluster.schedulable;
+	params.kube_proxy_config = role->node.kube_proxy_config;
 	params.cgroupfs = !role->node.systemd_cgroup;
 	*ret = params;
 	return 0;

@@ -8,6 +8,7 @@
 
 #include "formats/json.h"
 #include "kube/api/api_status.h"
+#include "kube/config/overlay.h"
 
 #define ALLOCATE "allocate-node-cidrs"
 #define CERTIFICATES "k8s-certs"
@@ -417,4 +418,30 @@ int settings_add_kubeadm(struct settings *settings, const json_t *section)
 	for (size_t i = 0; i < json_array_size(volumes); i++)
 		TRY(add_extra_volume(settings, json_array_get(volumes, i), &source));
 	return add_env(settings, json_object_get(section, "extraEnvs"), &source);
+}
+
+int settings_drop_overlay(struct settings *settings, const json_t *overlay)
+{
+	json_t *flags CLEANUP(json_done) = overlay_flags(overlay), *item;
+	const char *name;
+	size_t i;
+
+	json_object_foreach(flags, name, item)
+	{
+		/* Whatever the role says, this server must read what the others have encrypted. */
+		if (strcmp(name, OVERLAY_ENCRYPTION_FLAG) == 0 &&
+			settings_value(settings, name, NULL))
+			continue;
+		(void)json_object_del(settings->flags, name);
+		(void)json_object_del(settings->overruled, name);
+	}
+	json_array_foreach(json_object_get(overlay, "extraVolumes"), i, item)
+	{
+		(void)json_object_del(settings->mounts, json_text_at(item, "mountPath"));
+	}
+	json_array_foreach(json_object_get(overlay, "extraEnvs"), i, item)
+	{
+		(void)json_object_del(settings->env, json_text_at(item, "name"));
+	}
+	return flags ? 0 : -ENOMEM;
 }

@@ -114,4 +114,13 @@ int settings_need_file(json_t *pod, const char *flag, const char *path, const ch
 int settings_follow_references(int root_fd, json_t *pod, const struct strlist *adopted,
 	json_t *ret_paths, struct err *err) MUST_USE;
 
+/* Removes every occurrence of a flag from a container's command or args. */
+void settings_remove_flag(json_t *words, const char *name);
+
+/* Changes HTTP probes to TCP if the pod refuses anonymous requests. Errors: -ENOMEM. */
+int settings_fit_probes(json_t *pod) MUST_USE;
+
+/* Forgets what an overlay (kube/config/overlay.h) has set, because the role decides that. Errors: -ENOMEM. */
+int settings_drop_overlay(struct settings *settings, const json_t *overlay) MUST_USE;
+
 #endif

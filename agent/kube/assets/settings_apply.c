@@ -164,7 +164,7 @@ static int need_files(
 	return text ? 0 : -ENOMEM;
 }
 
-static void remove_flag(json_t *words, const char *name)
+void settings_remove_flag(json_t *words, const char *name)
 {
 	const size_t len = strlen(name);
 
@@ -187,8 +187,8 @@ static int set_flag(struct edit *edit, const char *name, const json_t *flag)
 	const json_t *values = json_object_get(flag, "values");
 	json_t *command = list_at(edit->container, "command");
 
-	remove_flag(command, name);
-	remove_flag(json_object_get(edit->container, "args"), name);
+	settings_remove_flag(command, name);
+	settings_remove_flag(json_object_get(edit->container, "args"), name);
 	for (size_t i = 0; i < json_array_size(values); i++) {
 		const char *value = json_string_value(json_array_get(values, i));
 
@@ -226,10 +226,12 @@ static int set_port(struct edit *edit, const char *port)
 }
 
 /* kubelet's HTTP probes are anonymous, and would get 401 until it restarts the container. */
-static int use_tcp_probes(struct edit *edit)
+int settings_fit_probes(json_t *pod)
 {
+	if (strcmp(manifest_flag(pod, "anonymous-auth"), "false") != 0)
+		return 0;
 	for (size_t i = 0; i < ARRAY_LEN(probes); i++) {
-		json_t *probe = json_object_get(edit->container, probes[i]);
+		json_t *probe = json_object_get(manifest_container(pod), probes[i]);
 		json_t *get = json_object_get(probe, "httpGet");
 
 		if (!get || json_object_get(get, "httpHeaders"))
@@ -271,17 +273,15 @@ static int adopt_flags(const struct settings *settings, struct edit *edit)
 
 		if (!file || !*manifest_flag(edit->pod, file))
 			continue;
-		remove_flag(json_object_get(edit->container, "command"), name);
-		remove_flag(json_object_get(edit->container, "args"), name);
+		settings_remove_flag(json_object_get(edit->container, "command"), name);
+		settings_remove_flag(json_object_get(edit->container, "args"), name);
 	}
 	if (*manifest_flag(edit->pod, "authorization-config"))
-		remove_flag(json_object_get(edit->container, "command"),
+		settings_remove_flag(json_object_get(edit->container, "command"),
 			"authorization-mode");
 	if (port)
 		TRY(set_port(edit, port));
-	return strcmp(manifest_flag(edit->pod, "anonymous-auth"), "false") == 0
-		       ? use_tcp_probes(edit)
-		       : 0;
+	return settings_fit_probes(edit->pod);
 }
 
 static int adopt(const struct settings *settings, struct edit *edit)

@@ -47,13 +47,15 @@ struct pki_spec {
 	const struct authorities *authorities; /* checked */
 	enum key_kind keys;                    /* of new certificates */
 	int64_t now;
-	unsigned int minor;              /* of Kubernetes: 1.<minor> */
-	const char *node;                /* Node name */
-	const char *address;             /* that the node advertises, IPv4 or IPv6 */
-	const char *service_address;     /* of the API inside the cluster */
-	const char *dns_domain;          /* "cluster.local" */
-	const char *endpoint;            /* https://HOST:PORT of the API for everybody */
-	const char *virtual_address;     /* of the API, or NULL */
+	unsigned int minor;          /* of Kubernetes: 1.<minor> */
+	const char *node;            /* Node name */
+	const char *address;         /* that the node advertises, IPv4 or IPv6 */
+	const char *service_address; /* of the API inside the cluster */
+	const char *dns_domain;      /* "cluster.local" */
+	const char *endpoint;        /* https://HOST:PORT of the API for everybody */
+	const char *virtual_address; /* of the API, or NULL */
+	const struct role_cluster
+		*settings; /* with more names for the certificates, or NULL */
 	const struct strlist *api_names; /* further DNS names and addresses of the API, or
 					    NULL */
 	/* Group of the API server's client certificate for kubelets; NULL: none, the

@@ -212,6 +212,7 @@ static int add_api_names(
 	if (spec->virtual_address)
 		add_name_or_address(wanted, spec->virtual_address);
 	add_names(wanted, spec->api_names);
+	add_names(wanted, spec->settings ? &spec->settings->api_server.names : NULL);
 	add_names(wanted, spec->member ? &spec->member->api_names : NULL);
 	add_kept_servers(spec, wanted);
 	return 0;
@@ -337,6 +338,10 @@ int pki_wanted_of(const struct pki_spec *spec, const struct pki_row *row,
 		TRY(add_api_names(spec, &wanted, err));
 	if (row->names == PKI_NAMES_ETCD)
 		TRY(add_etcd_names(spec, &wanted, err));
+	if (row->names == PKI_NAMES_ETCD && spec->settings)
+		add_names(&wanted, str_has_suffix(row->name, "peer")
+					   ? &spec->settings->etcd.peer_names
+					   : &spec->settings->etcd.names);
 	if (spec->member)
 		keep_current(spec, row, &wanted);
 	if (row->kind == PKI_KUBECONFIG || row->kind == PKI_KUBELET_CONF)

@@ -9,8 +9,9 @@
 #include "formats/json.h"
 #include "kube/assets/objects.h"
 #include "member/bootstrap/bootstrap_parts.h"
+#include "member/config/agreement.h"
 #include "record/record.h"
-#include "role/yaml.h"
+#include "role/tree/kube_yaml.h"
 
 #define MANIFESTS_DIR RECORD_BOOTSTRAP_WORK "/manifests"
 #define MANIFEST_BYTES_MAX (16U * 1024U * 1024U)
@@ -70,7 +71,7 @@ static int read_manifest(const struct env *env, const struct role_archive *from,
 
 	further_path(from, path);
 	TRY(fs_read(env->target_fd, path, MANIFEST_BYTES_MAX, &text, err));
-	TRY(yaml_read_all(buf_text(&text), text.len, from->source.url, &found, err));
+	TRY(kube_yaml_read(&text, from->source.url, &found, err));
 	return OOM_IF(json_array_extend(objects, found) < 0, err);
 }
 
@@ -155,6 +156,7 @@ static int read_back(struct api *api, const json_t *object, struct err *err)
 
 int bootstrap_apply_objects(struct bootstrap *bootstrap, struct err *err)
 {
+	const struct control_plane_config *config = bootstrap->node.config;
 	struct api *api = bootstrap->api_client;
 	json_t *objects CLEANUP(json_done) = NULL;
 	json_t *object;
@@ -163,6 +165,10 @@ int bootstrap_apply_objects(struct bootstrap *bootstrap, struct err *err)
 	TRY(objects_make(&bootstrap->node.params,
 		bootstrap->node.authorities.ca.certificate_pem.bytes, &objects, err));
 	TRY(add_origin(bootstrap, objects, err));
+	TRY(agreement_add_objects(config->env, config->role, objects, err));
+	TRY(secrets_add_objects(
+		&(struct secret_source){config->env, config->fetch, config->role, NULL},
+		objects, err));
 	TRY(add_manifests(bootstrap, objects, err));
 	json_array_foreach(objects, i, object)
 	{

@@ -11,6 +11,7 @@
 #include "kube/api/delivery.h"
 #include "kube/assets/versions.h"
 #include "kube/pki/kubeadm_certs.h"
+#include "member/config/secrets.h"
 #include "record/record.h"
 
 #define PKI_DIR "/etc/kubernetes/pki"
@@ -81,6 +82,7 @@ int control_plane_params(struct control_plane *node, struct err *err)
 	struct cluster_params *params = &node->params;
 
 	TRY(params_from_role(config->role, params, err));
+	params->settings = &config->role->cluster;
 	(void)str_copy(params->advertise_address, sizeof(params->advertise_address),
 		config->address);
 	if (!config->role->cluster.images.mirror) {
@@ -172,7 +174,8 @@ int control_plane_keys_delivered(struct control_plane *node, struct err *err)
 	char from[256];
 
 	TRY(delivery_get(&delivery, &text, from, sizeof(from), err));
-	return control_plane_read_keys(&text, from, config->now, &node->authorities, err);
+	TRY(control_plane_read_keys(&text, from, config->now, &node->authorities, err));
+	return secrets_store_delivered(config->env, &text, err);
 }
 
 /* Checks the CA against the role's pins, if it has any, and notes its pin. */

@@ -9,6 +9,8 @@
 #include "formats/url.h"
 #include "kube/assets/manifests.h"
 #include "kube/assets/objects.h"
+#include "member/config/agreement.h"
+#include "member/config/pod_settings.h"
 #include "member/control/control_plane.h"
 #include "member/control/join_record.h"
 #include "member/worker/node_object.h"
@@ -130,6 +132,7 @@ static struct pki_spec spec_of(
 		.endpoint = cluster->endpoint,
 		.virtual_address = cluster->virtual_address.address,
 		.api_names = &node->api_names,
+		.settings = cluster,
 		.kubelet_client_group = kubelet_client_group(node)};
 }
 
@@ -203,9 +206,13 @@ int control_plane_write_kubelet_config(
 
 int control_plane_write_first(const struct control_plane *node, struct err *err)
 {
+	const struct secret_source source = {node->config->env, node->config->fetch,
+		node->config->role, &node->authorities};
 	json_t *config CLEANUP(json_done) = NULL;
 
 	TRY(control_plane_write_pki(node, err));
+	TRY(pod_settings_write_files(&source, err));
+	TRY(agreement_install_keys(&source, NULL, true, err));
 	TRY(kubelet_config_base(&node->params, &config, err));
 	return control_plane_write_kubelet_config(node, config, err);
 }

@@ -12,6 +12,8 @@
 #include "formats/url.h"
 #include "kube/api/shared_config.h"
 #include "kube/etcd/etcd_files.h"
+#include "member/config/agreement.h"
+#include "member/config/pod_settings.h"
 #include "member/control/control_plane_join_parts.h"
 #include "member/control/promote.h"
 #include "member/data/aside.h"
@@ -127,6 +129,23 @@ static void add_former_peers(struct cp_join *join)
 	etcd_members_done(&database.members);
 }
 
+/* A machine that rejoins keeps its static pods, and gets changed settings at a later boot. It needs the keys right away. */
+static int prepare_settings(struct cp_join *join, struct err *err)
+{
+	const struct control_plane_config *config = join->node.config;
+	const struct secret_source source = {
+		config->env, config->fetch, config->role, &join->node.authorities};
+	json_t *pod CLEANUP(json_done) = NULL;
+
+	if (join->record.state == JOIN_ANEW &&
+		manifest_read(config->env->target_fd, "", COMPONENT_API_SERVER, &pod,
+			NULL) == 0)
+		join->node.params.settings = NULL;
+	else
+		TRY(pod_settings_write_files(&source, err));
+	return agreement_install_keys(&source, join->api, false, err);
+}
+
 static int join_cluster(struct cp_join *join, struct err *err)
 {
 	struct control_plane *node = &join->node;
@@ -149,6 +168,7 @@ static int join_cluster(struct cp_join *join, struct err *err)
 		return err_wrap(err,
 			"no API server works, so this machine cannot join. Start the other control planes. If there are none, or half of all have lost their data, restore the cluster with 'recover' in the cluster file (cluster.recover in a role). To create a new cluster instead, see \"Starting over\" in serve.md");
 	TRY(rc);
+	TRY(prepare_settings(join, err));
 	TRY(cp_join_plan_settings(join, err));
 	TRY(join->record.state == JOIN_ANEW ? keep_files(join, err)
 					    : write_files(join, err));

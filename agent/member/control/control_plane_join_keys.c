@@ -14,6 +14,7 @@
 #include "kube/api/delivery.h"
 #include "kube/api/token.h"
 #include "kube/assets/host_path.h"
+#include "kube/config/overlay.h"
 #include "kube/etcd/etcd_files.h"
 #include "kube/etcd/etcd_json.h"
 #include "kube/etcd/etcd_member.h"
@@ -334,6 +335,11 @@ static void warn_of_write_key(const struct check *check)
 			check->path, key);
 }
 
+static bool is_managed(const struct check *check)
+{
+	return strcmp(check->path, OVERLAY_ENCRYPTION_FILE) == 0;
+}
+
 static int compare_secrets(struct check *check, const char *prefix, struct err *err)
 {
 	char end[300];
@@ -353,6 +359,8 @@ static int compare_secrets(struct check *check, const char *prefix, struct err *
 			TRY(check_secret(check, json_array_get(items, k), err));
 		more = json_is_true(json_object_get(page, "more"));
 	}
+	if (is_managed(check))
+		return 0;
 	if (*check->newest_key &&
 		json_object_get(json_array_get(check->providers, 0), "identity"))
 		return refuse(check,
@@ -385,7 +393,8 @@ int cp_join_check_encryption(
 
 	TRY(read_config(&check, pod, err));
 	warn_of_kms(&check);
-	rc = compare_digests(&check, err);
+	/* Promenade's own files differ while a key is being rolled out. */
+	rc = is_managed(&check) ? 1 : compare_digests(&check, err);
 	return rc == 1 ? compare_secrets(&check, prefix ? prefix : "/registry", err) : rc;
 }
 

@@ -16,6 +16,8 @@
 #include "formats/url.h"
 #include "kube/api/shared_config.h"
 #include "kube/assets/settings.h"
+#include "kube/config/overlay.h"
+#include "member/config/agreement.h"
 #include "member/control/control_plane_join_parts.h"
 #include "role/yaml.h"
 
@@ -27,8 +29,9 @@
 struct survey {
 	struct cp_join *join;
 	struct settings of[COMPONENT_COUNT];
-	json_t *config;           /* kubeadm's ClusterConfiguration, or NULL */
-	char port[24];            /* of the API servers */
+	json_t *config;   /* kubeadm's ClusterConfiguration, or NULL */
+	json_t *overlays; /* of the listed pods: an array for each component's name */
+	char port[24];    /* of the API servers */
 	enum component component; /* whose pods are being listed */
 	enum settings_rank rank;  /* of those pods */
 	bool has_api_flags;       /* from a pod or a running server */
@@ -39,6 +42,7 @@ static void survey_done(struct survey *survey)
 	for (size_t i = 0; i < COMPONENT_COUNT; i++)
 		settings_done(&survey->of[i]);
 	json_done(&survey->config);
+	json_done(&survey->overlays);
 }
 
 /* After a recovery the objects are as old as the snapshot. A machine that has its own static pods
@@ -210,7 +214,10 @@ static int add_pod(void *context, const json_t *pod, struct err *err)
 			name);
 	survey->has_api_flags |= survey->component == COMPONENT_API_SERVER;
 	return OOM_IF(
-		settings_add_pod(&survey->of[survey->component], pod, &source) < 0, err);
+		settings_add_pod(&survey->of[survey->component], pod, &source) < 0 ||
+			json_push(survey->overlays, component_name(survey->component),
+				overlay_of(pod)) < 0,
+		err);
 }
 
 static int add_pods(struct survey *survey, const char *label, enum settings_rank rank,
@@ -221,6 +228,26 @@ static int add_pods(struct survey *survey, const char *label, enum settings_rank
 		PATH(SYSTEM "/pods?labelSelector=%s%%3D%s", label,
 			component_name(survey->component)),
 		add_pod, survey, err);
+}
+
+/* Only manual edits are adopted. What any version of the cluster file has set comes from this machine's role. */
+static int drop_overlays(struct survey *survey, struct err *err)
+{
+	const char *name = component_name(survey->component);
+	struct settings *settings = &survey->of[survey->component];
+	const json_t *others = json_object_get(survey->overlays, name);
+	json_t *own CLEANUP(json_done) = overlay_make(
+		&survey->join->node.config->role->cluster, survey->component);
+	json_t *shared CLEANUP(json_done) = NULL;
+
+	TRY(agreement_read_overlays(survey->join->api, &shared, err));
+	for (size_t i = 0; i < json_array_size(others); i++)
+		TRY(OOM_IF(settings_drop_overlay(settings, json_array_get(others, i)) < 0,
+			err));
+	return OOM_IF(settings_drop_overlay(settings, own) < 0 ||
+			      settings_drop_overlay(
+				      settings, json_object_get(shared, name)) < 0,
+		err);
 }
 
 static int collect(struct survey *survey, struct err *err)
@@ -247,6 +274,7 @@ static int collect(struct survey *survey, struct err *err)
 		survey->component = i;
 		TRY(add_pods(survey, "component", SETTINGS_STATIC_POD, err));
 		TRY(add_pods(survey, "k8s-app", SETTINGS_HOSTED_POD, err));
+		TRY(drop_overlays(survey, err));
 		TRY(OOM_IF(settings_drop_stale(&survey->of[i]) < 0, err));
 	}
 	if (!survey->has_api_flags)
@@ -301,10 +329,6 @@ static int check_network(
 	}
 	if (!value || !*value || strcmp(value, network->wanted) == 0)
 		return 0;
-	if (strchr(value, ','))
-		return err_set(err, E_ROLE,
-			"the cluster is dual-stack (%s is '%.100s'), and this agent cannot add a control plane to it: boot it with a role that has no 'cluster', then run 'kubeadm join'",
-			network->kubeadm_key, value);
 	return err_set(err, E_ROLE,
 		"the cluster's %s is '%.100s' (%s%.140s), and the role has cluster.networking.%s: '%.100s': set networking.%s in the cluster file to the cluster's value",
 		network->kubeadm_key, value, map ? "ConfigMap kube-system/" : "", from,
@@ -401,6 +425,7 @@ static int plan_etcd(struct survey *survey, struct strlist *notes, struct err *e
 	TRY(OOM_IF(settings_add_kubeadm(settings, local) < 0, err));
 	survey->component = COMPONENT_ETCD;
 	TRY(add_pods(survey, "component", SETTINGS_STATIC_POD, err));
+	TRY(drop_overlays(survey, err));
 	return member_pod_plan(&survey->join->etcd_pod, survey->join->node.config->env,
 		settings, json_text_at(local, "dataDir"), notes, err);
 }
@@ -450,7 +475,7 @@ static int check_paths(const struct survey *survey, struct err *err)
 	if (!first)
 		return 0;
 	return err_set(err, E_ROLE,
-		"%.80s has %.45s, and this machine lacks its file '%.110s'%s. Deliver a copy with 'artifacts' in the cluster file (mode 0600, from a server that only control planes can reach) or in the OS image. Use node.files only for files without keys: others may fetch a role",
+		"%.80s has %.45s, and this machine lacks its file '%.110s'%s. Deliver a copy with the component's 'files' in the cluster file, or with 'artifacts' (mode 0600, from a server that only control planes can reach)",
 		json_text_at(first, "from"), json_text_at(first, "by"),
 		json_text_at(first, "path"),
 		missing.count > 1 ? " (and others, listed above)" : "");
@@ -469,7 +494,8 @@ static int check_contents(const struct cp_join *join, struct err *err)
 
 int cp_join_plan_settings(struct cp_join *join, struct err *err)
 {
-	struct survey survey CLEANUP(survey_done) = {.join = join, .port = URL_API_PORT};
+	struct survey survey CLEANUP(survey_done) = {
+		.join = join, .overlays = json_object(), .port = URL_API_PORT};
 	struct strlist notes CLEANUP(strlist_done) = STRLIST_INIT;
 
 	join->paths = json_array();

@@ -37,6 +37,7 @@ static int read_params(struct control_plane *node, struct err *err)
 	node->config = &config;
 	rc = control_plane_params(node, err);
 	node->config = given;
+	node->params.settings = &given->role->cluster;
 	return rc;
 }
 

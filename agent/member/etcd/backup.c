@@ -15,6 +15,7 @@
 #include "formats/json.h"
 #include "member/bootstrap/bootstrap.h"
 #include "member/data/aside.h"
+#include "member/etcd/backup_cipher.h"
 #include "member/etcd/encryption.h"
 #include "member/etcd/members.h"
 #include "record/record.h"
@@ -280,17 +281,41 @@ static bool has_leader(struct env *env)
 	       status.leader;
 }
 
+/* The file is unlinked at once, and its space is freed with the mapping. */
+static int map_encrypted(const struct env *env, const struct backup *backup,
+	struct fs_map *ret, struct err *err)
+{
+	static const char path[] = RECORD_ETCD "/upload.enc";
+	int lock CLEANUP(fd_close) =
+		fs_open(env->target_fd, RECORD_ETCD, O_RDONLY | O_DIRECTORY),
+		 rc;
+
+	if (lock < 0 || flock(lock, LOCK_EX) < 0)
+		return err_errno(err, lock < 0 ? -lock : errno, "lock '" RECORD_ETCD "'");
+	TRY(scratch_check_room(env, RECORD_ETCD, backup->size_bytes, err));
+	rc = backup_encrypt(env, backup->path, path, err);
+	if (rc == 0)
+		rc = fs_map(env->target_fd, path, ret, err);
+	IGNORE_RESULT(env_remove(env, path, NULL)); /* the next upload replaces it */
+	return rc < 0 ? err_wrap(err, "encrypt the backup, which stays on this machine")
+		      : 0;
+}
+
 int backup_upload(struct env *env, struct fetch *fetch, const struct role *role,
 	const struct backup *backup, struct err *err)
 {
-	const char *name = str_base_name(backup->path);
+	const struct str_path file = str_path("%s%s", str_base_name(backup->path),
+		role->cluster.backup.encrypt ? ".enc" : "");
+	const char *name = file.text;
 	const struct strlist *pins = &role->cluster.ca_cert_hashes;
 	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
 	const struct encryption encryption = encryption_look(env, role, backup->path);
 	const unsigned int recovery = aside_recovered(env, RECORD_RECOVERED);
 	char digest[65], note[1200];
 
-	TRY(fs_map(env->target_fd, backup->path, &map, err));
+	TRY(role->cluster.backup.encrypt
+			? map_encrypted(env, backup, &map, err)
+			: fs_map(env->target_fd, backup->path, &map, err));
 	TRY(verify_sha256_of(map.bytes, map.len, digest, err));
 	TRY(put(fetch, role, name, &(struct fs_content){map.bytes, map.len, 0}, err));
 	(void)snprintf(note, sizeof(note), "file=%s-%s\nsha256=%s\ncaCertHash=%s\n",

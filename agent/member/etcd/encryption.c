@@ -9,6 +9,8 @@
 #include "crypto/secret.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
+#include "kube/config/overlay.h"
+#include "kube/etcd/data_dir.h"
 #include "kube/etcd/etcd_files.h"
 #include "member/data/at_rest.h"
 #include "role/yaml.h"
@@ -191,6 +193,17 @@ struct encryption encryption_look(
 	return found;
 }
 
+bool encryption_file_fits(const struct env *env, const char *file)
+{
+	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
+	struct strlist keys CLEANUP(strlist_done) = STRLIST_INIT;
+	json_t *providers CLEANUP(json_done) = read_providers(env, file);
+
+	return fs_map(env->target_fd, etcd_paths(env).db, &map, NULL) == 0 &&
+	       etcd_database_encryption(map.bytes, map.len, &keys) == 0 &&
+	       !first_missing(providers, &(struct needs){&map, &keys});
+}
+
 bool encryption_is_broken(const struct encryption *encryption)
 {
 	return encryption->state != ENCRYPTION_NONE &&
@@ -209,6 +222,11 @@ const char *encryption_advice(
 	switch (encryption->state) {
 	case ENCRYPTION_NONE:
 	case ENCRYPTION_CONFIGURED:
+		if (strcmp(file, OVERLAY_ENCRYPTION_FILE) == 0) {
+			SAY("Secrets are encrypted at rest with %s; a recovery needs the site's 'pki' directory",
+				*keys ? keys : "no key so far");
+			break;
+		}
 		SAY("the cluster encrypts data at rest%s%s, and no backup contains the key: keep a copy of '%s'%s off this machine, or no Secret can be read after a recovery",
 			*keys ? " with " : "", keys, file,
 			strstr(keys, "kms:") ? " and of the KMS plugin's configuration"

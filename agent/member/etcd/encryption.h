@@ -50,4 +50,7 @@ const char *encryption_advice(
 int encryption_configure(
 	const struct env *env, const char *file, json_t *pod, struct err *err) MUST_USE;
 
+/* True if the file, which may be missing, has every key that this member's data need. Blocks on the disk. */
+bool encryption_file_fits(const struct env *env, const char *file) MUST_USE;
+
 #endif

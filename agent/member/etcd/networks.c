@@ -5,7 +5,7 @@
 #include <strings.h>
 
 /* The ConfigMap is stored as protobuf, which holds its YAML verbatim. The last match counts, because
- * an annotation before the data may hold an older copy. Of a dual-stack list, the first range is taken. */
+ * an annotation before the data may hold an older copy. */
 static const char *find_value(const struct buf *map, const char *key, size_t *ret_len)
 {
 	const char *at = buf_text(map), *end = at + map->len, *value = "";
@@ -14,7 +14,8 @@ static const char *find_value(const struct buf *map, const char *key, size_t *re
 		at += strlen(key);
 		value = at + strspn(at, "\"': ");
 	}
-	*ret_len = strcspn(value, "\"', \n}");
+	*ret_len = strcspn(value, "\"' \n}");
+	*ret_len -= *ret_len && value[*ret_len - 1] == ',';
 	return value;
 }
 
@@ -35,9 +36,11 @@ int networks_check(const struct scratch *scratch, const struct cluster_params *p
 		size_t len;
 		const char *stored = find_value(&map, networks[i].stored_key, &len);
 
+		/* A role may name only the first range of a dual-stack cluster. */
+		if (wanted && !strchr(wanted, ',') && memchr(stored, ',', len))
+			len = strcspn(stored, ",");
 		if (len && wanted &&
-			(strcspn(wanted, ",") != len ||
-				strncasecmp(stored, wanted, len) != 0))
+			(strlen(wanted) != len || strncasecmp(stored, wanted, len) != 0))
 			return err_set(err, E_ROLE,
 				"networking.%s is %.60s, but the cluster in these data has %.*s: put that value into the cluster file, or add 'force: true' to cluster.recover if you have changed the network by hand",
 				networks[i].role_key, wanted, (int)(len < 60 ? len : 60),

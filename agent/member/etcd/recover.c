@@ -17,6 +17,7 @@
 #include "member/control/control_plane_join.h"
 #include "member/data/aside.h"
 #include "member/etcd/backup.h"
+#include "member/etcd/backup_cipher.h"
 #include "member/etcd/encryption.h"
 #include "member/etcd/networks.h"
 #include "member/etcd/recover_check.h"
@@ -209,6 +210,7 @@ static int restore(const struct control_plane_config *config, struct scratch *sc
 	const struct work work = work_of(env);
 	const struct recover_source source = recover_source_of(env, recover);
 	const char *from = recover->url ? work.file : source.path;
+	const struct str_path plain = str_path("%s/decrypted.db", work.dir);
 	struct stat db;
 
 	if (recover->url)
@@ -216,6 +218,12 @@ static int restore(const struct control_plane_config *config, struct scratch *sc
 	if (source.is_aside)
 		log_event(LOG_LEVEL_NOTICE, "cluster", "recover",
 			"its data are those in '%s'", from);
+	if (backup_is_encrypted(env, from)) {
+		TRY(backup_decrypt(&(struct secret_source){config->env, config->fetch,
+					   config->role, NULL},
+			from, plain.text, err));
+		from = plain.text;
+	}
 	TRY(recover_check_source(env, from, err));
 	if (fs_stat(env->target_fd, PATH("%s/snap/db", from), true, &db) == 0) {
 		TRY(scratch_check_room(env, work.dir, 2 * (uint64_t)db.st_size, err));
@@ -299,7 +307,7 @@ static int write_pods(const struct control_plane *node,
 
 	TRY(fs_make_private(env->sys, env->target_fd, MANIFEST_DIR, err));
 	log_event(LOG_LEVEL_WARN, "cluster", "warn",
-		"the static pods are written from the role. If the cluster's API servers had other settings, such as for audit, OIDC or admission, add them to '" MANIFEST_DIR
+		"the static pods are written from the role. If the cluster's API servers had other settings, which were edited by hand, add them to '" MANIFEST_DIR
 		"/kube-apiserver.yaml' again");
 	/* etcd's comes last: a repeated recovery writes them only while that one is missing. */
 	for (int i = COMPONENT_COUNT; i-- > 0;) {

@@ -12,6 +12,7 @@
 #include "member/bootstrap/bootstrap.h"
 #include "member/control/control_plane_join.h"
 #include "member/data/aside.h"
+#include "member/etcd/backup_cipher.h"
 #include "member/etcd/wal.h"
 #include "record/record.h"
 
@@ -55,7 +56,8 @@ int recover_check_source(const struct env *env, const char *path, struct err *er
 			"'%.200s' is neither a snapshot nor the data of a member: name another machine, file or url in cluster.recover",
 			path);
 	/* A snapshot is whole pages and their SHA-256. */
-	if (st.st_size % 512 != 32 && !str_has_suffix(path, "/snap/db"))
+	if (st.st_size % 512 != 32 && !backup_is_encrypted(env, path) &&
+		!str_has_suffix(path, "/snap/db"))
 		return err_set(err, E_FORMAT,
 			"'%.200s' has no checksum: take a snapshot that is whole; or, if it is a copy of a member's database, give it a path that ends in /snap/db and name that as cluster.recover.file",
 			path);

@@ -99,19 +99,11 @@ static int repair_config(struct step_context *context, struct edits *edits,
 	return rc < 0 ? rc : 0;
 }
 
-static bool map_has(const struct role_map *map, const char *key)
-{
-	for (size_t i = 0; i < map->count; i++)
-		if (strcmp(map->items[i].key, key) == 0)
-			return true;
-	return false;
-}
-
 /* One of our flags, unless the role's extraArgs have one of the same name. */
 static void add_flag(struct strlist *flags, const struct role_kubelet *kubelet,
 	const char *name, const char *value)
 {
-	if (*value && !map_has(&kubelet->extra_args, name))
+	if (*value && !role_map_get(&kubelet->extra_args, name))
 		strlist_printf(flags, "--%s=%s", name, value);
 }
 
@@ -133,7 +125,7 @@ static int collect_flags(
 	struct buf labels CLEANUP(buf_done) = BUF_INIT,
 			  taints CLEANUP(buf_done) = BUF_INIT;
 	struct strlist all_taints CLEANUP(strlist_done) = STRLIST_INIT;
-	char node_ip[64];
+	char node_ip[64], second_ip[64] = "";
 	bool certain;
 	int rc = kubelet_node_ip(context, node_ip, &certain);
 
@@ -145,9 +137,14 @@ static int collect_flags(
 	control_plane_taints(context->role, &all_taints);
 	buf_add_list(&taints, &all_taints, ",");
 	TRY(OOM_IF(labels.failed || taints.failed || all_taints.failed, err));
+	add_flag(
+		flags, kubelet, "config-dir", kubelet->config ? KUBELET_DROP_IN_DIR : "");
 	add_flag(flags, kubelet, "container-runtime-endpoint", socket ? socket : "");
 	add_flag(flags, kubelet, "hostname-override", context->role->name);
-	add_flag(flags, kubelet, "node-ip", certain ? node_ip : "");
+	if (certain && *node_ip)
+		TRY(OOM_IF(kubelet_second_ip(context, node_ip, second_ip) < 0, err));
+	add_flag(flags, kubelet, "node-ip",
+		certain ? PATH("%s%s%s", node_ip, *second_ip ? "," : "", second_ip) : "");
 	add_flag(flags, kubelet, "node-labels", buf_text(&labels));
 	add_flag(flags, kubelet, "register-with-taints", buf_text(&taints));
 	TRY(preflight_kubelet_args(&kubelet->extra_args, err));
@@ -172,6 +169,20 @@ static int add_flags(struct step_context *context, struct edits *edits, struct e
 		err);
 }
 
+/* A trial has no step leftovers, so a file that is no longer wanted is emptied for it. */
+static void add_drop_in(const struct step_context *context, struct edits *edits)
+{
+	const struct role_kubelet *kubelet = &context->role->node.kubelet;
+	const struct str_path path = kubelet_drop_in_path(kubelet);
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	if (!kubelet->config && !(context->plan->next.upgrades &&
+					fs_exists(context->env->target_fd, path.text)))
+		return;
+	kubelet_drop_in_write(kubelet, &text);
+	edits_add_file(edits, path.text, &text, 0644, "node.kubelet.config");
+}
+
 static int kubelet_compute(
 	struct step_context *context, struct edits *ret, struct err *err)
 {
@@ -180,6 +191,7 @@ static int kubelet_compute(
 	if (!context->role->node.kubelet.present)
 		return 0;
 	TRY(kubelet_unit_add(context, ret, config_path, err));
+	add_drop_in(context, ret);
 	/* The files that follow stay when no role asks for them any more: a member of a
 	 * cluster needs them, whoever made it one. */
 	edits_own(ret, step_kubelet_ops.name);

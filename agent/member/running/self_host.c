@@ -11,6 +11,8 @@
 #include "kube/api/client.h"
 #include "kube/api/shared_config.h"
 #include "kube/assets/manifests.h"
+#include "kube/config/overlay.h"
+#include "member/config/agreement.h"
 #include "member/data/aside.h"
 #include "member/upgrade/upgrade.h"
 #include "role/yaml.h"
@@ -48,7 +50,8 @@ struct server {
 	struct env *env;
 	enum component component;
 	const char *name, *image;
-	json_t *pod; /* the static one */
+	json_t *pod;             /* the static one */
+	const struct role *role; /* only in self_host_tend() */
 	char path[MANIFEST_PATH_SIZE], aside[MANIFEST_PATH_SIZE];
 	char url[URL_SERVER_SIZE];
 };
@@ -263,6 +266,11 @@ static int make_set(const struct server *server, json_t **ret, struct err *err)
 		"metadata", "name", server->name, "annotations", MADE_FOR, server->image,
 		"spec", "selector", "matchLabels", "k8s-app", server->name, "template",
 		"metadata", "labels", "k8s-app", server->name, "spec", spec);
+	if (json_find(server->pod, OVERLAY_ANNOTATION))
+		TRY(OOM_IF(json_put(own, "spec.template." OVERLAY_ANNOTATION,
+				   json_incref(json_find(
+					   server->pod, OVERLAY_ANNOTATION))) < 0,
+			err));
 	return OOM_IF(
 		make_common(server,
 			json_array_get(json_object_get(spec, "containers"), 0)) < 0 ||
@@ -318,6 +326,28 @@ static const char *tag_of(const char *image)
 	return colon ? colon : "";
 }
 
+/* kubeadm-config gets new settings when all control planes have proved them (member/config/agreement.h).
+ * Returns 1 on success, so that the static pod runs for one more round. */
+static int follow_settings(struct api *api, const struct server *server, json_t *set,
+	const char *path, struct err *err)
+{
+	json_t *own CLEANUP(json_done) = overlay_of(server->pod),
+		    *agreed CLEANUP(json_done) = NULL;
+	json_t *standard CLEANUP(json_done) = NULL;
+	struct cluster_params params;
+
+	TRY(agreement_read_overlays(api, &agreed, err));
+	if (!json_equal(own, json_ensure(agreed, server->name)))
+		return 1;
+	TRY(params_from_role(server->role, &params, err));
+	TRY(params_finish(&params, err));
+	TRY(manifest_make_with(&params, server->component, NULL, &standard, err));
+	TRY(OOM_IF(overlay_update_pod(json_find(set, "spec.template"), standard, own) < 0,
+		err));
+	TRY(api_put(api, path, set, err));
+	return 1;
+}
+
 /* 1: the DaemonSet is for another version than this machine has, as during an upgrade. */
 static int tend_set(struct api *api, const struct server *server, struct strlist *changes,
 	struct err *err)
@@ -340,6 +370,9 @@ static int tend_set(struct api *api, const struct server *server, struct strlist
 	}
 	if (rc < 0)
 		return rc;
+	if (!json_same(json_find(set, "spec.template." OVERLAY_ANNOTATION),
+		    json_find(server->pod, OVERLAY_ANNOTATION)))
+		return follow_settings(api, server, set, path, err);
 	made_for = json_text_at(
 		json_object_get(json_object_get(set, "metadata"), "annotations"),
 		MADE_FOR);
@@ -424,7 +457,7 @@ static void servers_done(struct servers *servers)
 	client_done(&servers->client);
 }
 
-int self_host_tend(struct env *env, const char *name, struct strlist *changes,
+int self_host_tend(struct env *env, const struct role *role, struct strlist *changes,
 	struct strlist *warnings, struct err *err)
 {
 	struct servers all CLEANUP(servers_done) = {.client.api = NULL};
@@ -435,7 +468,7 @@ int self_host_tend(struct env *env, const char *name, struct strlist *changes,
 	TRY(upgrade_read(env, &record, err));
 	fits = record.state != UPGRADE_BEGUN && record.state != UPGRADE_TRIAL;
 	for (enum component i = COMPONENT_API_SERVER; i < COMPONENT_COUNT; i++) {
-		all.of[i] = (struct server){env, i, .pod = NULL};
+		all.of[i] = (struct server){env, i, .role = role};
 		TRY(server_open(&all.of[i], err));
 		TRY(rescue(&all.of[i], warnings, err));
 		if (!*manifest_flag(all.of[i].pod, SHARE_FLAG))
@@ -453,8 +486,8 @@ int self_host_tend(struct env *env, const char *name, struct strlist *changes,
 	}
 	if (!fits)
 		TRY(self_host_restore(env, err));
-	TRY(label_node(all.client.api, name, fits, err));
+	TRY(label_node(all.client.api, role->name, fits, err));
 	for (enum component i = COMPONENT_API_SERVER; fits && i < COMPONENT_COUNT; i++)
-		TRY(step_aside(all.client.api, &all.of[i], name, changes, err));
+		TRY(step_aside(all.client.api, &all.of[i], role->name, changes, err));
 	return 0;
 }

@@ -40,7 +40,7 @@ int self_host_check_static(struct api *api, const char *name, struct err *err) M
  * have; has a static pod step aside where the other one serves. Appends a line for each such change
  * to changes, or to warnings. Blocks for some seconds, and up to two minutes where servers hang.
  * Errors: those of api_get() and manifest_read(). */
-int self_host_tend(struct env *env, const char *name, struct strlist *changes,
+int self_host_tend(struct env *env, const struct role *role, struct strlist *changes,
 	struct strlist *warnings, struct err *err) MUST_USE;
 
 #endif

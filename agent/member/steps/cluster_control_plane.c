@@ -13,6 +13,7 @@
 #include "kube/assets/manifests.h"
 #include "member/bootstrap/bootstrap.h"
 #include "member/bootstrap/bootstrap_record.h"
+#include "member/config/pod_settings.h"
 #include "member/control/control_plane_join.h"
 #include "member/data/aside.h"
 #include "member/data/claim.h"
@@ -174,6 +175,7 @@ static int check_member(const struct control_plane_config *config,
 
 	check_database(config->env, &ret->warnings);
 	check_pods(config->env, &ret->warnings);
+	pod_settings_warn(config, &ret->warnings);
 	if (member_check_keys(config->env, &why) < 0)
 		strlist_printf(
 			&ret->warnings, "certificates cannot be renewed: %s", why.text);
@@ -357,5 +359,7 @@ int cluster_control_plane_upgrade(struct step_context *context,
 
 	TRY(make_config(context, &config, &address, err));
 	TRY(control_plane_params(&node, err));
-	return upgrade_control_plane(&node, record, err);
+	if (record->state == UPGRADE_BEGUN && !upgrade_is_of_settings(record))
+		TRY(upgrade_control_plane(&node, record, err));
+	return pod_settings_update(&node, err);
 }

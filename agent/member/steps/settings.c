@@ -35,7 +35,7 @@ static int replace_text(char **place, const char *text)
 	return 0;
 }
 
-/* A cluster that kubeadm has created may be dual-stack; a role names only its first range. */
+/* A role may name only the first range of a dual-stack cluster. */
 static int keep_network(
 	const char *key, const char *running, char **wanted, struct buf *kept)
 {
@@ -43,7 +43,8 @@ static int keep_network(
 
 	if (!*running || !*wanted)
 		return 0;
-	if (strlen(*wanted) != first || strncasecmp(running, *wanted, first) != 0)
+	if (strcasecmp(running, *wanted) != 0 &&
+		(strlen(*wanted) != first || strncasecmp(running, *wanted, first) != 0))
 		buf_printf(kept, "%snetworking.%s stays %.100s (not %.60s)",
 			kept->len ? ", " : "", key, running, *wanted);
 	return replace_text(wanted, running);

@@ -13,6 +13,7 @@ extern const struct step_ops step_settings_ops;
 extern const struct step_ops step_leave_ops;
 extern const struct step_ops step_version_ops;
 extern const struct step_ops step_upgrade_ops;
+extern const struct step_ops step_secrets_ops;
 extern const struct step_ops step_kubelet_ops;
 extern const struct step_ops step_agent_ops;
 extern const struct step_ops step_timer_ops;

@@ -78,12 +78,15 @@ static int take_parts(const struct env *env, struct role *role, struct role *ear
 	earlier->cluster.images = images;
 	if (kubelet->present && own->present) {
 		const struct role_map args = kubelet->extra_args;
-		char *binary = kubelet->binary, *image = kubelet->image;
+		char *binary = kubelet->binary, *image = kubelet->image,
+		     *config = kubelet->config;
 
 		kubelet->extra_args = own->extra_args;
 		kubelet->binary = own->binary;
 		kubelet->image = own->image;
 		own->extra_args = args;
+		kubelet->config = own->config;
+		own->config = config;
 		own->image = image;
 		own->binary = binary;
 	}

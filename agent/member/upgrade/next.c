@@ -76,6 +76,12 @@ static bool wants_other_version(const struct input *in)
 	return *member->role_name && upgrade_brings_kubelet(in->role, member);
 }
 
+/* Settings that can keep a node from starting go through the same trial as a version. */
+static bool wants_trial(const struct input *in)
+{
+	return in->facts->has_other_settings || wants_other_version(in);
+}
+
 static int check_role(const struct input *in, struct err *err)
 {
 	const struct fact_member *member = &in->facts->member;
@@ -97,7 +103,7 @@ static int check_role(const struct input *in, struct err *err)
 	if (!role->node.install_agent)
 		return err_set(err, E_ROLE,
 			"the agent judges an upgrade after the boot: take node.installAgent out of the role");
-	if (!member->control_plane &&
+	if (!member->control_plane && wants_other_version(in) &&
 		upgrade_brings_kubelet(role, &(struct fact_member){.joined = false}) &&
 		!upgrade_brings_kubelet(role, member))
 		return err_set(err, E_ROLE,
@@ -144,6 +150,13 @@ static enum upgrade_action keep(
 	const bool is_etcd = wanted && etcd && strcmp(wanted, in->kubernetes) == 0;
 	char asked[128] = "another kubelet";
 
+	if (in->facts->has_other_settings && !wants_other_version(in)) {
+		(void)snprintf(next->why.text, sizeof(next->why.text),
+			"this machine keeps the previous settings of its Kubernetes components: %s",
+			strcmp(why, NOT_IDLE) == 0 ? "reboot it to apply the new ones"
+						   : why);
+		return NEXT_KEEP;
+	}
 	if (wanted)
 		(void)snprintf(asked, sizeof(asked),
 			is_etcd ? "%.100s" : "Kubernetes %.100s",
@@ -188,7 +201,7 @@ static enum upgrade_action boot_member(
 		in->kubernetes = last->from.kubernetes;
 		in->etcd = last->from.etcd;
 	}
-	if (!wants_other_version(in))
+	if (!wants_trial(in))
 		return NEXT_STAY;
 	if (is_stale)
 		return keep(in,
@@ -255,7 +268,7 @@ static enum turn_state judge_lock(const struct input *in, struct upgrade_next *n
 		return TURN_KEPT;
 	}
 	if (lock->state != TURN_REBOOTS || last->state == UPGRADE_PROVEN ||
-		(has_new_role && !in->facts->leave_is_due && !wants_other_version(in)))
+		(has_new_role && !in->facts->leave_is_due && !wants_trial(in)))
 		return TURN_NONE;
 	if (has_new_role)
 		(void)str_copy(next->lock_role, sizeof(next->lock_role), accepted);
@@ -321,10 +334,13 @@ static enum upgrade_action at_offer(struct input *in, struct upgrade_next *next)
 	const struct upgrade_facts *facts = in->facts;
 	const enum turn_state of_role =
 		strcmp(in->lock->role, facts->role) == 0 ? in->lock->state : TURN_NONE;
-	const bool upgrades = !facts->leave_is_due && wants_other_version(in);
-	const bool is_due = update->present &&
-			    (upgrades || facts->leave_is_due || facts->answer.code ||
-				    update->generation > facts->generation);
+	const bool upgrades = !facts->leave_is_due && wants_trial(in);
+	const bool is_due =
+		update->present &&
+		(wants_other_version(in) ||
+			(update->on_change && (upgrades || facts->has_other_revision)) ||
+			facts->leave_is_due || facts->answer.code ||
+			update->generation > facts->generation);
 
 	if (of_role == TURN_KEPT)
 		return refuse(next, E_VERIFY,

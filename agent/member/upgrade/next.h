@@ -31,6 +31,8 @@ struct upgrade_facts {
 	char role[65];               /* upgrade_digest() of the role */
 	char boot[ENV_BOOT_ID_SIZE]; /* the ID of this boot */
 	bool leave_is_due;           /* see member/identity/leave.h */
+	bool has_other_settings; /* the static pods or kubelet's configuration are not as the role asks */
+	bool has_other_revision; /* effect_revision() of an offered role differs from that of the last good one */
 	bool has_left;
 	bool is_running;         /* kubelet or etcd */
 	bool renews_etcd;        /* its member is being recovered, or rejoins */

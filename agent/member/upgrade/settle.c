@@ -145,7 +145,11 @@ static int look_at_control_plane(
 	TRY(local_etcd_open(env, &local, err));
 	TRY(local_etcd_api_urls(env, &local, &urls, err));
 	if (look_at_etcd(&local, record, err) < 0)
-		return others_make_quorum(&local) ? err->code : FAULT_ELSEWHERE;
+		return others_make_quorum(&local) ||
+				       (record && upgrade_is_of_settings(record) &&
+					       !local_etcd_runs(env))
+			       ? err->code
+			       : FAULT_ELSEWHERE;
 	TRY(look_at_api_server(env, urls.items[urls.count - 1], record, err));
 	TRY(look_at_server(env, "kube-controller-manager",
 		(char[]){"https://127.0.0.1:10257"}, err));
@@ -160,7 +164,8 @@ int settle_await_node(struct env *env, const struct role *role,
 		.since_ms = env->now_ms(),
 		.seen = err->text};
 	uint64_t left_ms = 1000ULL * role->cluster.timeouts.ready, bad_ms = wait.since_ms;
-	bool is_unmarked = record && role->cluster.role != ROLE_NODE_WORKER;
+	bool is_unmarked = record && !upgrade_is_of_settings(record) &&
+			   role->cluster.role != ROLE_NODE_WORKER;
 
 	for (uint64_t last_ms = wait.since_ms, now_ms;; last_ms = now_ms) {
 		int rc = role->cluster.role == ROLE_NODE_WORKER

@@ -11,6 +11,8 @@
 #include "formats/version.h"
 #include "host/probe/probe.h"
 #include "kube/assets/manifests.h"
+#include "kube/config/overlay.h"
+#include "member/config/pod_settings.h"
 #include "member/control/join_record.h"
 #include "member/data/local_etcd.h"
 #include "member/etcd/recover.h"
@@ -105,6 +107,32 @@ int survey_read_records(
 	return turn_read(env, &ret->lock, err) == -E_NEWER ? -E_NEWER : 0;
 }
 
+/* While a copy exists, it is compared, because giving up the trial restores it. */
+static bool has_other_settings(
+	const struct env *env, const struct role *role, const struct survey *survey)
+{
+	const struct fact_member *member = &survey->facts.member;
+	const enum upgrade_state state = survey->records.upgrade.state;
+	const char *had = survey->earlier.node.kubelet.config,
+		   *has = role->node.kubelet.config;
+	json_t *wanted CLEANUP(json_done) = overlay_make_all(&role->cluster),
+		       *found CLEANUP(json_done) = NULL;
+
+	if (!member->joined || role->cluster.action == ROLE_CLUSTER_NONE ||
+		!role->cluster.version)
+		return false;
+	if (*member->role_name && role->node.install_agent &&
+		strcmp(had ? had : "", has ? has : "") != 0)
+		return true;
+	if (member->control_plane && cluster_is_control_plane(&role->cluster))
+		found = pod_settings_read(env, survey->records.has_copy &&
+							       state != UPGRADE_NONE &&
+							       state != UPGRADE_PROVEN
+						       ? UPGRADE_FILES
+						       : "");
+	return found && !json_equal(found, wanted);
+}
+
 int survey_read(struct env *env, const struct role *role, const struct buf *text,
 	struct survey *survey, struct err *err)
 {
@@ -119,6 +147,7 @@ int survey_read(struct env *env, const struct role *role, const struct buf *text
 	TRY(describe_member(env, role, &survey->earlier, &facts->member, err));
 	(void)env_boot_id(env, facts->boot);
 	facts->leave_is_due = leave_is_due(env, role);
+	facts->has_other_settings = has_other_settings(env, role, survey);
 	facts->has_left = leave_has_left(env, role);
 	facts->is_running = is_boot && facts->member.joined && local_etcd_may_run(env);
 	facts->renews_etcd = facts->member.is_parked ||
@@ -188,7 +217,7 @@ int survey_make_record(const struct survey *survey, const struct role *role,
 	(void)str_copy(ret->role, sizeof(ret->role), survey->facts.role);
 	TRY(upgrade_target(role, &ret->from, &ret->to, err));
 	/* The kubelet of a control plane may be older than its static pods. */
-	ret->new_kubelet = !member->control_plane ||
+	ret->new_kubelet = (!member->control_plane && !upgrade_is_of_settings(ret)) ||
 			   (upgrade_brings_kubelet(role, member) &&
 				   params_kubelet_minor(role) ==
 					   params_minor_of(ret->to.kubernetes));

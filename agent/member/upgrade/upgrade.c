@@ -9,6 +9,8 @@
 #include "crypto/verify.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
+#include "kube/config/overlay.h"
+#include "member/config/pod_settings.h"
 #include "member/data/aside.h"
 #include "member/data/local_etcd.h"
 #include "member/upgrade/merge.h"
@@ -72,6 +74,13 @@ int upgrade_write(
 		record->to.kubernetes, record->to.etcd, record->new_kubelet, record->role,
 		record->boot, record->reason);
 	return env_write_record(env, RECORD_UPGRADE, &text, err);
+}
+
+bool upgrade_is_of_settings(const struct upgrade_record *record)
+{
+	return *record->to.kubernetes &&
+	       strcmp(record->from.kubernetes, record->to.kubernetes) == 0 &&
+	       strcmp(record->from.etcd, record->to.etcd) == 0;
 }
 
 int upgrade_digest(const char *text, size_t len, char hex[65], struct err *err)
@@ -159,12 +168,14 @@ static int upgrade_pod(const struct env *env, const struct cluster_params params
 {
 	json_t *before CLEANUP(json_done) = NULL, *after CLEANUP(json_done) = NULL;
 	json_t *found CLEANUP(json_done) = NULL, *pod CLEANUP(json_done) = NULL;
+	json_t *overlay CLEANUP(json_done) = NULL;
 	char path[MANIFEST_PATH_SIZE];
 
 	(void)manifest_path(component, false, path);
-	TRY(manifest_make(&params[0], component, &before, err));
-	TRY(manifest_make(&params[1], component, &after, err));
 	TRY(manifest_read(env->target_fd, UPGRADE_FILES, component, &found, err));
+	overlay = overlay_of(found);
+	TRY(manifest_make_with(&params[0], component, overlay, &before, err));
+	TRY(manifest_make_with(&params[1], component, overlay, &after, err));
 	pod = merge_upgrade(before, after, found);
 	return pod ? aside_write_pod(env, path, pod, err) : ERR_OOM(err);
 }
@@ -239,6 +250,7 @@ int upgrade_go_back(
 	if (etcd_has_moved_on(env, record) || aside_is_parked(env))
 		TRY(env_remove(env, UPGRADE_FILES MANIFEST_DIR "/etcd.yaml", err));
 	TRY(keep_data_dir(env, err));
+	TRY(pod_settings_keep_keys(env, UPGRADE_FILES, err));
 	TRY(fs_copy(env->sys, env->target_fd, UPGRADE_FILES, "", err));
 	return env_remove_tree(env, UPGRADE_FILES, err);
 }

@@ -114,4 +114,7 @@ int upgrade_objects(struct api *api, const struct role *role,
 int upgrade_params(struct cluster_params *params, const struct role *role,
 	const struct upgrade_version *version, struct err *err) MUST_USE;
 
+/* True if only settings are on trial, and the versions stay. */
+bool upgrade_is_of_settings(const struct upgrade_record *record) MUST_USE;
+
 #endif

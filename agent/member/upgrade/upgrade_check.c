@@ -161,6 +161,12 @@ int upgrade_check(struct env *env, const struct role *role,
 	struct cluster_params known;
 
 	TRY(params_check_role(role, err));
+	/* The cluster is not asked, because new settings may be what repairs it. */
+	if (upgrade_is_of_settings(upgrade))
+		return facts.control_plane && (check_files(env, role, err) < 0 ||
+						      check_room(env, err) < 0)
+			       ? err->code
+			       : 0;
 	if (!facts.control_plane) {
 		TRY(ask_for_worker(env, role, &facts, err));
 		if (params_kubelet_minor(role) > facts.to)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* The objects of a cluster that belong to its version, as `kubeadm upgrade` changes them. flannel
- * is none of them, and no upgrade gives nodes the right to leave. */
+/* The objects of a cluster that belong to its version, as `kubeadm upgrade` changes them. `promenade serve`
+ * upgrades flannel, and no upgrade gives nodes the right to leave. */
 #include <errno.h>
 #include <string.h>
 

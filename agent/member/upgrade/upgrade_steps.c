@@ -10,6 +10,7 @@
 #include "base/fs.h"
 #include "formats/json.h"
 #include "kube/assets/manifests.h"
+#include "member/config/pod_settings.h"
 #include "member/kubelet/kubelet_parts.h"
 #include "member/running/self_host.h"
 #include "member/steps/cluster_parts.h"
@@ -153,6 +154,8 @@ static int begin(
 	for (size_t i = 0; i < ARRAY_LEN(files); i++)
 		strlist_add(&paths, files[i]);
 	add_programs(role, &survey.earlier, &paths);
+	pod_settings_list_files(role, &paths);
+	strlist_add(&paths, kubelet_drop_in_path(&survey.earlier.node.kubelet).text);
 	add_programs(&survey.earlier, role, &paths);
 	TRY(OOM_IF(paths.failed, err));
 	TRY(unit_install(env, SETTLE_UNIT, err));
@@ -197,15 +200,14 @@ static int upgrade_step_check(struct step_context *context,
 	return 0;
 }
 
-/* During the trial the static pods stay as they are: a person may be correcting them. */
+/* During the trial only a corrected role changes the static pods: a person may be editing them. */
 static int upgrade_step_apply(
 	struct step_context *context, const struct step *step UNUSED, struct err *err)
 {
 	struct upgrade_record record;
 
 	TRY(upgrade_read(context->env, &record, err));
-	if (record.state == UPGRADE_BEGUN &&
-		cluster_is_control_plane(&context->role->cluster))
+	if (cluster_is_control_plane(&context->role->cluster))
 		TRY(cluster_control_plane_upgrade(context, &record, err));
 	if (record.state == UPGRADE_BEGUN)
 		TRY(upgrade_forget_policies(context->env, err));

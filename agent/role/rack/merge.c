@@ -190,6 +190,11 @@ static int merge_map(struct merge *merge, struct tree_node *map,
 static int merge_value(struct merge *merge, struct tree_node *parent,
 	const struct tree_node *base, const struct tree_node *over)
 {
+	/* Helm gives null a meaning of its own. */
+	if (over->key && strcmp(over->key, "values") == 0 &&
+		(str_has_prefix(merge->path, ".manifests.") ||
+			str_has_prefix(merge->path, ".addons.")))
+		return add(merge, parent, over, true);
 	TRY(add(merge, parent, over, false));
 	if (over->kind == TREE_MAP)
 		return merge_map(merge, parent->last, base, over);

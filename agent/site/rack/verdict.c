@@ -193,7 +193,10 @@ void rack_judge(const struct rack_machine *machine, const struct rack_scene *sce
 		describe_stranger(machine, ret->line, sizeof(ret->line));
 	}
 	if (!*ret->line)
-		SET_LINE(ret, "%s", ret->text);
+		SET_LINE(ret, "%s%s", ret->text,
+			machine->is_behind && strcmp(ret->state, "ready") == 0
+				? ", behind the cluster file until it reboots"
+				: "");
 	ret->alert = find_alert(machine, ret);
 	ret->needs_person =
 		strcmp(ret->state, "held") == 0 || strcmp(ret->state, "silent") == 0;

@@ -7,6 +7,7 @@
 
 #include "base/fs.h"
 #include "crypto/secret.h"
+#include "formats/json.h"
 #include "kube/pki/pki.h"
 #include "record/record.h"
 #include "site/render/cluster_record.h"
@@ -22,6 +23,7 @@ void render_files_done(struct render_files *files)
 	free(files->items);
 	strlist_done(&files->remarks);
 	strlist_done(&files->gaps);
+	json_done(&files->passwords);
 	*files = (struct render_files){.count = 0};
 }
 
@@ -217,9 +219,14 @@ static int make_files(struct render *render)
 	render->cluster_exists = cluster_record_exists(render->input->out_fd);
 	TRY(load_authorities(render));
 	TRY(read_pin(render));
+	TRY(render_settings(render));
 	TRY(render_credentials(render));
 	TRY(render_roles(render));
 	add_warnings(render);
+	render->files->params = render->params;
+	render->params.settings = &render->control_plane.cluster;
+	render->params.kube_proxy_config =
+		render->input->document->defaults.node.kube_proxy_config;
 	return render_review(render);
 }
 
@@ -231,6 +238,10 @@ int render_make(
 	int rc = make_files(&render);
 
 	authorities_done(&render.authorities);
+	json_done(&render.secrets);
+	json_done(&render.for_all);
+	json_done(&render.for_control_planes);
+	role_done(&render.control_plane);
 	if (rc < 0)
 		return rc;
 	*ret = files;
@@ -246,6 +257,18 @@ int render_issue_worker(const struct render_input *input, const char *node,
 
 	if (rc == 0)
 		rc = render_worker_bundle(&render, node, ret);
+	authorities_done(&render.authorities);
+	return rc;
+}
+
+int render_issue_user(const struct render_input *input, const struct render_user *user,
+	struct buf *ret, struct err *err)
+{
+	struct render render = {.input = input, .cluster_exists = true, .err = err};
+	int rc = load_authorities(&render);
+
+	if (rc == 0)
+		rc = render_user_config(&render, user, ret);
 	authorities_done(&render.authorities);
 	return rc;
 }

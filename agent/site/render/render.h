@@ -37,6 +37,8 @@ struct render_files {
 	/* For the operator: credentials that were kept although they are no good, and warnings. */
 	struct strlist remarks;
 	struct strlist gaps; /* params_list_gaps() of all roles, each text once */
+	struct cluster_params params; /* with the images that the roles have */
+	json_t *passwords;            /* of the registries, in base64 by their IDs */
 };
 
 struct render_input {
@@ -51,6 +53,8 @@ struct render_input {
 	int (*complete)(void *context, struct cluster_params *params, json_t *role,
 		struct err *err);
 	void *context;
+	const char *
+		secrets_url; /* where `serve` publishes sealed files; NULL for `render` */
 	const char *enroll_url; /* where cloud workers get their credentials, or NULL */
 };
 
@@ -89,5 +93,21 @@ int render_params(const struct cluster_document *document, struct cluster_params
 /* Issues a worker's credential with the CAs beneath input->out_fd. The caller secret_done()s ret. Errors: as render_make(). */
 int render_issue_worker(const struct render_input *input, const char *node,
 	struct buf *ret, struct err *err) MUST_USE;
+
+/* The default of `encryption`, `audit` and `addons.follow` for this directory; out_fd may be -1. */
+bool render_has_new_defaults(
+	const struct cluster_document *document, int out_fd) MUST_USE;
+
+struct render_user {
+	const char *name, *group; /* group may be NULL */
+	unsigned int hours;
+};
+
+/* Issues a kubeconfig for the server of admin.conf. The caller secret_done()s ret. Errors: as render_make(). */
+int render_issue_user(const struct render_input *input, const struct render_user *user,
+	struct buf *ret, struct err *err) MUST_USE;
+
+/* Names a setting that only `promenade serve` can apply, or returns NULL. */
+const char *render_needs_serve(const struct cluster_document *document) MUST_USE;
 
 #endif

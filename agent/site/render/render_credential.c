@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* A worker's short-lived client certificate for exactly one node name, a control plane's
  * shared PKI, and the operator's own admin.conf. */
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -121,6 +122,9 @@ static int add_control_plane(struct render *render, const char *path)
 	struct buf old CLEANUP(secret_done) = BUF_INIT;
 
 	TRY(kubeadm_certs_write(&render->authorities, &secret, render->err));
+	if (json_object_size(render->secrets))
+		TRY(OOM_IF(json_object_set(secret, "secrets", render->secrets) < 0,
+			render->err));
 	text = json_dumps(secret, JSON_INDENT(2));
 	bytes.failed = !text || secret_add_str(&bytes, text) < 0 ||
 		       secret_add_str(&bytes, "\n") < 0;
@@ -191,4 +195,27 @@ int render_credentials(struct render *render)
 				: add_control_plane(render, path));
 	}
 	return 0;
+}
+
+int render_user_config(
+	const struct render *render, const struct render_user *user, struct buf *ret)
+{
+	const struct buf *ca = &render->authorities.ca.certificate_pem;
+	struct kubeconfig admin CLEANUP(kubeconfig_done) = {.document = NULL};
+	struct issued_pair pair CLEANUP(issued_pair_done) = {0};
+	struct buf text CLEANUP(secret_done) = BUF_INIT;
+	struct str_path label = str_path("user-%s", user->name);
+
+	/* It is written into the YAML without quotes. */
+	for (char *at = label.text; *at; at++)
+		*at = isalnum((unsigned char)*at) ? *at : '-';
+	TRY(record_read(render->input->out_fd, RECORD_SITE_ADMIN, &text, render->err));
+	TRY(kubeconfig_read(
+		buf_text(&text), text.len, RECORD_SITE_ADMIN, &admin, render->err));
+	TRY(issue_client(
+		render, user->name, user->group, (int64_t)user->hours * HOUR_S, &pair));
+	return OOM_IF(kubeconfig_write_user(&(struct kubeconfig_cluster){admin.server,
+						    ca->bytes, ca->len, PARAMS_MINOR_MAX},
+			      label.text, &pair, ret) < 0,
+		render->err);
 }

@@ -16,6 +16,10 @@ struct render {
 	struct authorities authorities;
 	char pin[CERTIFICATE_PIN_SIZE]; /* of the cluster's CA */
 	bool cluster_exists;            /* so no role may bootstrap it */
+	json_t *secrets; /* for the control planes' credentials: in base64 by their IDs */
+	json_t *for_all,
+		*for_control_planes; /* keys for the section cluster of the roles */
+	struct role control_plane;   /* the first such role that was rendered */
 	struct render_files *files;
 	struct err *err;
 };
@@ -49,5 +53,12 @@ int render_worker_bundle(
 /* True if the machine gets its credential with a token, so that none is rendered. */
 bool render_enrolls(
 	const struct render *render, const struct cluster_machine *machine) MUST_USE;
+
+/* Generates missing keys, seals the files, and fills secrets, for_all and for_control_planes. Errors: E_ROLE, E_TRUST, errno. */
+int render_settings(struct render *render) MUST_USE;
+
+/* render_issue_user() once the CAs are loaded. */
+int render_user_config(const struct render *render, const struct render_user *user,
+	struct buf *ret) MUST_USE;
 
 #endif

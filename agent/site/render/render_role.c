@@ -14,6 +14,7 @@
 #include "role/cloud/groups.h"
 #include "role/cloud/variables.h"
 #include "role/role_fields.h"
+#include "role/tree/kube_yaml.h"
 #include "role/yaml.h"
 #include "site/render/render_parts.h"
 
@@ -26,8 +27,7 @@ static const char *const machine_keys[] = {"name", "role", "groups", "bootstrap"
 
 /* Keys of the document that go into section cluster as they are. */
 static const char *const shared_keys[] = {"endpoints", "networking", "images", "archives",
-	"manifests", "addons", "keys", "timeouts", "probes", "leases", "exposeCAKeys",
-	"update"};
+	"keys", "timeouts", "probes", "leases", "exposeCAKeys", "update"};
 
 /* Those for control planes alone. A URL of the first two may have a key to all Secrets. */
 static const char *const control_plane_keys[] = {
@@ -127,7 +127,9 @@ static int fill_cluster(const struct render *render,
 		return fill_leave(render, cluster);
 	for (size_t i = 0; i < ARRAY_LEN(shared_keys); i++)
 		TRY(copy_entry(cluster, document->tree.root, shared_keys[i]));
+	TRY(json_object_update(cluster, render->for_all));
 	if (machine->role != ROLE_NODE_WORKER) {
+		TRY(json_object_update(cluster, render->for_control_planes));
 		for (size_t i = 0; i < ARRAY_LEN(control_plane_keys); i++)
 			TRY(copy_entry(
 				cluster, document->tree.root, control_plane_keys[i]));
@@ -180,6 +182,17 @@ bool render_role_can_join(const json_t *role)
 		json_object_get(json_object_get(role, "node"), "installAgent"));
 }
 
+/* Kubernetes reads these by YAML 1.1, and they may have fractions. */
+static int copy_config(json_t *role, const struct tree_node *node, const char *program)
+{
+	const struct tree_node *config =
+		tree_child(tree_child(tree_child(node, "node"), program), "config");
+
+	return config ? json_put(role, PATH("node.%s.config", program),
+				kube_yaml_of_node(config))
+		      : 0;
+}
+
 static int fill_role(const struct render *render, const struct cluster_machine *machine,
 	const struct tree_node *node, json_t *role)
 {
@@ -193,6 +206,8 @@ static int fill_role(const struct render *render, const struct cluster_machine *
 			role, machine_keys[i]); /* fails when it is not there */
 
 	TRY(copy_entry(role, node, "match"));
+	TRY(copy_config(role, node, "kubelet"));
+	TRY(copy_config(role, node, "kubeProxy"));
 	TRY(json_object_update_new(role,
 		json_pack("{s:s, s:s, s:s}", "apiVersion", "promenade/v1", "kind", "Role",
 			"name",
@@ -223,7 +238,7 @@ static int fill_role(const struct render *render, const struct cluster_machine *
 
 /* The message gives the line of the machine in the document: the role with its own lines
  * is not written. */
-static int check_role(const struct render *render, const struct cluster_machine *machine,
+static int check_role(struct render *render, const struct cluster_machine *machine,
 	const struct tree_node *node, const struct buf *text)
 {
 	const char *kind = node->key ? "group" : "machine";
@@ -242,6 +257,10 @@ static int check_role(const struct render *render, const struct cluster_machine 
 		return err_set(render->err, E_ROLE,
 			"machine '%s': '%s': only cloud VMs fill in variables, or a subnet in node-ip: write the value itself, or move the setting to their group",
 			machine->name, variables_find_unfilled(&role));
+	if (!render->control_plane.name && role_runs_control_plane(&role)) {
+		render->control_plane = role;
+		role = (struct role){.name = NULL};
+	}
 	return 0;
 }
 
@@ -306,6 +325,12 @@ static size_t drop_later_keys(
 
 		if (value && field->since > schema)
 			count += json_object_del(map, field->key) == 0;
+		else if (field->check == value_cidrs && schema == ROLE_SCHEMA_FIRST &&
+			 strchr(json_text_at(map, field->key), ','))
+			count += json_object_set_new(map, field->key,
+					 json_stringn(json_string_value(value),
+						 strcspn(json_string_value(value),
+							 ","))) == 0;
 		else if (value && field->section && !field->check_key)
 			count += drop_later_keys(value, field->section, schema);
 		else if (value &&
@@ -330,6 +355,8 @@ static int add_earlier_schemas(struct render *render, json_t *role, const char *
 		char copy[120];
 
 		if (drop_later_keys(role, &role_fields, schema) &&
+			!render_has_new_defaults(
+				render->input->document, render->input->out_fd) &&
 			!strlist_has(&render->files->remarks, remark))
 			strlist_add(&render->files->remarks, remark);
 		(void)snprintf(

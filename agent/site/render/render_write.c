@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "crypto/secret.h"
+#include "kube/pki/authorities.h"
 #include "record/format.h"
 #include "site/render/render.h"
 
@@ -67,9 +68,12 @@ int render_ignore(
 	return record_write(sys, out_fd, RECORD_SITE_IGNORE, &text, err);
 }
 
-static bool is_pki(const struct render_file *file)
+/* New CAs are the first files. A key that is added to an existing directory is written like any other file. */
+static bool is_pki(const struct writer *work, const struct render_file *file)
 {
-	return str_has_prefix(file->path, RECORD_SITE_PKI "/");
+	return str_has_prefix(file->path, RECORD_SITE_PKI "/") &&
+	       strcmp(work->files->items[0].path,
+		       PATH(RECORD_SITE_PKI "/%s", authorities_parts[0].path)) == 0;
 }
 
 /* Writes new CAs, if there are any. They appear all at once, by a rename that fails where a
@@ -81,7 +85,7 @@ static int write_pki(const struct writer *work, struct err *err)
 	for (size_t i = 0; i < work->files->count; i++) {
 		const struct render_file *file = &work->files->items[i];
 
-		if (!is_pki(file))
+		if (!is_pki(work, file))
 			continue;
 		if (!count++)
 			TRY(fs_remove_tree(
@@ -115,7 +119,8 @@ int render_write(const struct sys_ops *sys, int out_fd, const struct render_file
 	for (size_t i = 0; i < work->files->count; i++) {
 		const struct render_file *file = &work->files->items[i];
 
-		if (is_pki(file) || render_is_written(out_fd, file->path, &file->bytes))
+		if (is_pki(work, file) ||
+			render_is_written(out_fd, file->path, &file->bytes))
 			continue;
 		TRY(record_write(work->sys, work->out_fd, file->path, &file->bytes, err));
 		strlist_printf(work->done, "wrote %s", file->path);

@@ -74,39 +74,42 @@ static int print_to(void *fd, const json_t *node, struct err *err)
 	return 0;
 }
 
-/* Writes a line for each node. Returns 1 when that fails. */
-static int list_nodes(struct question *question)
+int nodes_connect(const struct site *site, struct client *client, struct err *err)
 {
-	const struct site *site = question->site;
 	struct buf text CLEANUP(secret_done) = BUF_INIT;
-	struct kubeconfig admin CLEANUP(kubeconfig_done) = {.document = NULL};
-	struct strlist endpoints CLEANUP(strlist_done) = STRLIST_INIT;
 	struct call_config config = {
-		.endpoints = &endpoints, .limits = CALL_LIMITS_DEFAULT};
-	struct api *api CLEANUP(api_free) = NULL;
-	struct err err = ERR_INIT;
+		.endpoints = &client->urls, .limits = CALL_LIMITS_DEFAULT};
 	char url[URL_SERVER_SIZE];
 
-	if (record_read(site->fd, RECORD_SITE_ADMIN, &text, &err) < 0 ||
-		kubeconfig_read(
-			buf_text(&text), text.len, RECORD_SITE_ADMIN, &admin, &err) < 0)
-		return 1;
+	TRY(record_read(site->fd, RECORD_SITE_ADMIN, &text, err));
+	TRY(kubeconfig_read(
+		buf_text(&text), text.len, RECORD_SITE_ADMIN, &client->config, err));
 	/* This host need not know the endpoint's name. */
 	for (size_t i = 0;
 		site->document.resolve_endpoint && i < site->document.machine_count; i++)
 		if (site->document.machines[i].advertise_address)
-			strlist_add(&endpoints,
+			strlist_add(&client->urls,
 				url_of_server(
 					site->document.machines[i].advertise_address,
 					URL_API_PORT, url));
-	strlist_add(&endpoints, admin.server);
-	strlist_add_all(&endpoints, &site->document.endpoints);
-	config.ca_pem = buf_text(&admin.ca_pem);
-	config.client_cert_pem = buf_text(&admin.certificate_pem);
-	config.client_key_pem = buf_text(&admin.key_pem);
+	strlist_add(&client->urls, client->config.server);
+	strlist_add_all(&client->urls, &site->document.endpoints);
+	config.ca_pem = buf_text(&client->config.ca_pem);
+	config.client_cert_pem = buf_text(&client->config.certificate_pem);
+	config.client_key_pem = buf_text(&client->config.key_pem);
 	config.limits.deadline_ms = 0;
-	return api_new(site->env, &config, &api, &err) < 0 ||
-	       api_each(api, "/api/v1/nodes", print_to, &question->answer, &err) < 0;
+	return api_new(site->env, &config, &client->api, err);
+}
+
+/* Writes a line for each node. Returns 1 when that fails. */
+static int list_nodes(struct question *question)
+{
+	struct client client CLEANUP(client_done) = {.api = NULL};
+	struct err err = ERR_INIT;
+
+	return nodes_connect(question->site, &client, &err) < 0 ||
+	       api_each(client.api, "/api/v1/nodes", print_to, &question->answer, &err) <
+		       0;
 }
 
 /* The child. */

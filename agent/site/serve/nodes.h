@@ -5,6 +5,7 @@
 
 #include <sys/types.h>
 
+#include "kube/api/client.h"
 #include "site/rack/rack.h"
 #include "site/serve/site.h"
 
@@ -32,5 +33,9 @@ void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack);
 
 /* Ends the child. */
 void nodes_done(struct nodes *nodes);
+
+/* Opens an administrator's client that tries each server once. The caller client_done()s it. Errors: as client_open(). */
+int nodes_connect(
+	const struct site *site, struct client *client, struct err *err) MUST_USE;
 
 #endif

@@ -10,8 +10,11 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "formats/json.h"
 #include "record/format.h"
 #include "role/role_decode.h"
+#include "site/change/change.h"
+#include "site/change/inputs.h"
 #include "site/render/cluster_record.h"
 #include "site/render/render.h"
 #include "site/seal/seal.h"
@@ -27,6 +30,24 @@ int site_put(const struct site *site, const char *path, const struct buf *bytes,
 	return record_write(site->env->sys, site->fd, path, bytes, err) < 0
 		       ? err_wrap(err, "in '%s'", site->folder)
 		       : 0;
+}
+
+int site_put_json(
+	const struct site *site, const char *path, const json_t *value, struct err *err)
+{
+	char *text CLEANUP(str_free) = json_dumps(value, JSON_COMPACT);
+
+	return text ? site_put(site, path, BUF_OF(text), err) : ERR_OOM(err);
+}
+
+json_t *site_read_json(const struct site *site, const char *path)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	json_t *value CLEANUP(json_done) = NULL;
+
+	if (site->fd >= 0 && fs_read(site->fd, path, 512U << 20, &text, NULL) == 0)
+		value = json_loadb(buf_text(&text), text.len, 0, NULL);
+	return json_is_object(value) ? json_incref(value) : json_object();
 }
 
 void site_path_beside(const struct site *site, const char *name, char ret[PATH_MAX])
@@ -283,11 +304,14 @@ int site_write(struct site *site, struct err *err)
 	TRY(record_stamp(site->env->sys, site->fd, RECORD_SITE_FORMAT, err));
 	if (is_start)
 		TRY(find_cluster(site, err));
+	TRY(change_check(site, err));
+	TRY(site_write_registries(site, err));
 	/* A mistake of the document shows in its roles, before anything is served anew. */
 	TRY(site_make_roles(site, &files, err));
 	TRY(page_write(site, err));
 	TRY(site_write_boot(site, err));
 	TRY(site_put_roles(site, &files, err));
+	TRY(change_commit(site, err));
 	if (is_start) {
 		expiry_read_all(site->fd, (int64_t)time(NULL), expiries);
 		certificates_say(site, expiries, NULL);
@@ -304,24 +328,25 @@ void site_done(struct site *site)
 {
 	cluster_document_done(&site->document);
 	strlist_done(&site->digests);
+	json_done(&site->addons);
 
 	fd_close(&site->fd);
 }
 
 bool site_find_change(const struct site *site, struct timespec *ret)
 {
-	char path[PATH_MAX];
+	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 	struct stat status;
 
 	if (stat(site->path, &status) < 0)
 		return false;
 	*ret = status.st_ctim;
-	if (!site->document.inventory)
-		return true;
-	site_path_beside(site, site->document.inventory, path);
-	if (stat(path, &status) == 0 &&
-		(status.st_ctime != ret->tv_sec ? status.st_ctime > ret->tv_sec
-						: status.st_ctim.tv_nsec > ret->tv_nsec))
-		*ret = status.st_ctim;
+	inputs_list(site, &paths);
+	for (size_t i = 0; i < paths.count; i++)
+		if (stat(paths.items[i], &status) == 0 &&
+			(status.st_ctime != ret->tv_sec
+					? status.st_ctime > ret->tv_sec
+					: status.st_ctim.tv_nsec > ret->tv_nsec))
+			*ret = status.st_ctim;
 	return true;
 }

@@ -7,6 +7,7 @@
 #ifndef PROMENADE_SITE_SERVE_SITE_H
 #define PROMENADE_SITE_SERVE_SITE_H
 
+#include <jansson.h>
 #include <limits.h>
 
 #include "base/compiler.h"
@@ -14,6 +15,7 @@
 #include "crypto/key.h"
 #include "fetch/fetch.h"
 #include "host/env.h"
+#include "kube/assets/params.h"
 #include "net/address.h"
 #include "role/cluster_document.h"
 #include "site/serve/screen.h"
@@ -58,6 +60,9 @@ struct site {
 	char http[80], https[80];    /* URLs without a slash at the end */
 	struct site_first first;
 
+	/* From the last roles that were made. */
+	json_t *addons; /* see site/addons/addons.h */
+	struct cluster_params params;
 	bool has_cluster;   /* it is known to exist, even if that could not be recorded */
 	bool has_probed;    /* site_write() has looked for the cluster */
 	bool lacks_runtime; /* it could not be fetched, and nobody has asked for it */
@@ -107,7 +112,7 @@ void site_done(struct site *site);
 int site_find_link(const struct env *env, const struct cluster_document *document,
 	struct site_link *ret, struct err *err) MUST_USE;
 
-/* When the cluster file or its inventory was last changed. False if the cluster file is missing. */
+/* When the cluster file or a file that it names was last changed. False if the cluster file is missing. */
 bool site_find_change(const struct site *site, struct timespec *ret);
 
 /* A file that the document names: relative to the document, unless it is absolute. */

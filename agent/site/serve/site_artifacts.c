@@ -132,9 +132,10 @@ static void name_digest(const struct artifact *artifact, char ret[PATH_MAX])
 				  : query;
 
 	(void)snprintf(ret, PATH_MAX, "%.*s%s%s", (int)(end - url), url,
-		artifact->kind == SITE_RUNC         ? "/runc.sha256sum"
-		: artifact->kind == SITE_CONTAINERD ? ".sha256sum"
-						    : ".sha256",
+		artifact->kind == SITE_RUNC ? "/runc.sha256sum"
+		: artifact->kind == SITE_CONTAINERD || artifact->kind == SITE_HELM
+			? ".sha256sum"
+			: ".sha256",
 		query);
 }
 
@@ -226,7 +227,13 @@ static int classify_pull(struct site_attempt *ret, struct err *err)
 static int pull_image(const struct artifact *artifact, const char *path,
 	struct site_attempt *ret, struct err *err)
 {
-	const char *ca = artifact->site->ca_path;
+	const struct str_path bundle =
+		str_path("%s/" SITE_REGISTRY_CAS, artifact->site->folder);
+	const char *ca = fs_exists(artifact->site->fd, SITE_REGISTRY_CAS)
+				 ? bundle.text
+				 : artifact->site->ca_path,
+		   *words[16] = {NULL};
+	struct strlist argv CLEANUP(strlist_done) = STRLIST_INIT;
 	char program[PATH_MAX], folder[PATH_MAX], from[PATH_MAX + 16],
 		to[2 * PATH_MAX + 16], name[IMAGE_NAME_SIZE];
 
@@ -241,12 +248,23 @@ static int pull_image(const struct artifact *artifact, const char *path,
 	(void)snprintf(from, sizeof(from), "docker://%s",
 		image_name_normalize(artifact->source, name));
 	(void)snprintf(to, sizeof(to), "oci-archive:%s:%s", path, name);
-	if (run(artifact->site,
-		    (const char *[]){program, "--override-os=linux",
-			    ("--override-arch=" ARCH_GO), "--tmpdir", folder, "copy",
-			    "--quiet", "--remove-signatures", from, to,
-			    ca ? "--src-cert-dir" : NULL, folder, NULL},
-		    NULL, err) < 0)
+	strlist_add(&argv, program);
+	if (artifact->site->document.shared.registry_count)
+		strlist_printf(&argv, "--registries-conf=%s/" SITE_MIRRORS,
+			artifact->site->folder);
+	strlist_add_words(
+		&argv, (const char *[]){"--override-os=linux",
+			       ("--override-arch=" ARCH_GO), "--tmpdir", folder, "copy",
+			       "--quiet", "--remove-signatures", from, to, NULL});
+	if (fs_exists(artifact->site->fd, SITE_LOGINS))
+		strlist_printf(
+			&argv, "--src-authfile=%s/" SITE_LOGINS, artifact->site->folder);
+	if (ca)
+		strlist_add_words(
+			&argv, (const char *[]){"--src-cert-dir", folder, NULL});
+	TRY(OOM_IF(argv.failed, err));
+	memcpy(words, argv.items, argv.count * sizeof(*words));
+	if (run(artifact->site, words, NULL, err) < 0)
 		return classify_pull(ret, err);
 	return 0;
 }
@@ -489,13 +507,16 @@ static int describe(struct artifact *artifact, enum site_artifact kind,
 	case SITE_CONTAINERD:
 	case SITE_RUNC:
 	case SITE_CRICTL:
+	case SITE_HELM:
 	case SITE_CNI:
 		/* Many URLs end in the same name, and a query may hold a token. */
 		TRY(verify_sha256_of(source, strlen(source), artifact->digest, err));
 		tag = (const char *)memrchr(source, '/', strcspn(source, "?#")) + 1;
 		make_name(artifact->name, "%s-%.8s-%.*s",
-			kind == SITE_CNI ? "cni" : "runtime", artifact->digest,
-			(int)strcspn(tag, "?#"), tag);
+			kind == SITE_CNI    ? "cni"
+			: kind == SITE_HELM ? "tool"
+					    : "runtime",
+			artifact->digest, (int)strcspn(tag, "?#"), tag);
 		(void)str_copy(artifact->source, PATH_MAX, source);
 		break;
 	case SITE_IMAGE:

@@ -7,6 +7,7 @@
 #include "kube/pki/ssh_key.h"
 #include "role/cloud/groups.h"
 #include "role/yaml.h"
+#include "site/addons/addons.h"
 #include "site/serve/site_parts.h"
 
 #define KUBELET "/usr/local/bin/kubelet"
@@ -136,7 +137,8 @@ static int complete_images(
 		str_has_suffix(names->flannel, ":" VERSION_FLANNEL), err));
 	TRY(name_image(role, "flannelCNI", names->flannel_cni,
 		str_has_suffix(names->flannel_cni, ":" VERSION_FLANNEL_CNI), err));
-	return add_archives(site, params, role, err);
+	TRY(add_archives(site, params, role, err));
+	return addons_add_archives(site, json_find(role, "cluster.archives"), err);
 }
 
 static int complete_plugins(struct site *site, json_t *role, struct err *err)

@@ -7,6 +7,7 @@
 
 #include "formats/holes.h"
 #include "kube/assets/params.h"
+#include "record/record.h"
 #include "site/render/render.h"
 #include "site/serve/site.h"
 
@@ -54,6 +55,7 @@ enum site_artifact {
 	SITE_CONTAINERD,
 	SITE_RUNC,
 	SITE_CRICTL,
+	SITE_HELM,
 	SITE_IMAGE,
 	SITE_OS
 };
@@ -119,5 +121,20 @@ bool site_is_for_cloud(const json_t *role) MUST_USE;
 
 /* Creates the boot server's CA if it is missing, and writes its certificate to SITE_CA_PATH. Errors: E_FORMAT, E_TRUST, errno. */
 int site_write_ca(struct site *site, struct err *err) MUST_USE;
+
+/* Each exists only if it is needed. */
+#define SITE_MIRRORS RECORD_SITE_REGISTRIES "/registries.conf"
+#define SITE_LOGINS RECORD_SITE_REGISTRIES "/config.json"
+#define SITE_REGISTRY_CAS RECORD_SITE_REGISTRIES "/ca.crt"
+
+/* Writes those files from `registries` and --ca. Errors: errno. */
+int site_write_registries(const struct site *site, struct err *err) MUST_USE;
+
+/* Writes a JSON record. Errors: as site_put(). */
+int site_put_json(const struct site *site, const char *path, const json_t *value,
+	struct err *err) MUST_USE;
+
+/* Reads a JSON record that can be rebuilt. It is empty if it cannot be read. The caller json_decref()s. */
+json_t *site_read_json(const struct site *site, const char *path) MUST_USE;
 
 #endif

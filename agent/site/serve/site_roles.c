@@ -13,6 +13,8 @@
 #include "formats/url.h"
 #include "record/record.h"
 #include "role/cloud/groups.h"
+#include "site/addons/addons.h"
+#include "site/change/revisions.h"
 #include "site/cloud/enrollment.h"
 #include "site/rack/rack.h"
 #include "site/render/cluster_record.h"
@@ -150,8 +152,10 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 	struct cluster_machine *first =
 		*site->first.name ? find_first(&document, "") : NULL;
 	const struct str_path enroll_url = str_path("%s/enroll", site->https);
+	const struct str_path secrets_url = str_path("%s/secrets/", site->https);
 	const struct render_input input = {.document = &document,
 		.enroll_url = enroll_url.text,
+		.secrets_url = secrets_url.text,
 		.out_fd = site->fd,
 		.signing_key = site->signing_key,
 		.now = (int64_t)time(NULL),
@@ -162,8 +166,10 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 	int rc;
 
 	TRY(enrollment_check_machines(site, err));
-	if (!document.machine_count)
+	if (!document.machine_count) {
+		TRY(addons_build(site, "https://192.0.2.2:" URL_API_PORT, err));
 		return site_prefetch(site, err);
+	}
 	if (site_is_released(site, site->first.name) &&
 		!fs_exists(site->fd, RECORD_SITE_PKI))
 		return err_set(err, E_TRUST,
@@ -182,7 +188,9 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 	(void)snprintf(credentials, sizeof(credentials), "%s/sealed/", site->https);
 	if (!document.credentials_url)
 		document.credentials_url = credentials;
-	rc = render_make(&input, ret, err);
+	rc = addons_build(site, document.endpoint, err);
+	if (rc == 0)
+		rc = render_make(&input, ret, err);
 	if (first && site->first.is_learned)
 		first->advertise_address = NULL;
 	for (size_t i = 0; i < ret->gaps.count; i++)
@@ -392,6 +400,12 @@ int site_put_roles(struct site *site, const struct render_files *files, struct e
 	if (site->document.version)
 		TRY(drop_former_credentials(site, err));
 	if (!site->first.is_learned || *site->first.address) {
+		site->params = files->params;
+		if (files->passwords)
+			TRY(OOM_IF(json_object_set(site->addons, "passwords",
+					   files->passwords) < 0,
+				err));
+		TRY(revisions_record(site, files, err));
 		TRY(drop_outdated_seals(site, files, err));
 		TRY(render_write(site->env->sys, site->fd, files, &done, err));
 		TRY(publish(site, files, false, &kept, err));

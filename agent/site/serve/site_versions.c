@@ -8,6 +8,7 @@
 #include "base/fs.h"
 #include "formats/json.h"
 #include "kube/assets/versions.h"
+#include "site/addons/addons.h"
 #include "site/serve/site_parts.h"
 
 #define PLUGINS_FILE "cni-plugins-linux-" ARCH_GO "-"
@@ -72,8 +73,17 @@ static bool find_archive(const struct buf *text, const char *registry, const cha
 	return false;
 }
 
-/* No upgrade changes flannel's DaemonSet. New nodes of a running cluster therefore need the image of the previous
- * roles, even if the lock was replaced or a mirror was added since. */
+static bool has_other_version(const struct site *site, const struct buf *text)
+{
+	struct role role CLEANUP(role_done) = {.name = NULL};
+
+	return text->len && role_parse_known(text, &role, NULL, NULL) == 0 &&
+	       role.cluster.version &&
+	       strcmp(role.cluster.version, site->document.version) != 0;
+}
+
+/* flannel changes only with the Kubernetes version, and only if the add-ons follow the file. Otherwise new nodes need the image
+ * of the previous roles, even if the lock was replaced or a mirror was added since. */
 static int keep_flannel(struct site *site, const char *registry, const char *name,
 	char image[PARAMS_IMAGE_SIZE], struct err *err)
 {
@@ -83,6 +93,8 @@ static int keep_flannel(struct site *site, const char *registry, const char *nam
 	if (site->first.joins)
 		IGNORE_RESULT(fs_read(site->fd, PATH("roles/%s.yaml", site->first.name),
 			FS_TEXT_MAX, &role, NULL));
+	if (addons_follow(site) && has_other_version(site, &role))
+		return 0;
 	if (find_archive(&role, registry, name, image))
 		return 0;
 	if (find_archive(&role, FLANNEL_REGISTRY, name, image)) {

@@ -13,7 +13,9 @@
 #include "formats/json.h"
 #include "formats/json_text.h"
 #include "record/record.h"
+#include "site/addons/addons.h"
 #include "site/adopt/adopt.h"
+#include "site/change/revisions.h"
 #include "site/cloud/enrollment.h"
 #include "site/loop.h"
 #include "site/rack/rack_view.h"
@@ -38,6 +40,8 @@ struct watch {
 	json_t *request; /* the current line of the log */
 	struct rack rack;
 	struct nodes nodes;
+	struct addons_follower addons;
+	struct revisions revisions;
 	struct enrollment enrollment;
 	struct certificates certificates;
 	struct strlist readmitted; /* "NAME HEARTBEAT" for each call of readmit() */
@@ -64,6 +68,8 @@ static void watch_done(struct watch *watch)
 	json_done(&watch->adopted);
 	json_done(&watch->page.view);
 	nodes_done(&watch->nodes);
+	addons_follower_done(&watch->addons);
+	revisions_done(&watch->revisions);
 	rack_done(&watch->rack);
 	strlist_done(&watch->readmitted);
 	fd_close(&watch->folders.out_fd);
@@ -247,6 +253,7 @@ static void track_machine(void *context, const char *line UNUSED, bool is_live)
 	if (json_object_get(request, "code") || json_object_get(request, "adopt"))
 		return;
 	machine = rack_take(&watch->rack, request);
+	revisions_take(&watch->revisions, watch->site, request, machine);
 	if (is_live && machine && machine->name[0] && machine->has_new_warning)
 		screen_say_once(watch->site->screen, "warning: %s: %s", machine->name,
 			machine->warning);
@@ -319,6 +326,9 @@ static void write_page(struct watch *watch)
 	(void)json_object_set_new(view, "adoption", adopt_view(site, &watch->rack));
 	(void)json_object_set(
 		json_object_get(view, "adoption"), "answer", watch->adopted);
+	for (size_t i = 0; i < watch->addons.problems.count; i++)
+		IGNORE_RESULT(json_push(
+			view, "addons", json_text(watch->addons.problems.items[i])));
 	if (is_usable(&watch->rack))
 		(void)json_object_set_new(
 			view, "next", json_text(next_command(site).text));
@@ -409,6 +419,7 @@ static int take_document(struct watch *watch, struct err *err)
 	int rc;
 
 	spare.document = (struct cluster_document){.tree = {0}};
+	spare.addons = NULL;
 	rc = watch->read_document(&spare, err);
 	if (rc == 0 && watch->keeps_folder)
 		rc = site_write(&spare, err);
@@ -421,6 +432,7 @@ static int take_document(struct watch *watch, struct err *err)
 		spare = old;
 	}
 	cluster_document_done(&spare.document);
+	json_done(&spare.addons);
 	if (rc < 0)
 		return rc;
 	if (watch->keeps_folder)
@@ -498,6 +510,20 @@ static int tend_servers(void *context, struct err *err)
 	return 0;
 }
 
+static int follow_file(void *context, struct err *err UNUSED)
+{
+	struct watch *watch = context;
+
+	for (size_t i = 0; i < watch->rack.named_count; i++)
+		watch->rack.machines[i].is_behind = revisions_is_behind(
+			&watch->revisions, watch->site, watch->rack.machines[i].name);
+	if (watch->keeps_folder) {
+		revisions_save(&watch->revisions, watch->site);
+		addons_turn(&watch->addons, watch->site);
+	}
+	return 0;
+}
+
 static int refresh_views(void *context, struct err *err UNUSED)
 {
 	struct watch *watch = context;
@@ -527,6 +553,7 @@ static const struct loop_part parts[] = {
 	{.line = take_page_adoption},
 	{.tick = update_folder},
 	{.tick = tend_servers},
+	{.tick = follow_file},
 	{.tick = refresh_views},
 };
 

@@ -151,6 +151,14 @@ function expiryWarnings(certificates) {
       make("span", { class: "dim" }, one.expires > rack.now && `in ${duration(one.expires - rack.now)}`)));
 }
 
+function unapplied({ machines, addons = [] }) {
+  const behind = machines.filter(machine => machine.behind).map(machine => machine.name);
+  const item = (count, ...content) => make("li", { class: "cause waiting" }, make("b", { class: "count" }, count), make("div", {}, ...content));
+  return [behind.length > 0 && item(behind.length, make("p", {}, "Behind the cluster file until the next reboot."), names(behind)),
+    addons.length > 0 && item(addons.length, make("p", {}, "The add-ons differ from the cluster file:"),
+      addons.map(text => make("p", {}, text)))].filter(Boolean);
+}
+
 function expiries([earliest, ...rest]) {
   return earliest ? [make("p", {}, make("b", {}, "Earliest expiry: "), `${earliest.text}.`),
     rest.length > 0 && make("details", {}, make("summary", {}, `${rest.length} more`), rest.map(one => make("p", {}, sentence(one.text))))] : [];
@@ -167,7 +175,7 @@ function draw() {
   show("bar", states.map(state => make("i", { class: state, style: { "flex-grow": counts[state] } })));
   show("legend", states.map(state => make("li", {}, square(state), make("b", {}, counts[state]), ` ${WORDS[state]}`)));
   show("needs", causes(["held", "silent"]), warnings);
-  show("waits", causes(["waiting", "unseen"]));
+  show("waits", causes(["waiting", "unseen"]), unapplied(rack));
   show("racks", racks(chosen));
   show("detail", chosen ? detail(chosen) : []);
   show("certificates", expiries(certificates));

@@ -12,8 +12,9 @@
 #include <sys/stat.h>
 
 #include "base/fs.h"
-#include "kube/assets/params.h"
 #include "formats/toml.h"
+#include "kube/assets/params.h"
+#include "kube/config/registry.h"
 #include "steps/containers/engine_parts.h"
 
 #define S TOML_SEP
@@ -31,6 +32,7 @@ struct layout {
 	const char *sandbox;
 	const char *cni;
 	const char *runtimes;
+	const char *registry;
 };
 
 #define CRI_1 "plugins" S "cri"
@@ -42,6 +44,7 @@ struct layout {
 	{                                                                                \
 		.cri = path, .snapshotter = path S "containerd" S "snapshotter",         \
 		.sandbox = path S "sandbox_image", .cni = path S "cni",                  \
+		.registry = path S "registry",                                           \
 		.runtimes = path S "containerd" S "runtimes",                            \
 	}
 
@@ -50,6 +53,7 @@ static const struct layout layouts[] = {ONE_SECTION(CRI_1), ONE_SECTION(CRI_2),
 		.snapshotter = IMAGES_3 S "snapshotter",
 		.sandbox = IMAGES_3 S "pinned_images" S "sandbox",
 		.cni = RUNTIME_3 S "cni",
+		.registry = IMAGES_3 S "registry",
 		.runtimes = RUNTIME_3 S "containerd" S "runtimes",
 	}};
 
@@ -422,6 +426,41 @@ static int drop_old_cgroup(struct work *work, struct err *err)
 	return note_change(work, toml_set(toml, path, "false", err), path);
 }
 
+/* containerd's CRI plugin does not load with both config_path and the older keys for mirrors and TLS. */
+static int check_old_registries(
+	const struct work *work, const struct toml *toml, struct err *err)
+{
+	struct strlist mirrors CLEANUP(strlist_done) = STRLIST_INIT,
+			       hosts CLEANUP(strlist_done) = STRLIST_INIT;
+	bool has_tls = false;
+
+	toml_get_names(toml, PATH("%s" S "mirrors", work->layout->registry), &mirrors);
+	toml_get_names(toml, PATH("%s" S "configs", work->layout->registry), &hosts);
+	for (size_t i = 0; i < hosts.count; i++)
+		has_tls |= toml_has_table(
+			toml, PATH("%s" S "configs" S "%s" S "tls",
+				      work->layout->registry, hosts.items[i]));
+	if (!mirrors.count && !has_tls)
+		return 0;
+	return err_set(err, E_FORMAT,
+		"containerd cannot combine registry.mirrors or registry.configs.HOST.tls with 'registries': move those settings into the cluster file");
+}
+
+static int set_registry_path(struct work *work, struct err *err)
+{
+	const struct str_path key =
+		str_path("%s" S "config_path", work->layout->registry);
+	char own[1024];
+
+	for (size_t i = 0; i < work->files.count; i++)
+		TRY(check_old_registries(work, &work->files.items[i].toml, err));
+	if (!toml_get_string(&work->file->toml, key.text, own, sizeof(own)) || !*own)
+		return set_string(work, key.text, REGISTRY_DIR, err);
+	return strstr(own, REGISTRY_DIR)
+		       ? 0
+		       : set_string(work, key.text, PATH(REGISTRY_DIR ":%s", own), err);
+}
+
 /* Sets the keys of all layouts in one file. */
 static int set_keys(struct work *work, struct err *err)
 {
@@ -439,6 +478,8 @@ static int set_keys(struct work *work, struct err *err)
 		TRY(set_runtimes(work, err));
 		TRY(set_cni(work, err));
 		TRY(set_sandbox(work, err));
+		if (work->context->role->cluster.registry_count)
+			TRY(set_registry_path(work, err));
 	}
 	return 0;
 }

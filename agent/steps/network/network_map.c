@@ -497,3 +497,24 @@ int map_compute(struct step_context *context, struct edits *ret, struct err *err
 		leave_as_it_is(ret);
 	return 0;
 }
+
+int map_second_address(
+	const struct step_context *context, const char *first, char ret[64])
+{
+	struct map map CLEANUP(map_done) = {.root = NULL};
+	const bool is_ipv6 = strchr(first, ':') != NULL;
+
+	TRY(map_read(context, &map, NULL));
+	for (size_t i = 0; i < map.count && !*ret; i++) {
+		const struct map_link *link = &map.links[i];
+		char own[64] = "";
+
+		find_fixed(link, is_ipv6, first, own);
+		if (strcasecmp(own, first) == 0 ||
+			(has_lease(&map, link) &&
+				strcmp(context->facts->lease.address, first) == 0))
+			find_fixed(link, !is_ipv6,
+				map_text(default_route(link, !is_ipv6), "via"), ret);
+	}
+	return 0;
+}

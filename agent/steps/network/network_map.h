@@ -113,4 +113,8 @@ int map_set_aside(const struct map *map, struct edits *edits, struct err *err) M
 void map_list_adopted(const struct step_context *context,
 	const struct cmdline_network *words, struct strlist *ret);
 
+/* Finds a static address of the other family on the link that has first; ret is "" before. Errors: those of map_read(). */
+int map_second_address(
+	const struct step_context *context, const char *first, char ret[64]) MUST_USE;
+
 #endif

@@ -177,3 +177,14 @@ int kubelet_node_ip(
 	*ret_certain = found.certain;
 	return 0;
 }
+
+int kubelet_second_ip(const struct step_context *context, const char *first, char ret[64])
+{
+	const char *pods = context->role->cluster.networking.pod_cidr;
+
+	if (!pods || !strchr(pods, ',') || !context->role->network.present ||
+		context->facts->target.network_manager == FACT_NETWORK_NONE ||
+		is_refused(context))
+		return 0;
+	return map_second_address(context, first, ret);
+}

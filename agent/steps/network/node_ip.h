@@ -21,4 +21,9 @@ int kubelet_node_ip(
 int hostname_control_planes(
 	const struct env *env, const char *endpoint, struct strlist *ret) MUST_USE;
 
+/* In a dual-stack cluster, finds the node's address of the other family than first, if the role's `network` has a static one on the
+ * same link. ret stays empty if there is none. Errors: -ENOMEM. */
+int kubelet_second_ip(
+	const struct step_context *context, const char *first, char ret[64]) MUST_USE;
+
 #endif

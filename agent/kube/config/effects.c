@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: MIT */
+#include "kube/config/effects.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "crypto/verify.h"
+#include "formats/json.h"
+#include "role/role_decode.h"
+#include "role/yaml.h"
+
+/* The longest matching key counts. A key in the section `cluster` of a role has the name that it has in the cluster file. */
+static const struct effect effects[] = {
+	{"serve credentials validity serial inventory groups instances match bootstrap apiVersion kind",
+		EFFECT_LIVE, false, NULL},
+	{"update", EFFECT_LIVE, false,
+		"machines read it when they next ask for their role"},
+	{"update.generation", EFFECT_REBOOT, false,
+		"only a higher number starts a rollout"},
+	{"addons manifests node.kubeProxy images.coreDNS images.kubeProxy images.flannel images.flannelCNI",
+		EFFECT_ADDON, false, NULL},
+	{"addons.follow", EFFECT_LIVE, false, NULL},
+	{"version", EFFECT_REBOOT, false,
+		"an upgrade: control planes first, and one minor version at a time"},
+	{"node network artifacts cni ntp archives registries resolveEndpoint controlPlanes images.pause update.everyMinutes "
+	 "os.cmdline os.pivot os.init os.modules os.install.sshKeys",
+		EFFECT_REBOOT, false, NULL},
+	{"serve.runtime serve.sources.cni serve.sources.containerd serve.sources.runc serve.sources.crictl",
+		EFFECT_REBOOT, false,
+		"only where this changes the files that a machine gets"},
+	{"leave", EFFECT_REBOOT, false,
+		"a machine that leaves loses its Node and the cluster's data"},
+	{"endpoint", EFFECT_NEXT_BOOT, false,
+		"only after the steps in \"Changing the endpoint\" in operating-a-cluster.md"},
+	{"apiServer controllerManager scheduler etcd audit encryption secrets backup selfHosted virtualAddress images.etcd",
+		EFFECT_REBOOT, true, NULL},
+	{"apiServer.certSANs etcd.serverCertSANs etcd.peerCertSANs", EFFECT_REBOOT, true,
+		"names are added to existing certificates, but never taken out"},
+	{"checks os report timeouts endpoints exposeCAKeys secrets.url serve.cmdline serve.kernel serve.initramfs serve.secureBoot serve.ipxeDrivers",
+		EFFECT_NEXT_BOOT, false, NULL},
+	{"os.modules.url node.runtime.containerd.url node.runtime.runc.url node.runtime.crictl.url node.runtime.kubectl.url",
+		EFFECT_NEXT_BOOT, false, NULL},
+	{"serve.nodeOS", EFFECT_REBOOT, false,
+		"only for the container runtime; raise os.install.generation to reinstall"},
+	{"os.install.generation os.install.destroy", EFFECT_NEXT_BOOT, false,
+		"a higher generation or a matching hash ERASES the disk"},
+	{"recover", EFFECT_NEXT_BOOT, true, "a higher id REPLACES etcd's data"},
+	{"role", EFFECT_REBOOT, false,
+		"a worker can become a control plane, but a control plane must leave first"},
+	{"advertiseAddress", EFFECT_NEXT_BOOT, true,
+		"only a sole control plane can move; any other must leave first"},
+	{"os.install serve.image", EFFECT_NONE, false,
+		"it applies to new installations; raise os.install.generation to reinstall"},
+	{"node.kubelet.labels node.kubelet.taints schedulableControlPlanes", EFFECT_NONE,
+		false,
+		"it applies when a Node registers; use 'kubectl label' or 'kubectl taint' for existing Nodes"},
+	{"node.kubelet.clusterDNS node.kubelet.clusterDomain", EFFECT_NONE, false,
+		"members get this from the cluster; node.kubelet.config can override clusterDNS"},
+	{"images", EFFECT_NONE, false,
+		"the control plane keeps its images until the next upgrade, though add-ons that follow the file change now; see 'registries' for mirrors"},
+	{"probes leases", EFFECT_NONE, true,
+		"it applies to new control planes; extraArgs can set the leases of existing ones"},
+	{"keys", EFFECT_NONE, true, "it applies to keys that are generated from now on"},
+	{"name networking", EFFECT_NONE, false,
+		"a running cluster keeps the value that it was created with; restore that value, or create a new cluster"},
+};
+
+const struct effect *effect_of(const char *path)
+{
+	struct str_path key = str_path("%s", path);
+
+	for (char *end = key.text + strlen(key.text); end; end = strrchr(key.text, '.')) {
+		*end = '\0';
+		for (size_t i = 0; i < ARRAY_LEN(effects); i++)
+			if (role_has_word(effects[i].keys, key.text))
+				return &effects[i];
+	}
+	return NULL;
+}
+
+/* The URL of a pinned file does not count, so that a new address of the boot server reboots nothing. */
+static int collect(const char *path, json_t *value, bool is_worker, json_t *ret)
+{
+	const struct effect *effect = effect_of(path);
+	const char *key;
+	json_t *inner;
+	size_t i;
+
+	/* The images that `serve` adds follow from other keys, or can be pulled. */
+	if ((effect && effect->is_for_control_planes && is_worker) ||
+		strstr(json_text_at(value, "url"), "/artifacts/image-"))
+		return 0;
+	json_object_foreach(value, key, inner)
+	{
+		if (strcmp(key, "url") != 0 || !json_object_get(value, "sha256"))
+			TRY(collect(*path && strcmp(path, "cluster") != 0
+					    ? PATH("%s.%s", path, key)
+					    : key,
+				inner, is_worker, ret));
+	}
+	json_array_foreach(value, i, inner)
+	{
+		TRY(collect(PATH("%s.%zu", path, i), inner, is_worker, ret));
+	}
+	if (!effect || effect->kind != EFFECT_REBOOT || json_is_object(value) ||
+		json_is_array(value))
+		return 0;
+	return json_object_set(ret, path, value);
+}
+
+int effect_revision(const struct buf *role, char ret[65], struct err *err)
+{
+	json_t *parsed CLEANUP(json_done) = NULL,
+		       *parts CLEANUP(json_done) = json_object();
+	char *text CLEANUP(str_free) = NULL;
+
+	TRY(yaml_read(buf_text(role), role->len, "role", &parsed, err));
+	/* Only a boot installs the timer. */
+	if (json_find(parsed, "cluster.update"))
+		TRY(OOM_IF(json_put(parts, "update", json_true()) < 0, err));
+	if (collect("", parsed,
+		    strcmp(json_find_text(parsed, "cluster.role"), "control-plane") != 0,
+		    parts) == 0)
+		text = json_dumps(parts, JSON_SORT_KEYS);
+	return text ? verify_sha256_of(text, strlen(text), ret, err) : ERR_OOM(err);
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * The objects that the cluster file asks for (add-ons.md). They are built once for each version of the file, into site->addons:
+ *
+ *	items       by "KIND.GROUP NAMESPACE/NAME": {object, twin, keep, builtIn}
+ *	images      name: its archive, null before it has been fetched, or false if that failed
+ *	incomplete  why some objects are missing, so that nothing may be pruned
+ *	endpoint    for which the charts were rendered
+ *	passwords   of the registries
+ *
+ * `twin` is a second rendering of a chart's object, if that differs. `keep` is a reason never to prune the object.
+ */
+#ifndef PROMENADE_SITE_ADDONS_ADDONS_H
+#define PROMENADE_SITE_ADDONS_ADDONS_H
+
+#include "site/serve/site.h"
+
+/* True if changes are applied to the running cluster. */
+bool addons_follow(const struct site *site) MUST_USE;
+
+/* "flannel", "cilium", "calico" or "". */
+const char *addons_pod_network(const struct cluster_document *document) MUST_USE;
+
+/* How messages name an entry of `manifests`. */
+struct str_path addons_label(const struct cluster_addon *addon) MUST_USE;
+
+/* Fills site->addons, unless that has been done for this endpoint. Without site->fetch it only checks local files. Blocks on
+ * downloads and on Helm. Errors: E_ROLE, E_FORMAT, E_CHILD, those of the downloads. */
+int addons_build(struct site *site, const char *endpoint, struct err *err) MUST_USE;
+
+/* Fetches the add-ons' images, and appends them to a role's archives. A failed download is a warning. Errors: -ENOMEM. */
+int addons_add_archives(struct site *site, json_t *archives, struct err *err) MUST_USE;
+
+/* Applies the add-ons in a child process, so that a slow cluster does not hold up the machines. Starts zeroed. */
+struct addons_follower {
+	pid_t child;
+	int output;
+	bool is_pending; /* the file has changed since the cluster last answered */
+	uint64_t next_ms;
+	json_t *version;         /* site->addons, as the last child had it */
+	struct strlist problems; /* that it reported */
+};
+
+/* Starts a child when one is due, and shows what the last one did. Does not block. */
+void addons_turn(struct addons_follower *follower, const struct site *site);
+
+/* Stops the child, and frees everything. */
+void addons_follower_done(struct addons_follower *follower);
+
+#endif

@@ -1,0 +1,359 @@
+/* SPDX-License-Identifier: MIT */
+/* Server-side apply and pruning of single objects. */
+#include "site/addons/parts.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "crypto/hmac.h"
+#include "crypto/secret.h"
+#include "formats/json.h"
+#include "kube/api/api.h"
+#include "kube/api/api_kind.h"
+#include "kube/api/api_status.h"
+#include "role/role_decode.h"
+
+#define MANAGER "promenade"
+#define DELETE_QUERY "?propagationPolicy=Background"
+
+enum stage { DEFINITIONS, DEPENDENCIES, WORKLOADS, WEBHOOKS, STAGE_COUNT };
+
+void addon_tell(const struct addon_round *round, const char *fmt, ...)
+{
+	char text[2 * ERR_TEXT_MAX];
+	va_list args;
+
+	va_start(args, fmt);
+	(void)str_show_args(text, sizeof(text), fmt, args);
+	va_end(args);
+	(void)dprintf(round->output, "%s\n", text);
+}
+
+static enum stage stage_of(const char *kind)
+{
+	if (role_has_word("Namespace CustomResourceDefinition PriorityClass", kind))
+		return DEFINITIONS;
+	if (role_has_word(
+		    "ServiceAccount Secret ConfigMap StorageClass Service ClusterRole ClusterRoleBinding Role RoleBinding",
+		    kind))
+		return DEPENDENCIES;
+	return str_has_suffix(kind, "WebhookConfiguration") ? WEBHOOKS : WORKLOADS;
+}
+
+/* api_object_path() would wait half a minute for each kind that does not exist. The next round tries again instead. */
+static int find_path(struct api *api, json_t *object, struct buf *ret, struct err *err)
+{
+	const char *version = json_text_at(object, "apiVersion"),
+		   *name = json_text_at(object, "kind");
+	struct buf root CLEANUP(buf_done) = BUF_INIT;
+	json_t *list CLEANUP(json_done) = NULL;
+	struct api_kind kind;
+
+	TRY(api_kind_root(version, &root, err));
+	if (!api_kind_builtin(version, name, &kind)) {
+		if (api_get(api, root.bytes, &list, err) < 0 && err->code != -E_NOT_FOUND)
+			return err->code;
+		if (!api_kind_discover(list, name, &kind))
+			return err_set(err, E_NOT_YET,
+				"the cluster does not have that kind in %s yet", version);
+	}
+	if (!kind.namespaced)
+		(void)json_object_del(json_object_get(object, "metadata"), "namespace");
+	return api_object_path(api, object, ret, err);
+}
+
+/* A text that differs between two renderings is generated, such as a password or a certificate, and keeps its live value.
+ * Annotations do not, because charts put checksums there to restart pods. */
+static int keep_generated(json_t *value, const json_t *twin, const json_t *live)
+{
+	const char *key;
+	json_t *inner;
+	size_t i;
+
+	if (json_is_string(value) && json_is_string(twin) && json_is_string(live) &&
+		!json_equal(value, twin))
+		return json_string_set(value, json_string_value(live));
+	json_object_foreach(value, key, inner)
+	{
+		if (strcmp(key, "annotations") != 0)
+			TRY(keep_generated(inner, json_object_get(twin, key),
+				json_object_get(live, key)));
+	}
+	json_array_foreach(value, i, inner)
+	{
+		TRY(keep_generated(inner, json_array_get(twin, i),
+			*json_text_at(inner, "name")
+				? api_json_find(live, "name", json_text_at(inner, "name"))
+				: NULL));
+	}
+	return 0;
+}
+
+static int find_manager(const json_t *live, const char *operation)
+{
+	const json_t *entries = json_find(live, "metadata.managedFields");
+
+	for (size_t i = 0; i < json_array_size(entries); i++)
+		if (strcmp(json_text_at(json_array_get(entries, i), "manager"),
+			    MANAGER) == 0 &&
+			strcmp(json_text_at(json_array_get(entries, i), "operation"),
+				operation) == 0)
+			return (int)i;
+	return -1;
+}
+
+/* An upgrade on a control plane updates objects, and the API server counts that as another manager than this apply. */
+static int release_upgraded(
+	struct api *api, const char *path, const json_t *live, struct err *err)
+{
+	json_t *patch CLEANUP(json_done) = NULL;
+	const int index = find_manager(live, "Update");
+
+	if (index < 0)
+		return 0;
+	patch = json_pack("{s:{s:O, s:o}}", "metadata", "resourceVersion",
+		json_find(live, "metadata.resourceVersion"), "managedFields",
+		json_copy(json_find(live, "metadata.managedFields")));
+	TRY(OOM_IF(json_array_remove(
+			   json_find(patch, "metadata.managedFields"), (size_t)index) < 0,
+		err));
+	return api_patch(api, API_PATCH_MERGE, path, patch, NULL, err);
+}
+
+/* A ConfigMap is released only afterwards, because the upgrade may have merged manual edits into it. */
+static int send_object(struct api *api, const char *path, const json_t *object,
+	const json_t *live, json_t **ret, struct err *err)
+{
+	const char *kind = json_text_at(object, "kind");
+
+	if (strcmp(kind, "ConfigMap") != 0)
+		TRY(release_upgraded(api, path, live, err));
+	/* A Job cannot be changed. Helm runs a hook again in the same way. */
+	if (live && strcmp(kind, "Job") == 0 &&
+		json_object_get(
+			json_find(live, "metadata.annotations"), "helm.sh/hook") &&
+		find_manager(live, "Apply") >= 0)
+		TRY(api_delete(api, PATH("%s" DELETE_QUERY, path), err));
+	TRY(api_patch(api, API_PATCH_APPLY,
+		PATH("%s?fieldManager=" MANAGER "&fieldValidation=Strict", path), object,
+		ret, err));
+	return release_upgraded(api, path, *ret, err);
+}
+
+static int digest_of(const struct addon_round *round, const json_t *object, char ret[65],
+	struct err *err)
+{
+	char *text CLEANUP(secret_text_free) = json_dumps(object, JSON_SORT_KEYS);
+	uint8_t code[32];
+
+	TRY(OOM_IF(!text || !hmac_sha256(round->salt.bytes, round->salt.len, BUF_OF(text),
+				    code),
+		err));
+	str_hex32(code, ret);
+	ret[16] = '\0'; /* the whole record must fit into one ConfigMap */
+	return 0;
+}
+
+static const char *why_keep(
+	const struct addon_round *round, const json_t *item, const json_t *live)
+{
+	bool is_ours = !live || json_is_true(json_object_get(item, "builtIn")) ||
+		       find_manager(live, "Apply") >= 0;
+	const char *key;
+	json_t *entry;
+
+	/* By UID, because the key changes if a manifest gains a namespace. */
+	json_object_foreach(round->record, key, entry)
+	{
+		if (!json_equal(json_object_get(entry, "uid"),
+			    json_find(live, "metadata.uid")))
+			continue;
+		if (json_object_get(entry, "keep"))
+			return json_text_at(entry, "keep");
+		is_ours = true;
+	}
+	if (!is_ours)
+		return "it existed before Promenade applied it";
+	if (role_has_word("kubeadm-config kubelet-config cluster-info",
+		    json_find_text(live, "metadata.name")) ||
+		str_has_prefix(json_find_text(live, "metadata.name"), "kubeadm:"))
+		return "the cluster needs it";
+	if (json_object_get(item, "twin") &&
+		strcmp(json_find_text(item, "object.kind"), "Secret") == 0)
+		return "it has generated values";
+	return json_string_value(json_object_get(item, "keep"));
+}
+
+static int apply_item(
+	struct addon_round *round, const char *key, const json_t *item, struct err *err)
+{
+	json_t *live CLEANUP(json_done) = NULL, *answer CLEANUP(json_done) = NULL,
+		     *object = json_object_get(item, "object");
+	const json_t *known = json_object_get(round->record, key);
+	struct buf path CLEANUP(buf_done) = BUF_INIT;
+	char digest[65];
+
+	TRY(digest_of(round, object, digest, err));
+	if (strcmp(json_text_at(known, "digest"), digest) == 0)
+		return OOM_IF(json_object_set_new(round->in_use,
+				      json_text_at(known, "uid"), json_true()) < 0,
+			err);
+	TRY(find_path(round->api, object, &path, err));
+	if (api_get(round->api, path.bytes, &live, err) < 0 && err->code != -E_NOT_FOUND)
+		return err->code;
+	if (json_find(live, "metadata.deletionTimestamp"))
+		return err_set(err, E_NOT_YET, "it is still terminating");
+	TRY(OOM_IF(
+		json_object_set_new(round->in_use, json_find_text(live, "metadata.uid"),
+			json_true()) < 0 ||
+			keep_generated(object, json_object_get(item, "twin"), live) < 0,
+		err));
+	TRY(send_object(round->api, path.bytes, object, live, &answer, err));
+	if (!json_equal(json_find(live, "metadata.resourceVersion"),
+		    json_find(answer, "metadata.resourceVersion")))
+		addon_tell(round, "+%s %s", live ? "updated" : "created", key);
+	return OOM_IF(
+		json_object_set_new(round->record, key,
+			json_pack("{s:s, s:s, s:s, s:s*}", "path", path.bytes, "uid",
+				json_find_text(answer, "metadata.uid"), "digest", digest,
+				"keep", why_keep(round, item, live))) < 0,
+		err);
+}
+
+/* The API server's own words follow the request. Those about a Secret can quote its values. */
+static void tell_failure(
+	const struct addon_round *round, const char *key, const struct err *err)
+{
+	const char *conflict = strstr(err->text, "Apply failed with");
+
+	if (conflict)
+		addon_tell(round,
+			"!%s is not applied, because somebody else has changed it (see \"Conflicts\" in add-ons.md): %s",
+			key, conflict);
+	else if (str_has_prefix(key, "Secret ") && strstr(err->text, "typed patch"))
+		addon_tell(round,
+			"!%s is not applied: it has an unknown field, or a value that is not text",
+			key);
+	else
+		addon_tell(round, "!%s is not applied: %s", key, err->text);
+}
+
+void addon_apply_all(struct addon_round *round)
+{
+	const char *key;
+	json_t *item;
+
+	for (enum stage stage = DEFINITIONS; stage < STAGE_COUNT; stage++) {
+		json_object_foreach(round->items, key, item)
+		{
+			struct err err = ERR_INIT;
+
+			if (stage_of(json_find_text(item, "object.kind")) != stage ||
+				apply_item(round, key, item, &err) == 0)
+				continue;
+			tell_failure(round, key, &err);
+			/* An object with a conflict exists, so it can stand in for one that is pruned. */
+			round->has_failed |= err.code != -E_CONFLICT;
+			if (err.code == -E_NET || err.code == -E_TIMEOUT)
+				return;
+		}
+	}
+}
+
+/* Sets *ret to the reason why deleting the object could destroy more than the object itself. */
+static int find_danger(struct api *api, const char *path, const json_t *live,
+	const char **ret, struct err *err)
+{
+	const char *kind = json_text_at(live, "kind"),
+		   *version = json_text_at(live, "apiVersion");
+	const struct str_path collection =
+		str_path("%.*s", (int)(str_base_name(path) - path) - 1, path);
+	int rc;
+
+	if (role_has_word(
+		    "Namespace CustomResourceDefinition PersistentVolume PersistentVolumeClaim Node",
+		    kind) ||
+		strcmp(json_find_text(live,
+			       "spec.persistentVolumeClaimRetentionPolicy.whenDeleted"),
+			"Delete") == 0)
+		*ret = "data could be lost with it";
+	else if (strcmp(json_text_at(json_find(live, "metadata.annotations"),
+				"helm.sh/resource-policy"),
+			 "keep") == 0)
+		*ret = "its resource policy is 'keep'";
+	else if (strchr(version, '.') && !strstr(version, ".k8s.io/"))
+		*ret = "it is a custom resource";
+	if (*ret || !strchr(version, '.'))
+		return 0;
+	rc = api_get(api,
+		PATH("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/%s.%.*s",
+			str_base_name(collection.text), (int)strcspn(version, "/"),
+			version),
+		NULL, err);
+	if (rc == 0)
+		*ret = "it is a custom resource";
+	return rc == -E_NOT_FOUND ? 0 : rc;
+}
+
+/* 1: the object stays in the record. */
+static int prune(const struct addon_round *round, const char *key, const json_t *entry,
+	struct err *err)
+{
+	const char *path = json_text_at(entry, "path"),
+		   *keep = json_string_value(json_object_get(entry, "keep"));
+	json_t *live CLEANUP(json_done) = NULL;
+
+	if (json_object_get(round->in_use, json_text_at(entry, "uid")) ||
+		!str_has_prefix(path, "/api"))
+		return 0;
+	if (api_get(round->api, path, &live, err) < 0 && err->code != -E_NOT_FOUND)
+		return err->code;
+	if (!json_equal(json_find(live, "metadata.uid"), json_object_get(entry, "uid")) ||
+		json_find(live, "metadata.annotations.promenade/keep"))
+		return 0;
+	/* An object with nothing but a name has no manager at all. */
+	if (!keep && json_find(live, "metadata.managedFields") &&
+		find_manager(live, "Apply") < 0)
+		keep = "somebody else manages it now";
+	if (!keep)
+		TRY(find_danger(round->api, path, live, &keep, err));
+	if (keep) {
+		addon_tell(round,
+			"!%s is no longer in the cluster file, and is kept because %s",
+			key, keep);
+		return 1;
+	}
+	TRY(api_delete(round->api, PATH("%s" DELETE_QUERY, path), err));
+	addon_tell(round, "+pruned %s", key);
+	return 0;
+}
+
+/* Webhooks go first, because they would block everything else once their pods are gone. */
+void addon_prune_all(struct addon_round *round)
+{
+	const char *key;
+	json_t *entry;
+	void *next;
+
+	for (unsigned int stage = STAGE_COUNT; stage-- > 0;) {
+		json_object_foreach_safe(round->record, next, key, entry)
+		{
+			struct err err = ERR_INIT;
+			int rc;
+
+			if (json_object_get(round->items, key) ||
+				stage_of(PATH("%.*s", (int)strcspn(key, ". "), key)) !=
+					stage)
+				continue;
+			(void)json_object_del(
+				entry, "digest"); /* it is applied again if it returns */
+			rc = prune(round, key, entry, &err);
+			if (rc < 0)
+				addon_tell(round, "!%s is not pruned: %s", key, err.text);
+			if (rc == 0)
+				(void)json_object_del(round->record, key);
+		}
+	}
+}

@@ -1,0 +1,437 @@
+/* SPDX-License-Identifier: MIT */
+/* From the entries of the cluster file to objects and images. */
+#include "site/addons/parts.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <string.h>
+
+#include "base/fs.h"
+#include "crypto/base64.h"
+#include "crypto/secret.h"
+#include "crypto/verify.h"
+#include "fetch/fetch.h"
+#include "formats/json.h"
+#include "kube/api/api_kind.h"
+#include "kube/api/api_status.h"
+#include "kube/images/image_name.h"
+#include "record/record.h"
+#include "role/role_decode.h"
+#include "role/role_tree.h"
+#include "role/role_value.h"
+#include "role/tree/kube_yaml.h"
+#include "site/addons/addons.h"
+#include "site/change/inputs.h"
+#include "site/render/render.h"
+#include "site/serve/screen.h"
+#include "site/serve/site_parts.h"
+
+#define ARCHIVES_MAX 64U /* of cluster.archives */
+#define DOWNLOAD_MS 120000U
+
+struct source {
+	struct site *site;
+	const struct cluster_addon *addon;
+	json_t *built; /* the future site->addons */
+	json_t *items; /* of this entry */
+	bool is_network;
+};
+
+bool addons_follow(const struct site *site)
+{
+	const struct cluster_document *document = &site->document;
+
+	return tree_child(tree_child(document->tree.root, "addons"), "follow")
+		       ? document->follow
+		       : render_has_new_defaults(document, site->fd);
+}
+
+static struct str_path release_name(const struct cluster_addon *addon)
+{
+	struct str_path chart = str_path("%.*s",
+		(int)strlen(addon->chart) - str_has_suffix(addon->chart, "/"),
+		addon->chart);
+	char *name = chart.text + (str_base_name(chart.text) - chart.text);
+
+	/* An archive is called NAME-VERSION.tgz, and the release must outlive the version. */
+	if (str_has_suffix(name, ".tgz")) {
+		char *dot = strchr(name, '.'),
+		     *dash = memrchr(name, '-', (size_t)(dot - name));
+
+		*(dash && isdigit((unsigned char)dot[1]) ? dash : dot) = '\0';
+	}
+	return str_path("%s", addon->name ? addon->name : name);
+}
+
+struct str_path addons_label(const struct cluster_addon *addon)
+{
+	if (addon->chart)
+		return str_path("chart %s/%s",
+			addon->namespace ? addon->namespace : "default",
+			release_name(addon).text);
+	return addon->file ? str_path("%s", addon->file)
+			   : str_path("%.*s", (int)strcspn(addon->url, " ?"), addon->url);
+}
+
+json_t *addon_add_item(json_t *items, json_t *object)
+{
+	const char *version = json_text_at(object, "apiVersion"),
+		   *slash = strchr(version, '/');
+	const char *namespace = json_find_text(object, "metadata.namespace");
+	json_t *item = json_pack("{s:O}", "object", object);
+
+	return json_object_set_new(items,
+		       PATH("%s%s%.*s %s%s%s", json_text_at(object, "kind"),
+			       slash ? "." : "", slash ? (int)(slash - version) : 0,
+			       version, namespace, *namespace ? "/" : "",
+			       json_find_text(object, "metadata.name")),
+		       item) < 0
+		       ? NULL
+		       : item;
+}
+
+/* Finds the images of containers, and mounts that show a pod network. */
+static int scan(struct source *source, const char *parent, json_t *value)
+{
+	const char *image = json_text_at(value, "image"), *key;
+	char name[IMAGE_NAME_SIZE];
+	json_t *inner;
+	size_t i;
+
+	if (role_has_word("containers initContainers", parent) && !value_image(image)) {
+		source->is_network |= strstr(image, "tigera/operator") != NULL;
+		if (source->addon->mirror_images)
+			TRY(json_object_set_new(json_ensure(source->built, "images"),
+				image_name_normalize(image, name), json_null()));
+	}
+	source->is_network |= strcmp(parent, "hostPath") == 0 &&
+			      strstr(json_text_at(value, "path"), "/cni");
+	json_array_foreach(value, i, inner)
+	{
+		TRY(scan(source, parent, inner));
+	}
+	json_object_foreach(value, key, inner)
+	{
+		TRY(scan(source, key, inner));
+	}
+	return 0;
+}
+
+/* Server-side apply cannot remove a key that was written as stringData. */
+static int encode_string_data(json_t *object, struct err *err)
+{
+	const char *key;
+	json_t *value;
+
+	if (strcmp(json_text_at(object, "kind"), "Secret") != 0 ||
+		strcmp(json_text_at(object, "apiVersion"), "v1") != 0)
+		return 0;
+	json_object_foreach(json_object_get(object, "stringData"), key, value)
+	{
+		struct buf text CLEANUP(secret_done) = BUF_INIT;
+
+		if (!json_is_string(value) && !json_is_null(value))
+			return err_set(err, E_FORMAT,
+				"'%s' in the Secret '%s' is not text: put it in quotes",
+				key, json_find_text(object, "metadata.name"));
+		TRY(OOM_IF(base64_add(&text,
+				   json_is_null(value) ? "" : json_string_value(value),
+				   json_string_length(value)) < 0 ||
+				   json_object_set_new(json_ensure(object, "data"), key,
+					   json_string(buf_text(&text))) < 0,
+			err));
+	}
+	(void)json_object_del(object, "stringData");
+	return 0;
+}
+
+/* The output of `kubectl get` has fields that the server owns. */
+static int normalize(const struct cluster_addon *addon, json_t *object, struct err *err)
+{
+	static const char *const generated[] = {"managedFields", "resourceVersion", "uid",
+		"creationTimestamp", "generation"};
+	struct api_kind kind = {.namespaced = strcmp(json_text_at(object, "kind"),
+						      "CustomResourceDefinition") != 0};
+
+	for (size_t i = 0; i < ARRAY_LEN(generated); i++)
+		(void)json_object_del(json_object_get(object, "metadata"), generated[i]);
+	IGNORE_RESULT(api_kind_builtin(
+		json_text_at(object, "apiVersion"), json_text_at(object, "kind"), &kind));
+	if (addon->namespace && kind.namespaced &&
+		!*json_find_text(object, "metadata.namespace"))
+		TRY(OOM_IF(json_put(object, "metadata.namespace",
+				   json_string(addon->namespace)) < 0,
+			err));
+	return encode_string_data(object, err);
+}
+
+static int add_documents(struct source *source, const json_t *documents,
+	const json_t *twins, struct err *err);
+
+static int add_object(
+	struct source *source, json_t *object, json_t *twin, struct err *err)
+{
+	const char *hook =
+		json_text_at(json_find(object, "metadata.annotations"), "helm.sh/hook");
+	json_t *item;
+
+	if (str_has_suffix(json_text_at(object, "kind"), "List") &&
+		json_object_get(object, "items"))
+		return add_documents(source, json_object_get(object, "items"),
+			json_object_get(twin, "items"), err);
+	if (source->addon->chart && *hook && !strstr(hook, "-install"))
+		return 0;
+	if (!*json_text_at(object, "apiVersion") || !*json_text_at(object, "kind") ||
+		!*json_find_text(object, "metadata.name"))
+		return err_set(err, E_FORMAT,
+			"a document (kind '%.60s') lacks apiVersion, kind or metadata.name",
+			json_text_at(object, "kind"));
+	if (json_equal(object, twin))
+		twin = NULL;
+	TRY(normalize(source->addon, object, err));
+	if (twin)
+		TRY(normalize(source->addon, twin, err));
+	item = addon_add_item(source->items, object);
+	return OOM_IF(!item || (twin && json_object_set(item, "twin", twin) < 0) ||
+			      scan(source, "", object) < 0,
+		err);
+}
+
+static int add_documents(struct source *source, const json_t *documents,
+	const json_t *twins, struct err *err)
+{
+	for (size_t i = 0; i < json_array_size(documents); i++)
+		TRY(add_object(source, json_array_get(documents, i),
+			json_array_get(twins, i), err));
+	return 0;
+}
+
+/* An empty file is more likely half saved than meant to prune everything. */
+static int add_text(
+	struct source *source, const struct buf *text, const char *name, struct err *err)
+{
+	json_t *documents CLEANUP(json_done) = NULL;
+
+	if (!text->len)
+		return err_set(err, E_FORMAT, "'%s' is empty", name);
+	TRY(kube_yaml_read(text, name, &documents, err));
+	return add_documents(source, documents, NULL, err) < 0
+		       ? err_wrap(err, "'%s'", name)
+		       : 0;
+}
+
+static int add_files(struct source *source, struct err *err)
+{
+	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+
+	inputs_of_addon(source->site, source->addon, &paths);
+	TRY(OOM_IF(paths.failed, err));
+	if (!paths.count || str_has_suffix(paths.items[paths.count - 1], "/"))
+		return err_set(
+			err, E_FORMAT, "the directory has no .yaml, .yml or .json file");
+	for (size_t i = 0; i < paths.count; i++) {
+		struct buf text CLEANUP(secret_done) = BUF_INIT;
+
+		if (str_has_suffix(paths.items[i], "/"))
+			continue;
+		TRY(inputs_read(paths.items[i], &text, err));
+		TRY(add_text(source, &text, str_base_name(paths.items[i]), err));
+	}
+	return 0;
+}
+
+static int download(
+	const struct source *source, const char *url, struct buf *ret, struct err *err)
+{
+	struct fetch_answer answer = {.status = 0};
+	char digest[65];
+	int rc;
+
+	screen_say(source->site->screen, "fetching %s", url);
+	rc = fetch_small(source->site->fetch,
+		&(struct fetch_request){
+			.url = url, .limit = KUBE_YAML_BYTES_MAX, .max_ms = DOWNLOAD_MS},
+		&answer, err);
+	buf_done(ret);
+	*ret = answer.body;
+	TRY(rc);
+	TRY(verify_sha256_of(buf_text(ret), ret->len, digest, err));
+	if (*source->addon->sha256 && strcmp(digest, source->addon->sha256) != 0)
+		return err_set(err, E_DIGEST,
+			"its SHA-256 is %s; correct 'sha256' or 'url'", digest);
+	return 0;
+}
+
+static int add_url(struct source *source, struct err *err)
+{
+	const struct cluster_addon *addon = source->addon;
+	char *urls CLEANUP(str_free) = strdup(addon->url), digest[65];
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct str_path path;
+	int rc;
+
+	TRY(urls ? verify_sha256_of(urls, strlen(urls), digest, err) : ERR_OOM(err));
+	path = str_path(RECORD_SITE_ADDONS "/downloads/%s.yaml",
+		*addon->sha256 ? addon->sha256 : digest);
+	rc = fs_read(source->site->fd, path.text, KUBE_YAML_BYTES_MAX, &text, NULL);
+	for (char *rest = urls; rest && rc < 0;)
+		rc = download(source, strsep(&rest, " "), &text, err);
+	/* A bootstrap fetches a pinned manifest itself, perhaps from a server that only the machines reach. */
+	if (rc < 0 && *addon->sha256)
+		return OOM_IF(
+			json_put(source->built, "incomplete",
+				json_sprintf(
+					"%s could not be downloaded (%s); save the cluster file to try again",
+					addons_label(addon).text, err->text)) < 0,
+			err);
+	TRY(rc);
+	TRY(add_text(source, &text, "the download", err));
+	return site_put(source->site, path.text, &text, err);
+}
+
+static int add_chart(struct source *source, const json_t *defaults, struct err *err)
+{
+	struct cluster_addon addon = *source->addon; /* borrows */
+	struct str_path name = release_name(&addon);
+	json_t *both CLEANUP(json_done) = NULL;
+	char digest[65];
+
+	if (value_word(name.text))
+		return err_set(err, E_ROLE, "give it a 'name' of a-z, 0-9 and hyphens");
+	if (json_find(source->built, PATH("releases.%s", addons_label(&addon).text)))
+		return err_set(
+			err, E_ROLE, "it is listed twice; give one entry another 'name'");
+	TRY(OOM_IF(json_put(source->built, PATH("releases.%s", addons_label(&addon).text),
+			   json_true()) < 0,
+		err));
+	if (!source->site->fetch)
+		return inputs_digest(source->site, &addon, digest, err);
+	addon.name = name.text;
+	addon.namespace = addon.namespace ? addon.namespace : (char *)"default";
+	TRY(helm_render(source->site,
+		&(struct helm_release){
+			&addon, defaults, json_object_get(source->built, "items")},
+		&both, err));
+	return add_documents(
+		source, json_array_get(both, 0), json_array_get(both, 1), err);
+}
+
+static int merge_items(const struct source *source, bool is_built_in)
+{
+	const char *namespace = source->addon->namespace, *key;
+	json_t *all = json_ensure(source->built, "items"), *item;
+
+	if (namespace && !role_has_word("default kube-system", namespace) &&
+		!json_object_get(all, PATH("Namespace %s", namespace))) {
+		json_t *object CLEANUP(json_done) =
+			json_pack("{s:s, s:s, s:{s:s}}", "apiVersion", "v1", "kind",
+				"Namespace", "metadata", "name", namespace);
+
+		TRY(addon_add_item(all, object) ? 0 : -ENOMEM);
+	}
+	json_object_foreach(source->items, key, item)
+	{
+		if (source->is_network || is_built_in)
+			TRY(json_put(item, "keep", json_string(ADDON_KEEP_NETWORK)));
+		TRY(json_put(item, "builtIn", json_boolean(is_built_in)));
+		TRY(json_object_set(all, key, item));
+	}
+	return 0;
+}
+
+/* Only the chart of the pod network has defaults. */
+static int add_entry(struct site *site, const struct cluster_addon *addon,
+	const json_t *defaults, json_t *built, struct err *err)
+{
+	json_t *items CLEANUP(json_done) = json_object();
+	struct source source = {site, addon, built, items, false};
+	int rc = 0;
+
+	if (addon->file)
+		rc = add_files(&source, err);
+	else if (addon->chart)
+		rc = add_chart(&source, defaults, err);
+	else if (site->fetch)
+		rc = add_url(&source, err);
+	if (rc < 0)
+		return err_wrap(err, "%s: %s", defaults ? "addons" : "manifests",
+			addons_label(addon).text);
+	return OOM_IF(merge_items(&source, defaults != NULL) < 0, err);
+}
+
+static int add_entries(
+	struct site *site, const char *endpoint, json_t *built, struct err *err)
+{
+	const struct cluster_document *document = &site->document;
+
+	if (document->cilium.present || document->calico.present) {
+		const struct cluster_addon chart = pod_network_chart(document);
+		json_t *values CLEANUP(json_done) =
+			pod_network_values(document, endpoint);
+
+		TRY(OOM_IF(!values || pod_network_add_images(
+					      document, json_ensure(built, "images")) < 0,
+			err));
+		TRY(add_entry(site, &chart, values, built, err));
+	}
+	for (size_t i = 0; i < document->manifest_count; i++)
+		TRY(add_entry(site, &document->manifests[i], NULL, built, err));
+	return 0;
+}
+
+int addons_build(struct site *site, const char *endpoint, struct err *err)
+{
+	json_t *built CLEANUP(json_done) = json_pack("{s:s?}", "endpoint", endpoint);
+	const char *unapplied = render_needs_serve(&site->document);
+
+	if (!site->document.version && unapplied)
+		return err_set(err, E_ROLE,
+			"'manifests' and node.kubeProxy need 'version'; without it there is no cluster");
+	if (!site->document.version ||
+		json_equal(json_object_get(site->addons, "endpoint"),
+			json_object_get(built, "endpoint")))
+		return 0;
+	if (addons_follow(site))
+		TRY(add_entries(site, endpoint, built, err));
+	else if (unapplied)
+		screen_say(site->screen,
+			"warning: %s is not applied: set addons.follow to true",
+			unapplied);
+	if (json_object_get(built, "incomplete"))
+		screen_say(
+			site->screen, "warning: %s", json_text_at(built, "incomplete"));
+	json_done(&site->addons);
+	site->addons = json_incref(built);
+	return OOM_IF(!built, err);
+}
+
+int addons_add_archives(struct site *site, json_t *archives, struct err *err)
+{
+	json_t *images = json_object_get(site->addons, "images"), *archive;
+	const char *name;
+
+	json_object_foreach(images, name, archive)
+	{
+		struct err why = ERR_INIT;
+
+		if (json_array_size(archives) == ARCHIVES_MAX) {
+			screen_say_once(site->screen,
+				"warning: a machine gets at most %u images, and must pull %s itself",
+				ARCHIVES_MAX, name);
+			continue;
+		}
+		if (json_is_null(archive)) {
+			if (site_artifact(site, SITE_IMAGE, name, &archive, &why) < 0)
+				screen_say(site->screen,
+					"warning: the machines must pull %s themselves: %s",
+					name, why.text);
+			TRY(OOM_IF(json_object_set_new(images, name,
+					   archive ? archive : json_false()) < 0,
+				err));
+		}
+		if (json_is_object(archive) &&
+			!api_json_find(archives, "url", json_text_at(archive, "url")))
+			TRY(OOM_IF(json_array_append(archives, archive) < 0, err));
+	}
+	return 0;
+}

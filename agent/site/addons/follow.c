@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: MIT */
+/* The rounds in which `promenade serve` brings the cluster's objects in line with the file. */
+#include "site/addons/parts.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/fs.h"
+#include "base/proc.h"
+#include "crypto/secret.h"
+#include "formats/json.h"
+#include "kube/api/api.h"
+#include "kube/api/client.h"
+#include "kube/config/registry.h"
+#include "record/record.h"
+#include "site/addons/addons.h"
+#include "site/serve/nodes.h"
+#include "site/serve/screen.h"
+
+/* The record is in the cluster, so that a recovery restores it together with the objects. */
+#define INVENTORY_NAME "promenade-addons"
+#define INVENTORY "/api/v1/namespaces/kube-system/configmaps/" INVENTORY_NAME
+#define PAUSE_MS 30000U
+#define RETRY_MS 10000U
+#define OUTPUT_BYTES_MAX (8U << 20)
+
+/* The child's exit status, if not 0. */
+enum { ROUND_UNREACHABLE = 2, ROUND_UNFINISHED };
+
+struct task {
+	const struct site *site;
+	int output;
+};
+
+static void round_done(struct addon_round *round)
+{
+	secret_done(&round->salt);
+	json_done(&round->items);
+	json_done(&round->record);
+	json_done(&round->in_use);
+}
+
+static int save_record(
+	const struct addon_round *round, const json_t *before, struct err *err)
+{
+	char *text CLEANUP(str_free) =
+		json_dumps(round->record, JSON_COMPACT | JSON_SORT_KEYS);
+	json_t *map CLEANUP(json_done) = json_pack("{s:s, s:s, s:{s:s, s:s}, s:{s:s}}",
+		"apiVersion", "v1", "kind", "ConfigMap", "metadata", "name",
+		INVENTORY_NAME, "namespace", "kube-system", "data", "objects", text);
+
+	if (!map || !text)
+		return ERR_OOM(err);
+	return strcmp(text, before ? json_find_text(before, "data.objects") : "{}") == 0
+		       ? 0
+		       : api_apply(round->api, map, err);
+}
+
+/* Returns 1 if some items have to wait. */
+static int gather(struct addon_round *round, const struct site *site, struct err *err)
+{
+	json_t *objects CLEANUP(json_done) = json_array(), *item;
+	const bool follows = addons_follow(site);
+	const int rc = built_in_check(round->api, site, follows, err);
+	const char *key;
+
+	if (rc < 0 && rc != -E_CONFLICT)
+		return rc;
+	if (rc < 0)
+		addon_tell(round, "!%s%s", err->text,
+			follows ? "; until they agree, the built-in add-ons stay as they are and nothing is pruned"
+				: "");
+	TRY(registry_add_objects(
+		objects, json_object_get(site->addons, "passwords"), err));
+	for (size_t i = 0; i < json_array_size(objects); i++)
+		TRY(OOM_IF(
+			!addon_add_item(round->items, json_array_get(objects, i)), err));
+	if (follows && rc == 0)
+		TRY(built_in_add_items(round->api, site, round->items, err));
+	json_object_foreach(json_object_get(site->addons, "items"), key, item)
+	{
+		if (rc == 0 || !json_is_true(json_object_get(item, "builtIn")))
+			TRY(OOM_IF(json_object_set(round->items, key, item) < 0, err));
+	}
+	return rc < 0 || !follows;
+}
+
+static int run_round(struct addon_round *round, const struct site *site,
+	const json_t *before, struct err *err)
+{
+	const char *incomplete = json_text_at(site->addons, "incomplete");
+	const int waits = gather(round, site, err);
+
+	if (waits < 0)
+		return waits;
+	round->record =
+		before ? json_loads(json_find_text(before, "data.objects"), 0, NULL)
+		       : json_object();
+	if (!json_is_object(round->record))
+		return err_set(err, E_FORMAT,
+			"the ConfigMap kube-system/" INVENTORY_NAME
+			" is damaged: set its 'objects' to {}");
+	TRY(record_read(site->fd, RECORD_SITE_PKI "/etcd/ca.key", &round->salt, err));
+	addon_apply_all(round);
+	if (!waits && built_in_label_nodes(round->api, site, err) < 0) {
+		addon_tell(round, "!label the Nodes for kube-proxy: %s", err->text);
+		round->has_failed = true;
+	}
+	if (*incomplete)
+		addon_tell(round, "!nothing is pruned, because %s", incomplete);
+	else if (!waits && !round->has_failed)
+		addon_prune_all(round);
+	return save_record(round, before, err);
+}
+
+static int run_child(void *context)
+{
+	const struct task *task = context;
+	struct addon_round round CLEANUP(round_done) = {
+		.output = task->output, .items = json_object(), .in_use = json_object()};
+	struct client client CLEANUP(client_done) = {.api = NULL};
+	json_t *before CLEANUP(json_done) = NULL;
+	struct err err = ERR_INIT;
+
+	if (nodes_connect(task->site, &client, &err) < 0 ||
+		(api_get(client.api, INVENTORY, &before, &err) < 0 &&
+			err.code != -E_NOT_FOUND))
+		return ROUND_UNREACHABLE;
+	round.api = client.api;
+	if (run_round(&round, task->site, before, &err) == 0)
+		return round.has_failed ? ROUND_UNFINISHED : 0;
+	addon_tell(&round, "!%s", err.text);
+	return ROUND_UNFINISHED;
+}
+
+/* A problem is shown when it appears, and stays on the page until it is gone. */
+static void show_output(
+	struct addons_follower *follower, const struct site *site, int status)
+{
+	struct strlist before CLEANUP(strlist_done) = follower->problems;
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	follower->problems = (struct strlist)STRLIST_INIT;
+	if (lseek(follower->output, 0, SEEK_SET) < 0 ||
+		fs_read_fd(follower->output, "", OUTPUT_BYTES_MAX, &text, NULL) < 0 ||
+		(status && status != ROUND_UNFINISHED && status != ROUND_UNREACHABLE))
+		buf_add_str(&text, "!the process that applies them has failed\n");
+	if (status == ROUND_UNREACHABLE && follower->is_pending && addons_follow(site))
+		buf_add_str(&text, "!changes are applied when the API server answers\n");
+	follower->is_pending &= status == ROUND_UNREACHABLE;
+	for (char *rest = text.bytes, *line; (line = strsep(&rest, "\n"));) {
+		if (*line == '!')
+			strlist_add(&follower->problems, line + 1);
+		if (*line && !strlist_has(&before, line + 1))
+			screen_say(site->screen, "%sadd-ons: %s",
+				*line == '!' ? "warning: " : "", line + 1);
+	}
+}
+
+void addons_turn(struct addons_follower *follower, const struct site *site)
+{
+	struct task task = {site, -1};
+	int status = -1;
+
+	if (follower->child > 0) {
+		if (waitpid(follower->child, &status, WNOHANG) == 0)
+			return;
+		show_output(follower, site, WIFEXITED(status) ? WEXITSTATUS(status) : -1);
+		fd_close(&follower->output);
+		follower->child = 0;
+		follower->next_ms = site->env->now_ms() + (status ? RETRY_MS : PAUSE_MS);
+	}
+	/* The passwords are set when roles are served. */
+	if (!site->has_cluster || !json_object_get(site->addons, "passwords") ||
+		(follower->version == site->addons &&
+			site->env->now_ms() < follower->next_ms))
+		return;
+	follower->is_pending |= follower->version && follower->version != site->addons;
+	json_done(&follower->version);
+	follower->version = json_incref(site->addons);
+	task.output = follower->output = memfd_create("add-ons", MFD_CLOEXEC);
+	follower->child =
+		task.output < 0 ? 0 : proc_fork(site->env->sys, run_child, &task);
+	if (follower->child <= 0)
+		fd_close(&follower->output);
+}
+
+void addons_follower_done(struct addons_follower *follower)
+{
+	strlist_done(&follower->problems);
+	json_done(&follower->version);
+	if (follower->child <= 0)
+		return;
+	(void)kill(follower->child, SIGKILL);
+	(void)proc_wait(follower->child);
+	fd_close(&follower->output);
+	follower->child = 0;
+}

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: MIT */
+/* What the files of addons/ share. */
+#ifndef PROMENADE_SITE_ADDONS_PARTS_H
+#define PROMENADE_SITE_ADDONS_PARTS_H
+
+#include "kube/api/api.h"
+#include "site/addons/addons.h"
+
+#define ADDON_KEEP_NETWORK "it belongs to a pod network"
+
+/* Adds an object to items, in place of one with the same identity, and returns the item. Borrowed; NULL without memory. */
+json_t *addon_add_item(json_t *items, json_t *object) MUST_USE;
+
+/* A chart to render. All borrowed. */
+struct helm_release {
+	const struct cluster_addon *addon; /* with name and namespace */
+	const json_t *defaults;            /* values that the user's override, or NULL */
+	const json_t *items; /* earlier objects, whose CRDs the chart may look for */
+};
+
+/* Renders the chart twice, into an array of two arrays of documents, or takes that from the site's cache. The caller
+ * json_decref()s. Errors: E_CHILD, those of site_artifact() and kube_yaml_read(). */
+int helm_render(struct site *site, const struct helm_release *release, json_t **ret,
+	struct err *err) MUST_USE;
+
+/* The chart of Cilium or Calico, with the defaults filled in. Borrows from the document. */
+struct cluster_addon pod_network_chart(const struct cluster_document *document) MUST_USE;
+
+/* Its default values. The caller json_decref()s. NULL without memory. */
+json_t *pod_network_values(
+	const struct cluster_document *document, const char *endpoint) MUST_USE;
+
+/* Adds the images that Calico's operator starts, which no manifest names. Errors: -ENOMEM. */
+int pod_network_add_images(
+	const struct cluster_document *document, json_t *images) MUST_USE;
+
+/* Succeeds unless the cluster runs another pod network than the file's. Errors: E_CONFLICT, those of api_get(). */
+int pod_network_check(struct api *api, const struct cluster_document *document,
+	struct err *err) MUST_USE;
+
+/* Succeeds if the running cluster has the file's networks and, with is_strict, its version and endpoint. Errors: E_CONFLICT,
+ * those of api_get(). */
+int built_in_check(struct api *api, const struct site *site, bool is_strict,
+	struct err *err) MUST_USE;
+
+/* Adds the items of CoreDNS, kube-proxy and flannel. Errors: those of api_get(). */
+int built_in_add_items(struct api *api, const struct site *site, json_t *items,
+	struct err *err) MUST_USE;
+
+/* Labels each Node with its variant of kube-proxy. Errors: those of api_get(). */
+int built_in_label_nodes(
+	struct api *api, const struct site *site, struct err *err) MUST_USE;
+
+/* One round of applying and pruning. */
+struct addon_round {
+	struct api *api;
+	int output; /* gets a line for each change, which begins with '+', and for each problem, with '!' */
+	struct buf salt; /* of the digests, which must not reveal a Secret */
+	json_t *items;
+	json_t *record; /* by the keys of items: {path, uid, digest, keep} */
+	json_t *in_use; /* the UIDs of wanted objects */
+	bool has_failed;
+};
+
+/* Writes such a line. */
+void addon_tell(const struct addon_round *round, const char *fmt, ...) PRINTF(2, 3);
+
+/* Applies the items that have changed, and records them. Failures are reported, and set has_failed. */
+void addon_apply_all(struct addon_round *round);
+
+/* Deletes or reports the recorded objects that are not among the items. */
+void addon_prune_all(struct addon_round *round);
+
+#endif

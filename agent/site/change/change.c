@@ -1,0 +1,331 @@
+/* SPDX-License-Identifier: MIT */
+#include "site/change/change.h"
+
+#include <errno.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/fs.h"
+#include "formats/json.h"
+#include "kube/config/effects.h"
+#include "record/record.h"
+#include "role/role_decode.h"
+#include "site/addons/addons.h"
+#include "site/change/revisions.h"
+#include "site/render/cluster_record.h"
+#include "site/serve/screen.h"
+#include "site/serve/site_parts.h"
+
+#define NAMES_SHOWN 12U
+
+struct comparison {
+	const struct site *site;
+	json_t *before, *after;
+	json_t *changes; /* key: the set of machines; empty for a key of the whole cluster */
+	json_t *reboots; /* a set of machines */
+	size_t lines;
+};
+
+static void comparison_done(struct comparison *comparison)
+{
+	json_done(&comparison->before);
+	json_done(&comparison->after);
+	json_done(&comparison->changes);
+	json_done(&comparison->reboots);
+}
+
+int change_check(const struct site *site, struct err *err)
+{
+	json_t *before CLEANUP(json_done) = site_read_json(site, RECORD_SITE_SNAPSHOT);
+	const char *had = json_text_at(before, "podNetwork"),
+		   *has = addons_pod_network(&site->document);
+	const char *range = json_find_text(before, "shared.networking.podCIDR");
+
+	if (!site->document.version || !cluster_record_exists(site->fd))
+		return 0;
+	if (!json_object_size(before) &&
+		site_role_had(site, site->first.name, "cluster:") &&
+		!site_role_had(site, site->first.name, "flannel: false"))
+		had = "flannel";
+	if (*had && *has && strcmp(had, has) != 0)
+		return err_set(err, E_ROLE,
+			"the pod network of a running cluster cannot change from %s to %s in one step. Turn both off, with 'addons: {flannel: false}', uninstall %s, and then turn %s on: see \"Changing the pod network\" in add-ons.md",
+			had, has, had, has);
+	/* The file of an older site may already differ from its cluster, and must be able to return to the running value. */
+	if (*range && fs_exists(site->fd, RECORD_SITE_DEFAULTS) && addons_follow(site) &&
+		strcasecmp(range, site->document.shared.networking.pod_cidr) != 0)
+		return err_set(err, E_ROLE,
+			"networking.podCIDR of a running cluster cannot change, because every Node keeps its range. Restore %s, or create a new cluster: see \"Starting over\" in serve.md",
+			range);
+	return 0;
+}
+
+static int find_changes(json_t *changes, const char *machine, const char *path,
+	json_t *before, json_t *after)
+{
+	json_t *keys CLEANUP(json_done) = json_object(), *value;
+	const char *key;
+
+	if (json_same(before, after))
+		return 0;
+	if (json_is_object(before))
+		TRY(json_object_update(keys, before));
+	if (json_is_object(after))
+		TRY(json_object_update(keys, after));
+	if (!json_object_size(keys) || json_is_array(before) || json_is_array(after) ||
+		role_has_word("addons.cilium addons.calico network leave", path)) {
+		if (!json_object_get(changes, path))
+			TRY(json_object_set_new(changes, path, json_object()));
+		return machine ? json_object_set_new(json_object_get(changes, path),
+					 machine, json_true())
+			       : 0;
+	}
+	json_object_foreach(keys, key, value)
+	{
+		TRY(find_changes(changes, machine,
+			PATH("%s%s%s", path, *path ? "." : "", key),
+			json_object_get(before, key), json_object_get(after, key)));
+	}
+	return 0;
+}
+
+static struct str_path list_names(json_t *set)
+{
+	struct str_path list = {""};
+	size_t count = 0;
+
+	for (void *at = json_object_iter(set); at && count++ < NAMES_SHOWN;
+		at = json_object_iter_next(set, at))
+		str_add_item(
+			list.text, sizeof(list.text), "%s", json_object_iter_key(at));
+	if (json_object_size(set) > NAMES_SHOWN)
+		str_add_item(list.text, sizeof(list.text), "and %zu more",
+			json_object_size(set) - NAMES_SHOWN);
+	return list;
+}
+
+static bool is_control_plane(const json_t *machine)
+{
+	return strcmp(json_text_at(machine, "role"), "control-plane") == 0;
+}
+
+/* machines is NULL or empty for a key of the whole cluster. */
+static int say(struct comparison *comparison, const char *what, struct effect effect,
+	json_t *machines)
+{
+	static const char *const words[] = {[EFFECT_LIVE] = "live",
+		[EFFECT_ADDON] = "live",
+		[EFFECT_REBOOT] = "reboot",
+		[EFFECT_NEXT_BOOT] = "next boot",
+		[EFFECT_NONE] = "not applied"};
+	json_t *names CLEANUP(json_done) = machines ? json_copy(machines) : json_object(),
+		      *machine;
+	const bool is_for_many =
+		!json_object_size(machines) &&
+		(effect.kind == EFFECT_REBOOT || effect.kind == EFFECT_NEXT_BOOT);
+	const char *name;
+
+	if (effect.kind == EFFECT_ADDON && !addons_follow(comparison->site))
+		effect = (struct effect){
+			.kind = EFFECT_NONE, .note = "set addons.follow to true"};
+	json_object_foreach(json_object_get(comparison->after, "machines"), name, machine)
+	{
+		if (is_for_many &&
+			(!effect.is_for_control_planes || is_control_plane(machine)) &&
+			json_object_get(
+				json_object_get(comparison->before, "machines"), name))
+			TRY(json_object_set_new(names, name, json_true()));
+	}
+	screen_say(comparison->site->screen, "%-12s %s%s%s%s", words[effect.kind], what,
+		json_object_size(names) ? PATH(" (%s)", list_names(names).text) : "",
+		effect.note ? ": " : "", effect.note ? effect.note : "");
+	comparison->lines++;
+	return effect.kind == EFFECT_REBOOT
+		       ? json_object_update(comparison->reboots, names)
+		       : 0;
+}
+
+static int compare_machines(struct comparison *comparison)
+{
+	json_t *before = json_object_get(comparison->before, "machines"),
+	       *after = json_object_get(comparison->after, "machines"), *machine;
+	json_t *added CLEANUP(json_done) = json_object(),
+		      *gone CLEANUP(json_done) = json_copy(before);
+	bool has_other_servers = false;
+	const char *name;
+
+	json_object_foreach(after, name, machine)
+	{
+		json_t *old = json_object_get(before, name);
+
+		TRY(old ? find_changes(comparison->changes, name, "", old, machine)
+			: json_object_set(added, name, machine));
+		has_other_servers |=
+			!json_same(json_object_get(old, "advertiseAddress"),
+				json_object_get(machine, "advertiseAddress")) ||
+			(is_control_plane(machine) &&
+				!json_same(json_object_get(old, "leave"),
+					json_object_get(machine, "leave")));
+		(void)json_object_del(gone, name);
+	}
+	json_object_foreach(gone, name, machine)
+	{
+		has_other_servers |=
+			is_control_plane(machine) && !json_object_get(machine, "leave");
+	}
+	if (json_object_size(added))
+		TRY(say(comparison, "new machines",
+			(struct effect){.kind = EFFECT_NEXT_BOOT}, added));
+	if (json_object_size(gone))
+		TRY(say(comparison, "unlisted machines",
+			(struct effect){.kind = EFFECT_NONE,
+				.note = "they get no role, but stay in the cluster unless they have had 'leave: {}'"},
+			gone));
+	if (has_other_servers && comparison->site->document.resolve_endpoint)
+		TRY(say(comparison, "the control planes' addresses in /etc/hosts",
+			(struct effect){.kind = EFFECT_REBOOT}, NULL));
+	return 0;
+}
+
+static int compare_manifests(struct comparison *comparison)
+{
+	json_t *before = json_object_get(comparison->before, "manifests"),
+	       *after = json_object_get(comparison->after, "manifests"), *entry;
+	const bool followed =
+		json_is_true(json_find(comparison->before, "shared.addons.follow"));
+	const char *label;
+
+	json_object_foreach(after, label, entry)
+	{
+		if (!json_equal(entry, json_object_get(before, label)) ||
+			(!followed && addons_follow(comparison->site)))
+			TRY(say(comparison, PATH("manifests: %s", label),
+				(struct effect){.kind = EFFECT_ADDON}, NULL));
+	}
+	json_object_foreach(before, label, entry)
+	{
+		if (!json_object_get(after, label))
+			TRY(say(comparison, PATH("manifests: %s is gone", label),
+				(struct effect){.kind = EFFECT_ADDON,
+					.note = "its recorded objects are pruned, except those that hold data"},
+				NULL));
+	}
+	return 0;
+}
+
+static struct effect judge(const struct comparison *comparison, const char *key)
+{
+	const struct effect *effect = effect_of(key);
+
+	if (role_has_word("addons.flannel addons.cilium addons.calico", key) &&
+		!*json_text_at(comparison->after, "podNetwork"))
+		return (struct effect){.kind = EFFECT_NONE,
+			.note = "a pod network is never pruned, and keeps running unmanaged"};
+	return effect ? *effect
+		      : (struct effect){.kind = EFFECT_NONE,
+				.note = "this release does not know that key"};
+}
+
+static const char *how_to_reboot(const struct comparison *comparison)
+{
+	const struct role_update *update = &comparison->site->document.shared.update;
+
+	if (!update->present || !json_find(comparison->before, "shared.update"))
+		return update->present
+			       ? "Reboot them yourself, one at a time; from then on they follow 'update'."
+			       : "Reboot them yourself, one at a time, or see 'update.onChange'.";
+	if (update->on_change || json_object_get(comparison->changes, "version") ||
+		json_object_get(comparison->changes, "images.etcd") ||
+		update->generation > json_integer_value(json_find(comparison->before,
+					     "shared.update.generation")))
+		return "They drain and reboot by themselves, under the reboot lock.";
+	return json_object_get(comparison->changes, "leave")
+		       ? "Those that leave do so by themselves; for the others, raise update.generation."
+		       : "To start that, raise update.generation or set update.onChange.";
+}
+
+static int compare(struct comparison *comparison)
+{
+	const char *key;
+	json_t *machines;
+
+	comparison->changes = json_object();
+	comparison->reboots = json_object();
+	TRY(compare_machines(comparison));
+	TRY(compare_manifests(comparison));
+	TRY(find_changes(comparison->changes, NULL, "",
+		json_object_get(comparison->before, "shared"),
+		json_object_get(comparison->after, "shared")));
+	if (!json_find(comparison->before, "shared.update") !=
+		!json_find(comparison->after, "shared.update"))
+		TRY(say(comparison, "update",
+			(struct effect){.kind = EFFECT_REBOOT,
+				.note = "a boot sets up the timer"},
+			NULL));
+	(void)json_object_del(comparison->changes, "update");
+	for (enum effect_kind kind = EFFECT_LIVE; kind <= EFFECT_NONE; kind++) {
+		json_object_foreach(comparison->changes, key, machines)
+		{
+			if (judge(comparison, key).kind == kind)
+				TRY(say(comparison, key, judge(comparison, key),
+					machines));
+		}
+	}
+	if (json_object_size(comparison->reboots))
+		screen_say(comparison->site->screen, "These need a reboot: %s. %s",
+			list_names(comparison->reboots).text, how_to_reboot(comparison));
+	return 0;
+}
+
+static bool is_running(const struct site *site)
+{
+	return site->document.version
+		       ? cluster_record_exists(site->fd)
+		       : site->fd >= 0 && fs_exists(site->fd, RECORD_SITE_APPLIED);
+}
+
+int change_commit(const struct site *site, struct err *err)
+{
+	struct comparison comparison CLEANUP(comparison_done) = {
+		site, .before = site_read_json(site, RECORD_SITE_SNAPSHOT)};
+
+	TRY(change_snapshot(site, &comparison.after, err));
+	if (is_running(site) && json_object_size(comparison.before))
+		TRY(OOM_IF(compare(&comparison) < 0, err));
+	return site_put_json(site, RECORD_SITE_SNAPSHOT, comparison.after, err);
+}
+
+int change_plan(const struct site *site, struct err *err)
+{
+	struct comparison comparison CLEANUP(comparison_done) = {
+		site, .before = site_read_json(site, RECORD_SITE_SNAPSHOT)};
+	struct revisions revisions CLEANUP(revisions_done) = {.roles = NULL};
+	json_t *behind CLEANUP(json_done) = json_object();
+
+	if (!is_running(site)) {
+		screen_say(site->screen,
+			"'%s' has no running cluster, so the whole file applies when the machines boot. To try a change of NAME.yaml, call the copy NAME.draft.",
+			site->folder);
+		return 0;
+	}
+	if (!json_object_size(comparison.before))
+		return err_set(err, E_NOT_FOUND,
+			"there is nothing to compare with: run 'promenade serve --write' with the unchanged cluster file first");
+	TRY(change_snapshot(site, &comparison.after, err));
+	TRY(OOM_IF(compare(&comparison) < 0, err));
+	if (!comparison.lines)
+		screen_say(
+			site->screen, "Nothing changes: this is what was last served.");
+	for (size_t i = 0; i < site->document.machine_count; i++)
+		if (revisions_is_behind(
+			    &revisions, site, site->document.machines[i].name))
+			TRY(OOM_IF(
+				json_object_set_new(behind,
+					site->document.machines[i].name, json_true()) < 0,
+				err));
+	if (json_object_size(behind))
+		screen_say(site->screen,
+			"Already behind the served file, until they reboot: %s.",
+			list_names(behind).text);
+	return 0;
+}

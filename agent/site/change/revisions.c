@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: MIT */
+#include "site/change/revisions.h"
+
+#include <errno.h>
+#include <float.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include "formats/json.h"
+#include "kube/config/effects.h"
+#include "record/record.h"
+#include "report/events.h"
+#include "role/role_decode.h"
+#include "site/serve/site_parts.h"
+
+#define HISTORY_MAX 8U
+#define ADDRESSES_MAX 8192U
+
+static const char *revision_at(const json_t *history, double time)
+{
+	for (size_t i = 0; i < json_array_size(history); i++) {
+		const char *revision;
+		double since;
+
+		if (json_unpack(json_array_get(history, i), "[Fs]", &since, &revision) ==
+				0 &&
+			since <= time)
+			return revision;
+	}
+	return "";
+}
+
+static int add_revision(json_t *roles, const char *name, const struct buf *text,
+	double time, struct err *err)
+{
+	json_t *history = json_object_get(roles, name);
+	char revision[65];
+
+	TRY(effect_revision(text, revision, err));
+	revision[16] = '\0';
+	if (strcmp(revision_at(history, DBL_MAX), revision) == 0)
+		return 0;
+	if (!json_is_array(history))
+		return OOM_IF(json_object_set_new(roles, name,
+				      json_pack("[[i, s]]", 0, revision)) < 0,
+			err);
+	(void)json_array_remove(history, HISTORY_MAX);
+	return OOM_IF(json_array_insert_new(
+			      history, 0, json_pack("[f, s]", time, revision)) < 0,
+		err);
+}
+
+int revisions_record(
+	const struct site *site, const struct render_files *files, struct err *err)
+{
+	json_t *roles CLEANUP(json_done) = site_read_json(site, RECORD_SITE_REVISIONS);
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_REALTIME, &now);
+	for (size_t i = 0; i < files->count; i++) {
+		const struct render_file *file = &files->items[i];
+		struct str_path name = str_path("%s", str_base_name(file->path));
+		struct buf old CLEANUP(buf_done) = BUF_INIT;
+
+		if (!str_has_prefix(file->path, RECORD_SITE_ROLES "/") ||
+			!str_has_suffix(file->path, ".yaml"))
+			continue;
+		*strrchr(name.text, '.') = '\0';
+		/* The role of an earlier release is the first revision. */
+		if (!json_object_get(roles, name.text) &&
+			record_read(site->fd, file->path, &old, NULL) == 0)
+			IGNORE_RESULT(add_revision(roles, name.text, &old, 0, NULL));
+		TRY(add_revision(roles, name.text, &file->bytes,
+			(double)now.tv_sec + (double)now.tv_nsec / 1e9, err));
+	}
+	return site_put_json(site, RECORD_SITE_REVISIONS, roles, err);
+}
+
+static void refresh(struct revisions *revisions, const struct site *site)
+{
+	struct stat status;
+
+	if (!revisions->applied) {
+		revisions->applied = site_read_json(site, RECORD_SITE_APPLIED);
+		revisions->asked = json_object();
+	}
+	if (fstatat(site->fd, RECORD_SITE_REVISIONS, &status, 0) < 0 ||
+		(status.st_ctime == revisions->loaded.tv_sec &&
+			status.st_ctim.tv_nsec == revisions->loaded.tv_nsec))
+		return;
+	revisions->loaded = status.st_ctim;
+	json_done(&revisions->roles);
+	revisions->roles = site_read_json(site, RECORD_SITE_REVISIONS);
+}
+
+static bool is_event(const json_t *event, const char *names, const char *result)
+{
+	return role_has_word(names, json_text_at(event, "name")) &&
+	       strcmp(json_text_at(event, "result"), result) == 0;
+}
+
+static void take_event(struct revisions *revisions, const json_t *request,
+	const struct rack_machine *machine)
+{
+	json_t *event CLEANUP(json_done) =
+		json_loads(json_text_at(request, "event"), 0, NULL);
+	const char *from = json_text_at(request, "from"),
+		   *role = *machine->user_data ? machine->user_data : machine->name,
+		   *revision = "";
+	const json_t *asked = json_object_get(revisions->asked, from);
+	const double time = json_number_value(json_object_get(request, "time"));
+
+	if (asked && is_event(event, "promenade/prepare", "SUCCESS"))
+		revision = revision_at(json_object_get(revisions->roles, role),
+			json_number_value(asked));
+	else if (!is_event(event, "promenade/version promenade/secrets", "WARN") &&
+		 strcmp(json_text_at(event, "code"), REPORT_FALLBACK) != 0)
+		return;
+	(void)json_object_del(revisions->asked, from);
+	/* The log is read again at each start. */
+	if (time <= json_number_value(json_object_get(
+			    json_object_get(revisions->applied, machine->name), "time")))
+		return;
+	(void)json_object_set_new(revisions->applied, machine->name,
+		json_pack("{s:s, s:s, s:f}", "role", role, "revision", revision, "time",
+			time));
+	revisions->is_dirty = true;
+}
+
+void revisions_take(struct revisions *revisions, const struct site *site,
+	const json_t *request, const struct rack_machine *machine)
+{
+	const char *uri = json_text_at(request, "uri");
+
+	refresh(revisions, site);
+	if (json_object_size(revisions->asked) > ADDRESSES_MAX)
+		(void)json_object_clear(revisions->asked);
+	if (str_has_prefix(uri, "/roles/") && str_has_suffix(uri, ".yaml") &&
+		!*json_text_at(request, "running") &&
+		json_integer_value(json_object_get(request, "status")) == 200)
+		(void)json_object_set(revisions->asked, json_text_at(request, "from"),
+			json_object_get(request, "time"));
+	else if (machine && *machine->name)
+		take_event(revisions, request, machine);
+}
+
+bool revisions_is_behind(
+	struct revisions *revisions, const struct site *site, const char *name)
+{
+	const json_t *applied;
+
+	refresh(revisions, site);
+	applied = json_object_get(revisions->applied, name);
+	return applied && strcmp(json_text_at(applied, "revision"),
+				  revision_at(json_object_get(revisions->roles,
+						      json_text_at(applied, "role")),
+					  DBL_MAX)) != 0;
+}
+
+void revisions_save(struct revisions *revisions, const struct site *site)
+{
+	if (revisions->is_dirty)
+		revisions->is_dirty =
+			site_put_json(site, RECORD_SITE_APPLIED, revisions->applied,
+				&(struct err)ERR_INIT) < 0;
+}
+
+void revisions_done(struct revisions *revisions)
+{
+	json_done(&revisions->roles);
+	json_done(&revisions->applied);
+	json_done(&revisions->asked);
+}
