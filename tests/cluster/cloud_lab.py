@@ -36,7 +36,8 @@ class Cloud:
         (work / "plugins.tgz").write_bytes(os_tree.plugins_archive())
         files = {"/kubelet": self.programs / "kubelet", "/kubectl": self.programs / "kubectl", r"/runc\.": work / "runc",
                  "/containerd-static-": work / "containerd.tar", "/cni-plugins|/crictl-": work / "plugins.tgz"}
-        upstream.start(work).publish(files, {one["image"]: one["path"] for one in images.make(self.programs, ("pause", *lab.COMPONENTS))})
+        self.upstream, self.init = upstream.start(work), INIT
+        self.upstream.publish(files, {one["image"]: one["path"] for one in images.make(self.programs, ("pause", *lab.COMPONENTS))})
         web.Server(web.Files, SERVER, 80, directory=work / "seeds")
         self.file = {
             "version": images.kubeadm_version(self.programs),
@@ -114,7 +115,7 @@ class Instance:
     def start(self):
         self.boot_id = str(uuid.uuid4())
         (self.root.parent / "boot_id").write_text(self.boot_id + "\n")
-        self.os = container.Container(self.host, self.root, f"52:54:00:00:00:{self.number:02x}", f"ds=nocloud;s=http://{SERVER}/{self.number}/", script=INIT)
+        self.os = container.Container(self.host, self.root, f"52:54:00:00:00:{self.number:02x}", f"ds=nocloud;s=http://{SERVER}/{self.number}/", script=self.cloud.init)
         return self
 
     def stop(self):

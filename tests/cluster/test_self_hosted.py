@@ -103,6 +103,18 @@ class SelfHosted(unittest.TestCase):
             machine.await_settle()
         self.await_self_hosted(self.fleet.new)
 
+    def test_4b_settings_reach_the_daemonsets(self):
+        def flags():
+            return str(self.fleet.api("GET", "/apis/apps/v1/namespaces/kube-system/daemonsets/kube-scheduler")["spec"]["template"]["spec"])
+        for machine in self.machines:
+            self.assertNotIn("--v=2", flags())
+            machine.halt()
+            machine.role["cluster"]["scheduler"] = {"extraArgs": {"v": 2}}
+            machine.boot()
+            machine.await_settle()
+        self.await_self_hosted(self.fleet.new)
+        self.assertIn("--v=2", flags())
+
     def test_5_back_to_static_pods(self):
         cp1 = self.machines[0]
         until("self-hosted", lambda: not self.is_static(cp1, "kube-apiserver"), 900)

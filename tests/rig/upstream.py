@@ -12,7 +12,7 @@ import time
 from . import versions, web, x509
 from .commands import run
 
-HOSTS = ("dl.k8s.io", "github.com", "registry.k8s.io", versions.FLANNEL.partition("/")[0], "cdn.example", "mirror.example")
+HOSTS = ("dl.k8s.io", "github.com", "get.helm.sh", "registry.k8s.io", versions.FLANNEL.partition("/")[0], "cdn.example", "mirror.example")
 OCI = "application/vnd.oci.image."
 
 
@@ -42,7 +42,7 @@ class Handler(web.Handler):
         file = next((path for pattern, path in self.server.files.items() if re.search(pattern, url)), None)
         data = pathlib.Path(file).read_bytes() if file else self.server.blobs.get(url.rpartition("/")[2], LAYER)
         if suffix := re.search(r"\.sha256(sum)?$", url):
-            if bool(suffix[1]) != bool(re.search(r"/containerd-static-|/runc\.sha", url)):
+            if bool(suffix[1]) != bool(re.search(r"/containerd-static-|/helm-v|/runc\.sha", url)):
                 return 404, {}, b""
             data = digest(data).removeprefix("sha256:").encode()
         if url.endswith("/runc.sha256sum"):

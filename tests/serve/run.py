@@ -15,7 +15,9 @@ import adoption
 import artifacts
 import bootstrap
 import cloud
+import configuration
 import downloads
+import every_key
 import expiry
 import folder
 import machines
@@ -29,7 +31,8 @@ import terminal
 from testrig import namespace, tally
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
-         for module in (adoption, artifacts, bootstrap, cloud, downloads, expiry, folder, machines, page, policy_files, process, releases, safekeeping, terminal)
+         for module in (adoption, artifacts, bootstrap, cloud, configuration, downloads, every_key, expiry,
+                        folder, machines, page, policy_files, process, releases, safekeeping, terminal)
          for name, function in vars(module).items() if name.startswith("case_")}
 
 

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 # Builds the real Kubernetes that the tests run against, and prints the folder with its programs.
 # `build.sh servers` builds the provisioning servers of agent/doc: Matchbox, and those of Tinkerbell.
-# usage: build.sh [newest|previous|older|patch|cni|runtime|servers]
+# usage: build.sh [newest|previous|older|patch|cni|runtime|helm|servers]
 #   newest   the newest minor that builds here   older   the oldest that still gets patches
 #   previous the minor before the newest, with the etcd before the newest
 #   patch    three programs of the newest, linked as its next patch release: something to upgrade to in seconds
@@ -33,6 +33,7 @@ previous) modules="etcd-previous kubernetes-previous coredns flannel flannel-cni
 patch) modules="kubernetes-patch" link=patch ;;
 cni) modules="cni" link=cni ;;
 runtime) modules="containerd runc crictl" link=runtime ;;
+helm) modules="helm" link=helm ;;
 servers) modules="matchbox tinkerbell" link=servers ;;
 *) sed -n '5,10s/^# //p' "$0" >&2; exit 2 ;;
 esac

@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: MIT
+"""The site's side of configuration.md and add-ons.md: secrets, defaults, refusals and the commands for people."""
+import base64
+import json
+import re
+
+import yaml
+from artifacts import role_of
+from stage import AGENT, DOCUMENT, LAB, NOBODY, WORK, Serve, has, pair, promenade, tree, write
+from testrig import os_tree, upstream, versions, x509
+from testrig.commands import run
+
+SECRET = "correct-horse-battery"
+
+
+def serve(status=0, **keys):
+    write(*pair(), **keys)
+    return promenade("serve", "--write", DOCUMENT, status=status)
+
+
+def make_older(**keys):
+    """The site of a running cluster, without the new defaults."""
+    serve(encryption=False, audit=False, **keys)
+    for name in ("pki/defaults", "served.json"):
+        (LAB / name).unlink()
+    (LAB / "cluster-exists").touch()
+
+
+def case_no_secret_is_public():
+    os_tree.write(WORK, {"secret": SECRET})
+    said = serve(apiServer={"files": [{"path": "/etc/kubernetes/token", "file": "secret"}]}, backup={"url": "https://a.example/", "encrypt": True},
+                 registries=[{"host": "a.example", "username": "ab", "passwordFile": "secret"}])
+    secrets = [SECRET, base64.b64encode(SECRET.encode()).decode(), *((LAB / f"pki/{name}.key").read_text().strip() for name in ("encryption", "backup"))]
+    public = said + "".join(path.read_text("latin-1") for path in LAB.rglob("*") if path.is_file() and path.stat().st_mode & 0o044)
+    assert not [one for one in secrets if one in public] and len(list(LAB.glob("serve/https/secrets/*"))) == 3
+    assert "secrets" not in role_of("w1")["cluster"]
+
+
+def case_an_older_site_keeps_its_behavior():
+    make_older()
+    os_tree.write(WORK, {"a.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"})
+    has(serve(2, addons={"cilium": True}), "from flannel to cilium")
+    serve()
+    assert not {"audit", "secrets"} & set(role_of("cp")["cluster"]) and not (LAB / "pki/encryption.key").exists()
+    has(serve(manifests=[{"file": "a.yaml"}], encryption=True), "not applied +manifests: a.yaml: set addons.follow", r"reboot +encryption \(cp\)", "back up")
+    assert "audit" not in role_of("cp")["cluster"]
+    serve()
+    assert role_of("cp")["cluster"]["secrets"]["encryptionKey"]
+
+
+def case_a_lost_key_is_not_replaced():
+    serve()
+    key = LAB / "pki/encryption.key"
+    key.unlink()
+    has(serve(1), "is missing or has lost a key")
+    assert not key.exists()
+    for text, message in (("", "has no key"), ("short\n", "is damaged"), ("A" * 43 + "=\n", "has lost a key")):
+        key.write_text(text)
+        has(serve(1), message)
+
+
+def case_plan_of_a_draft_writes_nothing():
+    make_older()
+    serve()
+    before = tree()
+    has(promenade("plan", DOCUMENT), "Nothing changes")
+    write(*pair(), path=WORK / "lab.draft", encryption=True)
+    has(promenade("plan", "lab.draft"), "These need a reboot: cp. Reboot them yourself")
+    has(promenade("plan", "lab.draft", status=1, **NOBODY), "sudo")
+    assert tree() == before
+
+
+def case_a_machine_is_behind_until_it_has_applied_its_role():
+    first, worker = pair()
+
+    def report(name, result):
+        worker.request("/events", json.dumps({"name": f"promenade/{name}", "result": result, "description": name}))
+
+    def is_behind(server):
+        server.settle()
+        return "until they reboot: w1." in promenade("plan", DOCUMENT)
+    make_older()
+    with Serve() as server:
+        worker.role()
+        server.takes(first, worker, update={})
+        report("prepare", "SUCCESS")
+        assert is_behind(server)
+        worker.role()
+        report("prepare", "SUCCESS")
+        assert not is_behind(server)
+        worker.role()
+        report("version", "WARN")
+        report("prepare", "SUCCESS")
+        assert is_behind(server)
+
+
+def case_flannel_follows_an_upgrade():
+    def images(**keys):
+        serve(archives=None, **keys)
+        return str(role_of("w1")["cluster"]["archives"])
+    upstream.start(WORK)
+    name, _, tag = versions.FLANNEL.rpartition(":")
+    make_older(archives=None, images={"flannel": f"{name}:v0.20.0"})
+    assert "v0.20.0" in images(version="1.34.3") and "v0.20.0" in images(version="1.34.3", addons={"follow": True})
+    assert tag in images(version="1.34.4", addons={"follow": True})
+
+
+def case_mistakes():
+    os_tree.write(WORK, {"two": "a\nb\n", "bomb.yaml": "a0: &a0 x\n" + "".join(f"a{i + 1}: &a{i + 1} [{f'*a{i},' * 9}]\n" for i in range(12)), "deep.yaml": "[" * 10**5})
+    for keys, message in (
+            ({"etcd": {"extraArgs": [{"name": "data-dir", "value": "/a"}]}}, "'data-dir' is not allowed"),
+            ({"apiServer": {"extraArgs": ["--v=2"]}}, "give each entry a 'name'"),
+            ({"apiServer": {"files": [{"path": "/etc/kubernetes/pki/ca.key", "file": "two"}]}}, "manages this path"),
+            ({"apiServer": {"files": [{"path": "/etc/kubernetes/a", "content": "kind: EncryptionConfiguration\nsecret: a"}]}}, "delivered sealed"),
+            ({"apiServer": {"extraArgs": {"oidc-ca-file": "/etc/a.crt"}}}, "not mounted in its pod"),
+            ({"registries": [{"host": "a", "username": "a", "passwordFile": "two"}]}, "one line"),
+            ({"networking": {"podCIDR": "10.1.0.0/16,10.2.0.0/16"}}, "one IPv4 and one IPv6"),
+            ({"networking": {"podCIDR": ["fd00::/56", "10.2.0.0/16"]}}, "its first range"),
+            ({"networking": {"podCIDR": ["10.2.0.0/16", "fd00::/96"]}}, "fd00::/96 is too small"),
+            ({"defaults": {"node": {"kubelet": {"config": {"maxpods": 1}}}}}, "unknown field 'maxpods'"),
+            ({"manifests": [{"chart": "a", "repo": "https://a.example"}]}, "'version' is missing"),
+            ({"manifests": [{"file": "bomb.yaml"}]}, "too many values"), ({"manifests": [{"file": "deep.yaml"}]}, "128 levels")):
+        write(*pair(), **keys)
+        has(promenade("validate", DOCUMENT, status=None), message)
+
+
+def case_kubeconfig():
+    serve()
+    user = yaml.safe_load(promenade("kubeconfig", DOCUMENT, "a: #b", "--hours", "48"))["users"][0]["user"]
+    assert x509.days_left(base64.b64decode(user["client-certificate-data"]).decode()) == 2
+    for words in (["a", "--group", "system:masters"], ["system:node:w1"], ["a", "--hours", "0"], ["a", "--group", "b", "--group", "c"], []):
+        promenade("kubeconfig", DOCUMENT, *words, status=2)
+
+
+def case_convert_lists_what_is_left():
+    api = {"apiVersion": "kubeadm.k8s.io/v1beta3"}
+    said = run(AGENT, "convert", "-", input=yaml.safe_dump_all([
+        {**api, "kind": "InitConfiguration", "bootstrapTokens": [{"token": SECRET}], "skipPhases": ["addon/kube-proxy"]},
+        {**api, "kind": "ClusterConfiguration", "kubernetesVersion": "v1.34.2", "controlPlaneEndpoint": "a.example", "featureGates": {"A": True},
+         "apiServer": {"extraArgs": {"v": "2", "secure-port": "443"}}, "etcd": {"external": {"endpoints": ["https://a"]}}},
+        {"kind": "KubeletConfiguration", "maxPods": 9, "syncFrequency": "0s", "cgroupDriver": "systemd"}]))
+    assert yaml.safe_load(said) == {"version": "1.34.2", "endpoint": "https://a.example:6443", "addons": {"kubeProxy": False}, "machines": [],
+                                    "apiServer": {"extraArgs": {"v": "2"}}, "defaults": {"node": {"kubelet": {"config": {"maxPods": 9}}}}}, said
+    assert re.findall(r"Not converted: \w+: ([\w.-]+)", said) == ["bootstrapTokens", "secure-port", "etcd.external", "featureGates.A"] and SECRET not in said

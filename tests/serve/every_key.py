@@ -1,0 +1,147 @@
+# SPDX-License-Identifier: MIT
+"""Changes each key of the cluster file's schema in the site of a running cluster. `plan` and `serve` must both name it, and
+their answer must agree with what the machines are served. Lists and `network` are compared as a whole, so each counts as one key."""
+import copy
+import json
+import re
+import shutil
+
+from stage import BARE, DOCUMENT, LAB, TOP, WORK, pair, promenade, save
+from testrig import os_tree, upstream
+
+SCHEMA = json.loads((TOP / "agent/cluster.schema.json").read_text())
+SOURCE = {"url": "https://mirror.example/containerd-static-2.1.0-a.tgz", "sha256": "a" * 64}
+PIN = "sha256:" + "b" * 64
+BY_KIND = {"text": "b", "word": "b", "dns_name": "b", "host_name": "b", "image": "mirror.example/b:3.6.9", "path": "/b", "word_path": "/b", "sha256": "b" * 64,
+           "url": "https://mirror.example/b", "urls": "https://mirror.example/containerd-static-2.1.0-b.tgz", "url_https": "https://mirror.example/b",
+           "address": "10.9.0.99", "ipv4": "10.9.0.1", "endpoint": "https://b.example:6443", "version": "6.1", "fs_id": "bb", "disk_id": "b", "by_path": "b",
+           "lv": "b/b", "content": "b", "cmdline": "root=b", "boot_words": "b", "disk_hash": "b" * 16, "cni_name": "b.conf", "syslog": "udp://b:1",
+           "cidr": "10.8.0.0/24", "cidrs": "10.128.0.0/16", "address_or_name": "b", "certificate_name": "b", "module": "b", "taint": "b:NoSchedule",
+           "kube_version": "1.34.3", "ssh_key": "ssh-ed25519 AAAAb", "denied_firmware": "tg3 1", "link_name": "boot", "ipv4_range": "10.9.0.100-10.9.0.120",
+           "uuid": "bbbbbbbb-bbbb-bbbb-bbbb-bbbbbbbbbbbb", "mac": "02:00:00:00:00:0b", "ca_hash": PIN, "name_template": "b-{instance-id}"}
+# By the end of the path.
+VALUES = {"extraArgs": {"v": 2}, "extraVolumes": [{"name": "b", "hostPath": "/b", "mountPath": "/b"}], "extraEnvs": [{"name": "B", "value": "b"}],
+          "files": [{"path": "/etc/kubernetes/b", "content": "b"}], "units": [{"name": "b.service", "mask": True}], "artifacts": [{**SOURCE, "path": "/b"}],
+          "archives": [SOURCE], "plugins": [SOURCE], "manifests": [{"file": "b.yaml"}], "registries": [{"host": "b"}], "labels": {"b": "b"}, "sysctl": {"b.b": 1},
+          "kubelet.config": {"maxPods": 1}, "kubeProxy.config": {"mode": "nftables"}, "drivers": {"tg3": "6.1"}, "firmware": {"tg3": ">= 1"},
+          "network": {"ethernets": {"boot": {"dhcp4": True}}}, "inventory": "b.csv", "serve.kernel": "b.yaml", "serve.initramfs": "b.yaml", "match.serial": "b",
+          "cilium": True, "calico": True, "encryption": False, "audit": False, "follow": False, "engine.name": "docker", "recover.on": "cp2", "leave": {},
+          "sources.containerd": "https://mirror.example/own/containerd-static-2.1.0-b.tgz", "sources.runc": "https://mirror.example/own/runc.amd64"}
+INSTALL = {"os.install.image": SOURCE}
+# What a key needs beside it, by the start of the path. The first match counts.
+CONTEXTS = {"os.install": INSTALL, "os.root.partition": {"os.root": {"disk": {"wwn": "a"}, "partition": 9}},
+            **{f"os.root.disk.{key}": {"os.root": {"disk": {key: "a"}, "partition": 1}} for key in ("wwn", "serial", "byPath")},
+            "os.modules": {"os.modules": SOURCE}, "cni.config": {"cni.config": {"name": "a.conf", "content": "a"}},
+            **{f"node.runtime.{key}": {f"node.runtime.{key}": SOURCE} for key in ("containerd", "runc", "crictl", "kubectl")},
+            "node.engine.storageDriver": {"node.engine.name": "docker", "/archives": None}, "node.engine.name": {"/archives": None},
+            "node.kubelet.image": {"/archives": [SOURCE]}, "backup": {"backup.url": "https://mirror.example/a"},
+            "recover.file": {"recover": {"id": 9, "on": "cp"}}, "recover": {"recover": {"id": 9, "on": "cp", **SOURCE}},
+            "virtualAddress": {"virtualAddress.address": "10.9.0.98"}, "resolveEndpoint": {"endpoint": "https://a.example:6443"},
+            **{f"serve.dhcp.{key}": {"serve.dhcp.range": "10.9.0.100-10.9.0.110"} for key in ("router", "dns")},
+            "serve.sources.cni": {"defaults.cni": None}, "serve.sources": {"serve.runtime": True}, "serve.image": {"defaults.os.root.label": "a"},
+            "advertiseAddress": {"role": "control-plane"}, "bootstrap": {"role": "control-plane", "/endpoint": "https://a.example:6443"}}
+REFUSED = {"match.cloud": "without other keys",
+           "networking.podCIDR": "cannot change", "addons.cilium": "Turn both off", "addons.calico": "Turn both off", "encryption": "cannot be turned off"}
+
+
+def leaves(schema, path=""):
+    """(path, schema, kind) of each key."""
+    kind = schema.get("$ref", "").rpartition("/")[2]
+    if kind:
+        return [(one, inner, own or kind) for one, inner, own in leaves({**SCHEMA["$defs"][kind], **{key: value for key, value in schema.items() if key != "$ref"}}, path)]
+    if schema.get("anyOf", [{}])[-1] == {"type": "null"}:
+        return leaves(schema["anyOf"][0], path)
+    if "properties" not in schema or path.endswith(("network", "cilium", "calico", "leave")):
+        return [(path, schema, "")]
+    return [one for key, inner in schema["properties"].items() for one in leaves(inner, f"{path}.{key}".lstrip("."))]
+
+
+def other_value(path, schema, kind):
+    for end, value in VALUES.items():
+        if f".{path}".endswith(f".{end}"):
+            return value
+    if "enum" in schema or "const" in schema:
+        return next(one for one in schema.get("enum", [schema.get("const")]) if one != schema.get("default"))
+    if schema.get("type") == "array":
+        return [other_value(*leaves(schema["items"])[0])]
+    if schema.get("type") == "boolean":
+        return not schema.get("default")
+    return schema.get("default", schema["minimum"]) + 1 if schema.get("type") == "integer" else BY_KIND[kind]
+
+
+def put(file, place, path, value):
+    """A path that begins with a slash starts at the top of the file."""
+    place = file if path.startswith("/") else place(file)
+    *parents, last = path.lstrip("/").split(".")
+    for key in parents:
+        place = place.setdefault(key, {})
+    place[last] = copy.deepcopy(value)
+
+
+def serve(file):
+    save(json.dumps(file))
+    return promenade("serve", "--write", DOCUMENT)
+
+
+def served():
+    """The revision of each role, and everything that a boot fetches."""
+    return ({name: history[0][1] for name, history in json.loads((LAB / "revisions.json").read_text()).items()},
+            {path: path.read_bytes() for top in ("roles/*", "serve/www/**/*", "serve/dnsmasq.conf") for path in LAB.glob(top) if path.is_file()})
+
+
+def check_key(file, place, path, value):
+    if context := next((keys for start, keys in CONTEXTS.items() if path.startswith(start)), None):
+        for key, inner in context.items():
+            put(file, place, key, inner)
+        serve(file)
+    before = served()
+    put(file, place, path, value)
+    save(json.dumps(file))
+    if path in REFUSED:
+        assert all(REFUSED[path] in promenade(*words, DOCUMENT, status=2) for words in (["plan"], ["serve", "--write"])) and served() == before
+        return
+    plan = promenade("plan", DOCUMENT)
+    line = re.search(rf"(?m)^(live|reboot|next boot|not applied) +({re.escape(path)}|new machines)\b(.*)", plan)
+    assert line and "does not know" not in plan and line[0] in serve(file), plan
+    revisions, files = served()
+    listed = re.search(r"These need a reboot: (.*?)\. ", plan)
+    assert {name for name in before[0] if before[0][name] != revisions[name]} == set(listed[1].replace("group ", "").split(", ") if listed else []), plan
+    assert line[1] != "next boot" or files != before[1], plan
+    assert line[1] != "not applied" or ": " in line[3], plan
+
+
+def check_all(keys, place, **more):
+    upstream.start(WORK).files = {r"/(b|own)\b": WORK / "b.yaml"}
+    os_tree.write(WORK, {"b.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: b}}\n", "b.csv": "name,serial\n"})
+    first, worker = (one.entry for one in pair())
+    file = {"version": "1.34.2", **BARE, "update": {}, "groups": {"b": {}}, **more,
+            "machines": [first, {"name": "cp2", "match": {"serial": "2"}, "role": "control-plane", "advertiseAddress": "10.9.0.97"}, worker]}
+    serve(file)
+    (LAB / "cluster-exists").touch()
+    serve(file)
+    shutil.copytree(LAB, WORK / "saved")
+    failures = []
+    for path, schema, kind in keys:
+        try:
+            check_key(copy.deepcopy(file), place, path, other_value(path, schema, kind))
+        except AssertionError as error:
+            failures.append(f"{path}: {re.sub(r'(?m)^warning: .*', '', str(error)).strip()[-300:]}")
+        shutil.rmtree(LAB)
+        shutil.copytree(WORK / "saved", LAB)
+    assert keys and not failures, "\n".join(failures)
+
+
+def case_of_the_cluster():
+    check_all([one for one in leaves(SCHEMA) if not one[0].startswith(("defaults", "groups", "machines"))], lambda file: file)
+
+
+def case_of_a_machine():
+    """`defaults` and groups have the same keys, and are merged into the machines before the comparison."""
+    keys = leaves(SCHEMA["properties"]["machines"]["items"])
+    assert {one[0] for one in leaves(SCHEMA["properties"]["defaults"])} < {one[0] for one in keys}
+    check_all(keys, lambda file: file["machines"][-1])
+
+
+def case_of_a_group():
+    keys = [one for one in leaves(SCHEMA["$defs"]["groups"]) if one[0].startswith(("instances", "node.kubelet.config"))]
+    check_all(keys, lambda file: file["groups"]["b"], groups={"b": {"instances": {}}})
