@@ -125,7 +125,8 @@ static int collect_flags(
 	struct buf labels CLEANUP(buf_done) = BUF_INIT,
 			  taints CLEANUP(buf_done) = BUF_INIT;
 	struct strlist all_taints CLEANUP(strlist_done) = STRLIST_INIT;
-	char node_ip[64], second_ip[64] = "";
+	struct str_path addresses;
+	char node_ip[64];
 	bool certain;
 	int rc = kubelet_node_ip(context, node_ip, &certain);
 
@@ -141,10 +142,9 @@ static int collect_flags(
 		flags, kubelet, "config-dir", kubelet->config ? KUBELET_DROP_IN_DIR : "");
 	add_flag(flags, kubelet, "container-runtime-endpoint", socket ? socket : "");
 	add_flag(flags, kubelet, "hostname-override", context->role->name);
-	if (certain && *node_ip)
-		TRY(OOM_IF(kubelet_second_ip(context, node_ip, second_ip) < 0, err));
-	add_flag(flags, kubelet, "node-ip",
-		certain ? PATH("%s%s%s", node_ip, *second_ip ? "," : "", second_ip) : "");
+	TRY(OOM_IF(kubelet_node_ip_flag(context, certain ? node_ip : "", &addresses) < 0,
+		err));
+	add_flag(flags, kubelet, "node-ip", addresses.text);
 	add_flag(flags, kubelet, "node-labels", buf_text(&labels));
 	add_flag(flags, kubelet, "register-with-taints", buf_text(&taints));
 	TRY(preflight_kubelet_args(&kubelet->extra_args, err));

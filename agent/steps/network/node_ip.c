@@ -178,13 +178,27 @@ int kubelet_node_ip(
 	return 0;
 }
 
-int kubelet_second_ip(const struct step_context *context, const char *first, char ret[64])
+int kubelet_node_ip_flag(
+	const struct step_context *context, const char *known, struct str_path *ret)
 {
 	const char *pods = context->role->cluster.networking.pod_cidr;
+	const bool wants_ipv6 = pods && pods[strcspn(pods, ":,")] == ':',
+		   is_dual = pods && strchr(pods, ',');
+	const bool is_primary = (strchr(known, ':') != NULL) == wants_ipv6;
+	char other[64] = "";
 
-	if (!pods || !strchr(pods, ',') || !context->role->network.present ||
-		context->facts->target.network_manager == FACT_NETWORK_NONE ||
-		is_refused(context))
+	*ret = str_path("%s", known);
+	if (!is_dual && (!wants_ipv6 || is_primary))
 		return 0;
-	return map_second_address(context, first, ret);
+	if (*known && context->role->network.present &&
+		context->facts->target.network_manager != FACT_NETWORK_NONE &&
+		!is_refused(context))
+		TRY(map_second_address(context, known, other));
+	if (is_dual && *other)
+		*ret = str_path(
+			"%s,%s", is_primary ? known : other, is_primary ? other : known);
+	else if (wants_ipv6 && !is_primary &&
+		 !cluster_is_control_plane(&context->role->cluster))
+		*ret = str_path("%s", *other ? other : "::");
+	return 0;
 }

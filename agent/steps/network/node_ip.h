@@ -21,9 +21,10 @@ int kubelet_node_ip(
 int hostname_control_planes(
 	const struct env *env, const char *endpoint, struct strlist *ret) MUST_USE;
 
-/* In a dual-stack cluster, finds the node's address of the other family than first, if the role's `network` has a static one on the
- * same link. ret stays empty if there is none. Errors: -ENOMEM. */
-int kubelet_second_ip(
-	const struct step_context *context, const char *first, char ret[64]) MUST_USE;
+/* The value of --node-ip for a node with this address, which may be "". A dual-stack node also gets the static address of the
+ * other family on that link. In an IPv6 cluster, a worker that boots over IPv4 gets that address, or "::" so that kubelet finds
+ * one. Errors: -ENOMEM. */
+int kubelet_node_ip_flag(const struct step_context *context, const char *known,
+	struct str_path *ret) MUST_USE;
 
 #endif
