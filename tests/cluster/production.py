@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """A dual-stack cluster that follows its cluster file, with the real flannel, kube-proxy, Helm and a registry. Each case continues
-from the one before. Needs root. With --long, it also rolls out settings, and rolls a bad flag back."""
+from the one before. Needs root. With --long, it also rolls bad settings back.
+With --ipv6, the cluster has only IPv6, and only the first two cases run."""
 import base64
 import json
 import os
@@ -16,11 +17,13 @@ from testrig.commands import run
 from testrig.registry import PASSWORD, USER, Registry
 
 sys.path.append(str(TOP / "tests/cluster/images"))
+import debian  # noqa: E402
 import images  # noqa: E402
 import lab  # noqa: E402
 from cloud_lab import CONTROL_PLANE, SERVER, Cloud, Instance  # noqa: E402
 from system import AGENT  # noqa: E402
 
+ONLY_IPV6 = "--ipv6" in sys.argv
 PRIVATE_IMAGE = "images.example/team/busybox:1"
 WEB = """apiVersion: v1
 kind: Pod
@@ -33,7 +36,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata: {name: %(name)s}
-spec: {ipFamilyPolicy: RequireDualStack, selector: {app: %(name)s}, ports: [{port: 80}]}
+spec: {ipFamilyPolicy: PreferDualStack, selector: {app: %(name)s}, ports: [{port: 80}]}
 """
 DATA = """{apiVersion: example.com/v1, kind: Widget, metadata: {name: one}, spec: {ratio: 0.5, mode: 0644, enabled: yes}}
 ---
@@ -94,6 +97,11 @@ class Story:
             groups={"big": {"node": {"kubelet": {"config": {"maxPods": 70}}}}},
             machines=[{"name": name, "match": {"cloud": True}, "node": {"kubelet": {"extraArgs": {"node-ip": f"10.88.0.{number},fd00:88::{number}"}}}, **more}
                       for name, number, more in (("cp", 11, {"role": "control-plane", "advertiseAddress": CONTROL_PLANE}), ("w1", 21, {"groups": ["big"]}))])
+        if ONLY_IPV6:
+            self.file["networking"] = {"podCIDR": "fd00:10:244::/56", "serviceCIDR": "fd00:10:96::/112"}
+            self.file["machines"][0]["advertiseAddress"] = "fd00:88::11"
+            for machine in self.file["machines"]:
+                del machine["node"]
         os_tree.write(self.work, {"pulled.yaml": WEB % {"name": "pulled", "node": "w1", "image": PRIVATE_IMAGE},
                                   "mirrored.yaml": WEB % {"name": "mirrored", "node": "cp", "image": PRIVATE_IMAGE[:-1] + "2"}})
         cloud.save()
@@ -131,12 +139,15 @@ class Story:
         for name, number in (("cp", 11), ("w1", 21)):
             one = self.nodes[name] = Instance(self.cloud, number, self.cloud.user_data(name))
             one.host.run("sh", "-ec", f"ip address add fd00:88::{number}/64 dev eth0 nodad; ip route add default via fd00:88::1")
+        run("cp", "-a", f"{debian.package('trixie', 'containerd')}/.", self.nodes["w1"].root)
+        run("systemctl", "--root", self.nodes["w1"].root, "enable", "containerd")
         self.cloud.serve()
         for one in self.nodes.values():
             one.start()
         self.cloud.release(self.nodes["cp"])
-        for name, one in self.nodes.items():
-            one.await_ready(name)
+        for name, version in (("cp", "2."), ("w1", "1.7")):
+            status = self.nodes[name].await_ready(name)["status"]
+            assert f"://{version}" in status["nodeInfo"]["containerRuntimeVersion"] and "fd00:88::" in str(status["addresses"]), status
         data = (self.nodes["cp"].root / "var/lib/etcd/member/snap/db").read_bytes()
         assert b"k8s:enc:secretbox:v1:promenade-" in data and PASSWORD.encode() not in data
         assert "system:node:w1" in (self.nodes["cp"].root / "var/log/kubernetes/audit/audit.log").read_text()
@@ -145,12 +156,19 @@ class Story:
     def case_a_service_answers_in_both_families(self):
         """The pod on w1 runs only if containerd has pulled its image through the mirror."""
         for client, server in (("mirrored", "pulled"), ("pulled", "mirrored")):
-            ipv4, ipv6 = self.cloud.until(server, lambda server=server: self.get("service", server))["spec"]["clusterIPs"]
-            for url in (f"http://{ipv4}/passwd", f"http://[{ipv6}]/passwd"):
+            addresses = self.cloud.until(server, lambda server=server: self.get("service", server))["spec"]["clusterIPs"]
+            assert [":" in one for one in addresses] == ([True] if ONLY_IPV6 else [False, True]), addresses
+            for url in (f"http://{lab.host_port(one, 80)}/passwd" for one in addresses):
                 self.cloud.until(url, lambda client=client, url=url: "nobody" in self.cloud.kubectl(
                     "exec", client, "--", "busybox", "timeout", "5", "wget", "-qO-", url, status=None))
         pulls = re.findall(r'manifests/(\d)\S* HTTP/\S+ 200 .*"(containerd|skopeo|containers)', self.registry.log.read_text())
         assert ("1", "containerd") in pulls and ("2", "containerd") not in pulls, pulls
+
+    def case_both_containerds_pull_with_a_password(self):
+        direct = f"{self.registry.host}/cache/team/busybox:1"
+        for number, (node, image) in enumerate((("cp", PRIVATE_IMAGE), ("cp", direct), ("w1", direct))):
+            self.cloud.kubectl("apply", "-f", "-", input=WEB % {"name": f"p{number}", "node": node, "image": image})
+        self.cloud.kubectl("wait", "--for=condition=Ready", "--timeout=100s", "pod", "p0", "p1", "p2")
 
     def case_an_edited_manifest_is_updated_and_a_removed_one_is_pruned(self):
         self.cloud.kubectl("create", "configmap", "older", "--from-literal=key=1")
@@ -264,7 +282,7 @@ class Story:
 
 
 def main():
-    cases = [name for name in vars(Story) if name.startswith("case_") or (name.startswith("long_") and "--long" in sys.argv)]
+    cases = [name for name in vars(Story) if name.startswith("case_") or (name.startswith("long_") and "--long" in sys.argv)][:2 if ONLY_IPV6 else None]
     tally.require(os.geteuid() == 0, "systemd needs root", len(cases))
     for name in ("helm", "cni"):
         lab.binaries(name)
