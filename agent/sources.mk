@@ -64,7 +64,7 @@ SRC_kube/assets := \
 	blueprint host_path kubelet_config kubelet_config_merge manifests objects params params_role preflight \
 	settings settings_apply settings_files settings_flagz
 SRC_kube/config := \
-	effects overlay overlay_update registry vault
+	advice effects overlay overlay_update registry vault
 SRC_kube/etcd := \
 	data_dir etcd etcd_files etcd_json etcd_lock etcd_member
 SRC_kube/images := \
@@ -130,7 +130,7 @@ SRC_boot := \
 SRC_site := \
 	cluster_file loop
 SRC_site/addons := \
-	apply build built_in follow helm pod_network
+	apply build built_in follow generated helm pod_network
 SRC_site/adopt := \
 	adopt candidates terminal
 SRC_site/ask := \

@@ -218,6 +218,7 @@ static int run_watch(
 			percent(&local, &status), *status.trouble ? "; it says: " : "",
 			status.trouble);
 	tend(service);
+	service_tend_secrets(service);
 	service_tend_agreement(service);
 	if (members_check_one_cluster(&local, &node->role, err) < 0)
 		service_tell(service, REPORT_WARN, "%s", err->text);

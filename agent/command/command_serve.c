@@ -209,6 +209,9 @@ int command_kubeconfig(const struct options *options, struct err *err)
 	TRY(check_subject("USER", options->key, err));
 	if (options->group)
 		TRY(check_subject("--group", options->group, err));
+	/* A distinguished name has commas too. */
+	if (options->group && strchr(options->group, ',') && !strchr(options->group, '='))
+		return err_set(err, E_USAGE, "--group takes a single group");
 	if (options->hours &&
 		(!str_to_u64(options->hours, USER_HOURS_MAX, &hours) || !hours))
 		return err_set(
@@ -348,7 +351,7 @@ static int serve(struct work *work, const struct options *options, struct err *e
 			site->document.serve.netboot ? "and dnsmasq.conf are" : "is");
 		if (*site->first.name)
 			screen_say(site->screen,
-				"machines get their credentials%s, and the page its data, while this runs: promenade serve --watch %s",
+				"machines get their credentials%s, the cluster its add-ons, and the page its data, while this runs: promenade serve --watch %s",
 				site->first.is_learned && !site->first.is_final
 					? " and roles"
 					: "",

@@ -277,6 +277,7 @@ static int update(
 	/* The waits of one more try would take the place of a failure that is not told again. */
 	if (fs_stat(env->run_fd, TOLD_PATH, true, &told) == 0 && told.st_size)
 		service->news.report = NULL;
+	service_tend_secrets(service);
 	while ((rc = try_update(service, err)) == UPDATE_WAITS) {
 		(void)err_wrap(err, "the update waits");
 		tell_once(service, REPORT_WARN, err->text);

@@ -9,6 +9,7 @@
 #include "host/probe/probe.h"
 #include "host/systemd.h"
 #include "member/config/agreement.h"
+#include "member/config/secrets.h"
 #include "member/steps/settings.h"
 #include "record/format.h"
 
@@ -154,4 +155,19 @@ void service_tend_agreement(struct service *service)
 			err.text);
 	for (size_t i = 0; i < changes.count; i++)
 		service_tell(service, REPORT_SUCCESS, "%s", changes.items[i]);
+}
+
+void service_tend_secrets(struct service *service)
+{
+	struct node *node = &service->node;
+	struct err err = ERR_INIT;
+	const int rc = secrets_catch_up(
+		&(struct secret_source){&node->env, node->http.fetch, &node->role, NULL},
+		&err);
+
+	if (rc < 0)
+		log_event(LOG_LEVEL_WARN, service->step, "warn", "%s", err.text);
+	else if (rc > 0)
+		service_tell(service, REPORT_SUCCESS,
+			"the passwords and keys that were missing at boot are installed");
 }

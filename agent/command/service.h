@@ -42,4 +42,7 @@ int service_reboot(struct service *service, struct err *err) MUST_USE;
 /* On a control plane, runs agreement_tend() and reports the result. */
 void service_tend_agreement(struct service *service);
 
+/* Runs secrets_catch_up() and reports the result. */
+void service_tend_secrets(struct service *service);
+
 #endif

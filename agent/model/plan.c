@@ -422,10 +422,8 @@ static void add_os_steps(const struct facts *facts, const struct role *role,
 			(unsigned long long)role->serial);
 	else
 		add_step(plan, STEP_KIND_STATE, "accepted role, without a serial");
-	/* The way back needs what the earlier role has made. */
-	if (!plan->next.upgrades)
-		add_step(plan, STEP_KIND_LEFTOVERS,
-			"what this role has made, and what an earlier one left");
+	add_step(plan, STEP_KIND_LEFTOVERS,
+		"what this role has made, and what an earlier one left");
 	if (end == PLAN_END_SERVICES)
 		add_step(plan, STEP_KIND_SERVICES,
 			"the running system is as the files say");

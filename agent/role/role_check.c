@@ -363,8 +363,7 @@ static void check_bootstrap(const struct checker *checker)
 		   *services = checker->role->cluster.networking.service_cidr;
 
 	/* kube-apiserver would exit: "service IP family must match public address family". */
-	if (own && services &&
-		!strchr(own, ':') != (services[strcspn(services, ":,")] != ':'))
+	if (own && services && !strchr(own, ':') != !value_begins_with_ipv6(services))
 		forbid(checker, "cluster.advertiseAddress",
 			"'networking.serviceCIDR' must be of its family, such as 10.96.0.0/12 or fd00:10:96::/112");
 	if (!find(checker, "cluster.role") || says(checker, "cluster.role", "worker"))

@@ -276,7 +276,8 @@ static void decode_bool(struct role_decoder *decoder, const struct field *field,
 	if (i < count)
 		store(field, i % 2, member);
 	else
-		refuse_scalar(decoder, field, node, "true or false, without quotes");
+		refuse_scalar(
+			decoder, field, node, "lowercase true or false, without quotes");
 }
 
 static void decode_number(struct role_decoder *decoder, const struct field *field,

@@ -104,4 +104,7 @@ value_check value_registry;
 /* A line that is text even if it looks like a number. */
 value_check value_argument;
 
+/* True if the first of these comma-separated ranges is IPv6. */
+bool value_begins_with_ipv6(const char *ranges) MUST_USE;
+
 #endif

@@ -115,7 +115,7 @@ const char *value_flag(const char *text)
 	if (len && len <= 63 && text[0] >= 'a' && text[0] <= 'z' &&
 		strspn(text, DIGITS LOWER "-") == len)
 		return NULL;
-	return "an option of kubelet without the dashes: a-z, 0-9 and hyphens";
+	return "a flag without its dashes, of a-z, 0-9 and hyphens (quote a value that has a comma)";
 }
 
 const char *value_cni_name(const char *text)
@@ -150,4 +150,9 @@ const char *value_kube_version(const char *text)
 const char *value_argument(const char *text)
 {
 	return value_line(text);
+}
+
+bool value_begins_with_ipv6(const char *ranges)
+{
+	return ranges[strcspn(ranges, ":,")] == ':';
 }

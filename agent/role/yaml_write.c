@@ -184,7 +184,7 @@ static void write_scalar(const json_t *value, unsigned int depth, struct buf *re
 	else if (json_is_boolean(value))
 		buf_add_str(ret, json_is_true(value) ? " true\n" : " false\n");
 	else if (json_is_real(value))
-		buf_printf(ret, " %.17g\n", json_real_value(value));
+		buf_printf(ret, " %.15g\n", json_real_value(value));
 	else
 		buf_add_str(ret, " null\n");
 }

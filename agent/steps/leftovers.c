@@ -18,6 +18,7 @@
 #include "fetch/artifact/artifact.h"
 #include "kube/api/client.h"
 #include "record/record.h"
+#include "role/role_decode.h"
 #include "steps/artifact_step.h"
 #include "steps/containers/engine_parts.h"
 #include "steps/edit/original.h"
@@ -121,6 +122,22 @@ static bool is_wanted(const struct step_context *context, const struct strlist *
 	return has_step(context, thing->step) ||
 	       (strcmp(thing->step, step_kind_name(STEP_KIND_KUBELET)) == 0 &&
 		       fs_exists(context->env->target_fd, CLIENT_NODE));
+}
+
+/* A rollback needs the earlier binaries and images, and the files that the earlier flags may name. */
+static bool outlasts_trial(const struct step_context *context,
+	const struct made_thing *thing, struct leftovers *ret)
+{
+	if (!context->plan->next.upgrades ||
+		role_has_word(
+			"hostname network registries sysctl time units", thing->step))
+		return false;
+	if (strcmp(thing->step, step_files_ops.name) == 0 &&
+		strcmp(thing->sha256, MADE_DIR) != 0)
+		strlist_printf(&ret->kept,
+			"the role no longer names '%s', which stays until the next boot, because a rollback may need it",
+			thing->path);
+	return true;
 }
 
 /* Where the thing is that the record has by path, and its digest. A file was written through
@@ -228,6 +245,8 @@ static int find_leftovers(
 	 * goes when it has the role's, which is the same text then. */
 	if (context->role->cluster.keeps_version)
 		role[0] = '-';
+	else if (context->plan->next.upgrades)
+		role[1] = '-';
 	ret->settled = !made.count || (strcmp(made.settled, role) == 0 &&
 					      !made_needs_migration(context->env, &made));
 	if (ret->settled)
@@ -235,7 +254,8 @@ static int find_leftovers(
 	TRY(list_wanted(context, &wanted, err));
 	for (size_t i = 0; i < made.count;) {
 		const struct made_thing *thing = next_thing(context->env, &made, &i);
-		int rc = is_wanted(context, &wanted, thing)
+		int rc = is_wanted(context, &wanted, thing) ||
+					 outlasts_trial(context, thing, ret)
 				 ? 1
 				 : take_back(context, &made, thing, ret, err);
 

@@ -185,12 +185,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="cloud-", dir="/var/tmp") as work:
         cloud = Cloud(pathlib.Path(work))
         try:
-            story = Story(cloud)
-            for name in cases:
-                if tally.COUNTS["failed"]:
-                    tally.add(name.removeprefix("case_"), "not run, because an earlier case has failed")
-                else:
-                    tally.call(name.removeprefix("case_"), getattr(story, name))
+            tally.call_in_order(Story(cloud), cases)
         finally:
             cloud.close()
     tally.finish()

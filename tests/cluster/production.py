@@ -4,6 +4,7 @@
 from the one before. Needs root. With --long, it also rolls bad settings back.
 With --ipv6, the cluster has only IPv6, and only the first two cases run."""
 import base64
+import functools
 import json
 import os
 import pathlib
@@ -13,6 +14,7 @@ import tempfile
 
 import yaml
 from testrig import TOP, namespace, os_tree, tally, web
+from testrig.addon_keys import ADDON_KEYS
 from testrig.commands import run
 from testrig.registry import PASSWORD, USER, Registry
 
@@ -56,7 +58,9 @@ spec:
 CHART = {"Chart.yaml": "{apiVersion: v2, name: db, version: 1.0.0}\n", "values.yaml": "{size: 1, extra: default}\n", "templates/all.yaml": """
 apiVersion: v1
 kind: Secret
-metadata: {name: {{ .Release.Name }} }
+metadata:
+  name: {{ .Release.Name }}
+  annotations: {checksum: {{ randAlpha 20 }}, budgets: "{{ .Capabilities.APIVersions.Has "policy/v1/PodDisruptionBudget" }}"}
 stringData: {password: {{ randAlpha 20 }}, values: {{ toJson .Values | quote }} }
 ---
 apiVersion: v1
@@ -73,7 +77,7 @@ class Story:
     def __init__(self, cloud):
         self.cloud, self.file, self.work, self.nodes, self.seen = cloud, cloud.file, cloud.work, {}, 0
         self.helm, self.registry = lab.binaries("helm") / "helm", Registry(self.work, SERVER)
-        made = images.make(cloud.programs, ("busybox", "kube-proxy", "flannel", "flannel-cni-plugin"))
+        made = images.make(cloud.programs, ("busybox", "kube-proxy", "flannel", "flannel-cni-plugin", "coredns"))
         for name in ("cache/team/busybox:1", "cache/team/busybox:2"):
             self.registry.push(made[0]["path"], name)
         run("tar", "-C", lab.binaries("cni"), "-cf", self.work / "cni.tar", ".")
@@ -94,7 +98,7 @@ class Story:
             networking={"podCIDR": ["10.244.0.0/16", "fd00:10:244::/56"], "serviceCIDR": "10.96.0.0/16, fd00:10:96::/112"},
             registries=[{"host": "images.example", "mirrors": [f"https://{self.registry.host}/cache"]}, self.registry.entry],
             manifests=[{"file": "pulled.yaml", "mirrorImages": False}, {"file": "mirrored.yaml"}],
-            groups={"big": {"node": {"kubelet": {"config": {"maxPods": 70}}}}},
+            groups={"big": {"node": {"units": [{"name": "removed.service", "mask": True}], "kubelet": {"config": {"maxPods": 70}}}}},
             machines=[{"name": name, "match": {"cloud": True}, "node": {"kubelet": {"extraArgs": {"node-ip": f"10.88.0.{number},fd00:88::{number}"}}}, **more}
                       for name, number, more in (("cp", 11, {"role": "control-plane", "advertiseAddress": CONTROL_PLANE}), ("w1", 21, {"groups": ["big"]}))])
         if ONLY_IPV6:
@@ -171,19 +175,21 @@ class Story:
         self.cloud.kubectl("wait", "--for=condition=Ready", "--timeout=100s", "pod", "p0", "p1", "p2")
 
     def case_an_edited_manifest_is_updated_and_a_removed_one_is_pruned(self):
-        self.cloud.kubectl("create", "configmap", "older", "--from-literal=key=1")
+        self.cloud.kubectl("create", "configmap", "older", "--from-literal=key=0")
         os_tree.write(self.work, {"maps.yaml": maps(a="1", b="1", c="1", d="1", older="1")})
         self.file["manifests"].append({"file": "maps.yaml"})
-        self.change("live +manifests: maps.yaml", "created ConfigMap d")
+        self.change("live +manifests: maps.yaml", "created ConfigMap d", "ConfigMap older is not applied")
+        take_over = ("apply", "--server-side", "--force-conflicts", "--field-manager=promenade", "-f", self.work / "maps.yaml")
+        self.cloud.kubectl(*take_over)
         self.cloud.kubectl("patch", "configmap", "c", "-p", '{"data": {"key": "mine"}}')
         self.cloud.kubectl("delete", "configmap", "d")
         self.cloud.kubectl("create", "configmap", "d")
-        self.change("pruned ConfigMap b", "ConfigMap c is not applied, because somebody else", "older is no longer .* existed before", maps=maps(a="2", c="2"))
-        assert [self.get("configmap", name)["data"]["key"] for name in ("a", "c", "older")] == ["2", "mine", "1"]
-        assert self.get("configmap", "d") and not self.get("configmap", "b")
+        self.change("ConfigMap b is not pruned", "ConfigMap c is not applied, because somebody else", maps=maps(a="2", c="2"))
+        assert [self.get("configmap", name)["data"]["key"] for name in ("a", "b", "c")] == ["2", "1", "mine"]
         self.cloud.until("the page", lambda: "somebody else" in (self.work / "lab/serve/page/rack/rack.json").read_text())
-        self.cloud.kubectl("apply", "--server-side", "--force-conflicts", "--field-manager=promenade", "-f", self.work / "maps.yaml")
-        self.change("updated ConfigMap c", maps=maps(a="2", c="3"))
+        self.cloud.kubectl(*take_over)
+        self.cloud.until("the next round", lambda: "pruned ConfigMap b" in self.said() and "existed before" in self.said())
+        assert [bool(self.get("configmap", name)) for name in ("b", "d", "older")] == [False, True, True]
 
     def case_nothing_is_pruned_after_a_failure(self):
         self.change("maps.yaml.* line 2", maps="a: [\n")
@@ -191,10 +197,10 @@ class Story:
         self.change("ConfigMap e is not applied", maps=maps(e=1))
         self.file["manifests"].append({"url": f"http://{SERVER}/absent.yaml", "sha256": "a" * 64})
         self.change("could not be downloaded")
-        self.change("created ConfigMap e", maps=maps(e="1"))
-        assert self.get("configmap", "a")
+        self.change("created ConfigMap e", maps=maps(c="3", e="1"))
+        assert self.get("configmap", "a") and self.get("configmap", "c")["data"]["key"] == "2"
         self.file["manifests"].pop()
-        self.change("pruned ConfigMap a")
+        self.change("pruned ConfigMap a", "updated ConfigMap c")
 
     def case_objects_with_data_are_kept(self):
         os_tree.write(self.work, {"data.yaml": DATA})
@@ -219,9 +225,13 @@ class Story:
         self.change("created Secret data/db")
         first = secret()
         assert json.loads(first["values"]) == {"size": 2.5} and not self.get("-n", "data", "configmap", "uninstall"), first
+        before = self.get("-n", "data", "secret", "db")
+        self.file["manifests"].insert(0, {"file": "data.yaml", "namespace": "team"})  # its CRD makes Helm run again
+        self.change("created ConfigMap team/one")
+        assert self.get("-n", "data", "secret", "db") == before and before["metadata"]["annotations"]["budgets"] == "true"
         for size, entry in ((3, {"chart": "db", "repo": f"https://{SERVER}:9443"}), (4, {"chart": "oci://images.example/db", "values": {"size": 4}})):
             self.file["manifests"][-1] = {"namespace": "data", "version": "1.0.0", "valuesFiles": ["values.yaml"], **entry}
-            self.change("updated Secret data/db")
+            self.change("updated Secret data/db", "the chart generates them: password")
             assert secret()["password"] == first["password"] and json.loads(secret()["values"])["size"] == size, secret()
         self.change("error: manifests: chart data/db: helm: ", values="a: [\n")
         self.file["manifests"].pop()
@@ -246,6 +256,9 @@ class Story:
 
     def case_a_change_rolls_out_only_with_the_key(self):
         self.file["groups"]["big"]["node"]["kubelet"]["config"] = {"podsPerCore": 30}
+        del self.file["groups"]["big"]["node"]["units"]
+        mask = self.nodes["w1"].root / "etc/systemd/system/removed.service"
+        assert mask.is_symlink()
         self.change(r"reboot +node.kubelet.config.maxPods \(w1\)", "w1 .*behind the cluster file")
         assert "asks for no reboot" in self.nodes["w1"].call("promenade", "update")
         assert "until they reboot: w1." in run(AGENT, "plan", self.work / "lab.yaml")
@@ -253,8 +266,16 @@ class Story:
         self.change("the document has changed")
         assert "asks for no reboot" in self.nodes["cp"].call("promenade", "update")
         self.follow("w1")
-        assert (self.kubelet("w1")["maxPods"], self.kubelet("w1")["podsPerCore"]) == (50, 30)
+        assert (self.kubelet("w1")["maxPods"], self.kubelet("w1")["podsPerCore"]) == (50, 30) and not mask.is_symlink()
         assert "asks for no reboot" in self.nodes["w1"].call("promenade", "update") and not any("behind" in one for one in self.cloud.page().values())
+
+    def case_a_missed_password_is_fetched_without_a_reboot(self):
+        for one in self.nodes.values():
+            logins = one.root / "var/lib/kubelet/config.json"
+            before = logins.read_text()
+            for path in (logins, *one.root.glob("etc/promenade/secrets/*")):
+                path.unlink()
+            assert "missing at boot" in (said := one.call("promenade", "update")) and logins.read_text() == before, said
 
     def long_a_bad_flag_rolls_back_and_stops_the_rollout(self):
         self.file["apiServer"] = {"extraArgs": {"no-such-flag": True}}
@@ -280,6 +301,18 @@ class Story:
         self.restart("w1").await_ready("w1")
         assert self.kubelet("w1")["podsPerCore"] == 30
 
+    def case_every_key_of_the_add_ons_is_applied(self):
+        self.file["update"]["onChange"] = False
+        for key, (value, name, text) in ADDON_KEYS.items():
+            def is_applied(name=name, text=text):
+                found = self.get(*name.split())
+                return text in str(found) if text else not found
+            assert not is_applied(), key
+            *parents, last = key.split(".")
+            functools.reduce(lambda place, part: place.setdefault(part, {}), parents, self.file)[last] = value
+            self.change(f"live +{key.removeprefix('defaults.')}")
+            self.cloud.until(key, is_applied)
+
 
 def main():
     cases = [name for name in vars(Story) if name.startswith("case_") or (name.startswith("long_") and "--long" in sys.argv)][:2 if ONLY_IPV6 else None]
@@ -290,12 +323,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix="production-", dir="/var/tmp") as work:
         cloud = Cloud(pathlib.Path(work))
         try:
-            story = Story(cloud)
-            for name in cases:
-                if tally.COUNTS["failed"]:
-                    tally.add(name[5:], "not run, because an earlier case has failed")
-                else:
-                    tally.call(name[5:], getattr(story, name))
+            tally.call_in_order(Story(cloud), cases)
         finally:
             cloud.close()
     tally.finish()

@@ -67,11 +67,11 @@ localAPIEndpoint: {{advertiseAddress: 192.0.2.10}}
 EXTRA = """apiVersion: example.com/v1
 kind: Rack
 metadata: {name: r7, namespace: racks}
-size: 42
+size: 052
 ---
 apiVersion: v1
 kind: Namespace
-metadata: {name: racks}
+metadata: {name: racks, labels: {power: on, release: 1.10}}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

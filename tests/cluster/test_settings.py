@@ -106,6 +106,14 @@ class Three(Case):
     def kubeadm(self):
         return self.fleet.api("GET", f"{MAPS}/kubeadm-config")["data"]["ClusterConfiguration"]
 
+    def test_0_encryption_is_refused_beside_keys_from_a_manual_edit(self):
+        first, flag = self.all[0], "    - --encryption-provider-config=/etc/kubernetes/pki/own.yaml\n"
+        self.save(encryption=True)
+        first.stop()
+        first.edit(API_POD, "    - --etcd-cafile=", flag + "    - --etcd-cafile=")
+        self.assertIn("already encrypts with", first.apply())
+        first.edit(API_POD, flag, "")
+
     def test_1_every_secret_stays_readable_while_encryption_is_turned_on(self):
         self.save(encryption=True, backup={"everyHours": 0}, etcd={"extraArgs": {"snapshot-count": 5000}, "peerCertSANs": ["peer.example"]}, apiServer={
             "extraArgs": {"oidc-issuer-url": self.issuer, "oidc-client-id": "lab", "oidc-ca-file": "/etc/kubernetes/oidc.crt", "event-ttl": "2h"},
@@ -151,6 +159,18 @@ class Three(Case):
         self.assertIn("--delete-collection-workers=2", first.read(API_POD))
         self.assertNotIn("event-ttl", first.read(API_POD))
         self.assert_login(first)
+
+    def test_5_a_joining_machine_writes_only_with_an_agreed_key(self):
+        """A role with `recover` prepares to be alone before it finds the cluster."""
+        third, path = self.all[2], self.folder / "out/pki/encryption.key"
+        path.write_text(base64.b64encode(bytes(32)).decode() + "\n" + path.read_text())
+        self.save()
+        third.new_disk()
+        name = "promenade-" + fleet.sha256(base64.b64encode(bytes(32)))[:12]
+        os_tree.write(third.root, {"etc/kubernetes/pki/promenade-encryption.yaml": json.dumps({"resources": [{"providers": [{"secretbox": {"keys": [{"name": name}]}}]}]})})
+        third.join()
+        self.write_secret("rotated", third)
+        self.assert_readable(*self.all)
 
 
 class One(Case):
@@ -204,3 +224,13 @@ class One(Case):
         self.assertIn("keeps the previous settings", only.boot())
         self.assertIn("--v=1", only.pod("kube-scheduler"))
         self.assert_readable(only)
+
+    def test_4_settings_that_lock_kubelet_out_are_rolled_back(self):
+        only = self.all[0]
+        self.file["apiServer"]["extraArgs"]["authorization-mode"] = "RBAC"
+        self.save(scheduler={})
+        only.role["cluster"]["timeouts"]["ready"] = 15
+        only.boot()
+        only.await_api()
+        self.assertIn("kubelet's access", only.run("settle", status=None))
+        self.assertIn("Node,RBAC", only.read(API_POD))

@@ -26,6 +26,9 @@ RULES = [
      lambda r: "upgrades" not in r.details),
     ("a rollback keeps the lock", lambda r: (r.moment, r.state, r.lock) == ("settle", "failed", "reboots"),
      lambda r: r.next_lock in ("reboots", "kept")),
+    ("without onChange, settings only continue a stopped rollout",
+     lambda r: r.moment == "offer" and r.state in ("none", "failed") and r.situation.endswith("settings"),
+     lambda r: (r.action == "take-lock") == (r.lock == "kept")),
     ("only a working node proves an upgrade", lambda r: r.state != r.next_state == "proven", lambda r: "confirmed" in r.situation),
 ]
 

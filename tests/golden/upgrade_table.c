@@ -27,7 +27,8 @@ static const struct moment {
 		{OLD, NEW, "1.34.2", (OLD " copy"), (NEW " copy"), "1.34.2 copy",
 			(OLD " copy running"), "1.34.2 running", "1.34.2 denied",
 			"1.34.2 renews-etcd", (NEW " newcomer"), (NEW " newcomer denied"),
-			(NEW " newcomer kubeconfig denied"), (OLD " leave-due")}},
+			(NEW " newcomer kubeconfig denied"), (OLD " leave-due"),
+			(OLD " settings")}},
 	[UPGRADE_AT_STALE_BOOT] = {"stale-boot",
 		{OLD, (NEW " copy"), "1.34.2", (OLD " leave-due"),
 			(OLD " leave-due leaving"), (OLD " has-left")}},
@@ -37,7 +38,9 @@ static const struct moment {
 	[UPGRADE_AT_TIMER] = {"timer", {OLD, (OLD " same-boot")}},
 	[UPGRADE_AT_OFFER] = {"offer",
 		{OLD, NEW, "1.34.2", "1.34.2 denied", (OLD " generation"),
-			(OLD " leave-due"), (NEW " kured")}},
+			(OLD " leave-due"), (NEW " kured"), (OLD " settings"),
+			(OLD " revision"), (OLD " settings on-change"),
+			(OLD " revision on-change")}},
 };
 
 static const char *shown(const char *state)
@@ -53,8 +56,9 @@ static void make_role(const char *situation, struct role *ret)
 	(void)snprintf(text, sizeof(text),
 		"{apiVersion: promenade/v1, kind: Role, name: w1, node: {engine: {name: containerd}, kubelet: {binary: /bin/kubelet}},"
 		" cluster: {action: join, endpoint: 'https://192.0.2.1:6443', version: '%.6s', caCertHashes: ['sha256:%064d'],"
-		" update: {generation: %d, kured: %s}}}",
-		situation, 1, HAS("generation"), HAS("kured") ? "true" : "false");
+		" update: {generation: %d, kured: %s, onChange: %s}}}",
+		situation, 1, HAS("generation"), HAS("kured") ? "true" : "false",
+		HAS("on-change") ? "true" : "false");
 	if (role_parse(text, strlen(text), ret, &(struct role_mistakes){.count = 0},
 		    &err) < 0) {
 		(void)fprintf(stderr, "%s\n", err.text);
@@ -79,8 +83,10 @@ static void print_row(size_t moment, size_t state, size_t lock, const char *situ
 			.role_name = "w1",
 			.role_version = OLD},
 		.boot = {HAS("same-boot") ? '1' : '2'}, .leave_is_due = HAS("leave-due"),
-		.has_left = HAS("has-left"), .is_running = HAS("running"),
-		.renews_etcd = HAS("renews-etcd"), .kured_is_told = HAS("kured"),
+		.has_other_settings = HAS("settings"),
+		.has_other_revision = HAS("revision"), .has_left = HAS("has-left"),
+		.is_running = HAS("running"), .renews_etcd = HAS("renews-etcd"),
+		.kured_is_told = HAS("kured"),
 		.has_answer = HAS("denied") || HAS("confirmed")};
 	struct upgrade_next next;
 

@@ -75,6 +75,15 @@ def call_all(functions, names=(), threads=4):
         list(pool.map(lambda one: call(one.__name__, one), (one for one in functions if not names or one.__name__ in names)))
 
 
+def call_in_order(story, names):
+    """For methods named PREFIX_CASE, each of which continues from the one before."""
+    for name in names:
+        if COUNTS["failed"]:
+            add(name.partition("_")[2], "not run, because an earlier case has failed")
+        else:
+            call(name.partition("_")[2], getattr(story, name))
+
+
 def load(*sources, words=()):
     """The unittest cases in modules, classes and suites. If there are words, a case's id must contain one of them."""
     loader, found = unittest.defaultTestLoader, []

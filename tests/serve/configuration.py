@@ -106,29 +106,65 @@ def case_flannel_follows_an_upgrade():
 
 
 def case_mistakes():
-    os_tree.write(WORK, {"two": "a\nb\n", "bomb.yaml": "a0: &a0 x\n" + "".join(f"a{i + 1}: &a{i + 1} [{f'*a{i},' * 9}]\n" for i in range(12)), "deep.yaml": "[" * 10**5})
+    os_tree.write(WORK, {"two": "a\nb\n", "bomb.yaml": "a0: &a0 x\n" + "".join(f"a{i + 1}: &a{i + 1} [{f'*a{i},' * 9}]\n" for i in range(12)), "deep.yaml": "[" * 10**5,
+                         "chart/Chart.yaml": "name: a\n", "overlay/kustomization.yaml": "{}", "tab.yaml": "a:\n\tb: 1\n"})
     for keys, message in (
             ({"etcd": {"extraArgs": [{"name": "data-dir", "value": "/a"}]}}, "'data-dir' is not allowed"),
             ({"apiServer": {"extraArgs": ["--v=2"]}}, "give each entry a 'name'"),
             ({"apiServer": {"files": [{"path": "/etc/kubernetes/pki/ca.key", "file": "two"}]}}, "manages this path"),
             ({"apiServer": {"files": [{"path": "/etc/kubernetes/a", "content": "kind: EncryptionConfiguration\nsecret: a"}]}}, "delivered sealed"),
-            ({"apiServer": {"extraArgs": {"oidc-ca-file": "/etc/a.crt"}}}, "not mounted in its pod"),
+            ({"apiServer": {"extraVolumes": [{"name": "a", "hostPath": "/a", "mountPath": "/etc/ssl/certs"}]}}, "name this one 'ca-certs'"),
             ({"registries": [{"host": "a", "username": "a", "passwordFile": "two"}]}, "one line"),
             ({"networking": {"podCIDR": "10.1.0.0/16,10.2.0.0/16"}}, "one IPv4 and one IPv6"),
             ({"networking": {"podCIDR": ["fd00::/56", "10.2.0.0/16"]}}, "its first range"),
             ({"networking": {"podCIDR": ["10.2.0.0/16", "fd00::/96"]}}, "fd00::/96 is too small"),
-            ({"defaults": {"node": {"kubelet": {"config": {"maxpods": 1}}}}}, "unknown field 'maxpods'"),
+            ({"networking": {"podCIDR": "10.2.0.0/16,fd00::/56"}, "controllerManager": {"extraArgs": {"node-cidr-mask-size": 25}}}, "mask-size-ipv4"),
+            ({"manifests": [{"file": "chart"}]}, "use 'chart'"), ({"manifests": [{"file": "overlay"}]}, "kubectl kustomize"),
+            ({"manifests": [{"chart": "chart", "valuesFiles": ["tab.yaml"]}]}, "tab.yaml': line 2: indent with spaces"),
             ({"manifests": [{"chart": "a", "repo": "https://a.example"}]}, "'version' is missing"),
             ({"manifests": [{"file": "bomb.yaml"}]}, "too many values"), ({"manifests": [{"file": "deep.yaml"}]}, "128 levels")):
         write(*pair(), **keys)
-        has(promenade("validate", DOCUMENT, status=None), message)
+        has(promenade("validate", DOCUMENT, status=1 if ".yaml" in str(keys) else 2), message)
+
+
+def case_warnings():
+    os_tree.write(WORK, dict.fromkeys(("all/a.yaml", "all/more/a.yaml"), "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"))
+    write(*pair(), manifests=[{"file": "all"}], apiServer={"extraArgs": {"oidc-ca-file": "/etc/a.crt", "authorization-mode": "RBAC"}}, defaults={"node": {
+        "kubelet": {"config": {"maxpods": 1, "maxPods": "200", "kubeReserved": {"cpu": 1, "memory": "1GB", "pid": "9"}}}, "kubeProxy": {"config": {"mode": "IPVS"}}}})
+    said = promenade("validate", DOCUMENT)
+    has(said, "subdirectories", "not mounted in its pod", "add Node to it", "unknown field 'maxpods'", "maxPods is a string", "kubeReserved.cpu", "kubeReserved.memory", "in lowercase")
+    assert "add RBAC" not in said and "kubeReserved.pid" not in said
+
+
+def case_a_pki_from_a_control_plane_keeps_the_defaults():
+    serve()
+    (LAB / "pki/defaults").unlink()
+    serve()
+    assert role_of("cp")["cluster"]["audit"] and (LAB / "pki/defaults").exists()
+
+
+def case_changes_that_alter_no_value():
+    os_tree.write(WORK, dict.fromkeys(("a.yaml", "b.yaml"), "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"))
+    serve(manifests=[{"file": "a.yaml"}, {"file": "b.yaml"}])
+    (LAB / "cluster-exists").touch()
+    key = LAB / "pki/encryption.key"
+    key.write_text("A" * 43 + "=\n" + key.read_text())
+    has(serve(manifests=[{"file": "b.yaml"}, {"file": "a.yaml"}]), "the new order", r"reboot +secrets.encryptionKey \(cp\)")
+
+
+def case_a_version_that_the_nodes_refuse():
+    make_older(version="1.33.2")
+    serve(version="1.33.2")
+    for version, answer in (("1.32.2", "not applied"), ("1.35.2", "not applied"), ("1.34.2", "reboot")):
+        write(*pair(), version=version)
+        has(promenade("plan", DOCUMENT), f"{answer} +version")
 
 
 def case_kubeconfig():
     serve()
     user = yaml.safe_load(promenade("kubeconfig", DOCUMENT, "a: #b", "--hours", "48"))["users"][0]["user"]
     assert x509.days_left(base64.b64decode(user["client-certificate-data"]).decode()) == 2
-    for words in (["a", "--group", "system:masters"], ["system:node:w1"], ["a", "--hours", "0"], ["a", "--group", "b", "--group", "c"], []):
+    for words in (["a", "--group", "system:masters"], ["system:node:w1"], ["a", "--hours", "0"], ["a", "--group", "b", "--group", "c"], ["a", "--group", "b,c"], []):
         promenade("kubeconfig", DOCUMENT, *words, status=2)
 
 
@@ -141,4 +177,4 @@ def case_convert_lists_what_is_left():
         {"kind": "KubeletConfiguration", "maxPods": 9, "syncFrequency": "0s", "cgroupDriver": "systemd"}]))
     assert yaml.safe_load(said) == {"version": "1.34.2", "endpoint": "https://a.example:6443", "addons": {"kubeProxy": False}, "machines": [],
                                     "apiServer": {"extraArgs": {"v": "2"}}, "defaults": {"node": {"kubelet": {"config": {"maxPods": 9}}}}}, said
-    assert re.findall(r"Not converted: \w+: ([\w.-]+)", said) == ["bootstrapTokens", "secure-port", "etcd.external", "featureGates.A"] and SECRET not in said
+    assert re.findall(r"Not converted: \w+: ([\w.-]+)", said) == ["bootstrapTokens", "secure-port", "etcd.external", "featureGates"] and SECRET not in said

@@ -8,6 +8,7 @@ import shutil
 
 from stage import BARE, DOCUMENT, LAB, TOP, WORK, pair, promenade, save
 from testrig import os_tree, upstream
+from testrig.addon_keys import ADDON_KEYS
 
 SCHEMA = json.loads((TOP / "agent/cluster.schema.json").read_text())
 SOURCE = {"url": "https://mirror.example/containerd-static-2.1.0-a.tgz", "sha256": "a" * 64}
@@ -40,6 +41,8 @@ CONTEXTS = {"os.install": INSTALL, "os.root.partition": {"os.root": {"disk": {"w
             **{f"serve.dhcp.{key}": {"serve.dhcp.range": "10.9.0.100-10.9.0.110"} for key in ("router", "dns")},
             "serve.sources.cni": {"defaults.cni": None}, "serve.sources": {"serve.runtime": True}, "serve.image": {"defaults.os.root.label": "a"},
             "advertiseAddress": {"role": "control-plane"}, "bootstrap": {"role": "control-plane", "/endpoint": "https://a.example:6443"}}
+# These change only what `serve` itself does, and their own tests show that.
+UNSERVED = {"addons.follow"}
 REFUSED = {"match.cloud": "without other keys",
            "networking.podCIDR": "cannot change", "addons.cilium": "Turn both off", "addons.calico": "Turn both off", "encryption": "cannot be turned off"}
 
@@ -86,7 +89,7 @@ def serve(file):
 def served():
     """The revision of each role, and everything that a boot fetches."""
     return ({name: history[0][1] for name, history in json.loads((LAB / "revisions.json").read_text()).items()},
-            {path: path.read_bytes() for top in ("roles/*", "serve/www/**/*", "serve/dnsmasq.conf") for path in LAB.glob(top) if path.is_file()})
+            {path: path.read_bytes() for top in ("roles/*", "serve/www/**/*", "serve/*.conf") for path in LAB.glob(top) if path.is_file()})
 
 
 def check_key(file, place, path, value):
@@ -101,12 +104,15 @@ def check_key(file, place, path, value):
         assert all(REFUSED[path] in promenade(*words, DOCUMENT, status=2) for words in (["plan"], ["serve", "--write"])) and served() == before
         return
     plan = promenade("plan", DOCUMENT)
-    line = re.search(rf"(?m)^(live|reboot|next boot|not applied) +({re.escape(path)}|new machines)\b(.*)", plan)
+    line = re.search(rf"(?m)^(live|reboot|next boot|not applied) +({'new machines' if path == 'name' and place(file) is not file else re.escape(path)})\b(.*)", plan)
     assert line and "does not know" not in plan and line[0] in serve(file), plan
     revisions, files = served()
     listed = re.search(r"These need a reboot: (.*?)\. ", plan)
     assert {name for name in before[0] if before[0][name] != revisions[name]} == set(listed[1].replace("group ", "").split(", ") if listed else []), plan
-    assert line[1] != "next boot" or files != before[1], plan
+    if line[1] == "live" and path.startswith(("addons", "images", "manifests", "node")) and path not in UNSERVED:
+        assert path in ADDON_KEYS or f"defaults.{path}" in ADDON_KEYS, plan
+    elif line[1] in ("live", "next boot"):
+        assert (files == before[1]) == (path in UNSERVED), plan
     assert line[1] != "not applied" or ": " in line[3], plan
 
 

@@ -150,7 +150,7 @@ def case_write_without_root():
     has(promenade("serve", "--write", DOCUMENT, **NOBODY), "promenade serve --watch")
     sh(f"dnsmasq --test -C {LAB}/serve/dnsmasq.conf; nginx -q -t -e stderr -c {LAB}/serve/nginx.conf", **NOBODY)
     write(Machine("cp", 11))
-    has(promenade("serve", "--write", DOCUMENT, **NOBODY), "credentials and roles, and the page its data, while this runs")
+    has(promenade("serve", "--write", DOCUMENT, **NOBODY), "credentials and roles, the cluster its add-ons, and the page its data, while this runs")
 
 
 def case_folders_that_the_servers_cannot_take():

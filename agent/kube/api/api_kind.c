@@ -62,6 +62,13 @@ static bool group_is(const char *api_version, const char *group)
 	return strlen(group) == len && strncmp(api_version, group, len) == 0;
 }
 
+void api_kind_list_builtin(const char *prefix, struct strlist *ret)
+{
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+		strlist_printf(ret, "%s%s%sv1/%s", prefix, kinds[i].group,
+			*kinds[i].group ? "/" : "", kinds[i].kind);
+}
+
 bool api_kind_builtin(const char *api_version, const char *kind, struct api_kind *ret)
 {
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {

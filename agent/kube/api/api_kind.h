@@ -34,4 +34,7 @@ int api_kind_root(const char *api_version, struct buf *ret, struct err *err) MUS
  * ("", "..", with '/' or '%': apimachinery api/validation/path), -ENOMEM. */
 int api_kind_segment(struct buf *path, const char *segment, struct err *err) MUST_USE;
 
+/* Appends prefix and GROUP/v1/KIND for each built-in kind. */
+void api_kind_list_builtin(const char *prefix, struct strlist *ret);
+
 #endif

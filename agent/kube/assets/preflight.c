@@ -3,13 +3,10 @@
 
 #include <string.h>
 
-#include "formats/json.h"
-#include "kube/assets/host_path.h"
 #include "kube/assets/params.h"
-#include "kube/config/overlay.h"
+#include "kube/config/advice.h"
 #include "kube/pki/ssh_key.h"
 #include "role/cloud/variables.h"
-#include "role/config/configuration.h"
 
 /* The flags pass through an EnvironmentFile in double quotes, and the unit then splits them
  * at white space. Values that either would take apart are refused, not escaped. */
@@ -66,48 +63,6 @@ static void check_identity_flags(const struct role *role, struct strlist *warnin
 	}
 }
 
-static void warn_once(struct strlist *warnings, const char *text)
-{
-	if (!strlist_has(warnings, text))
-		strlist_add(warnings, text);
-}
-
-static void check_fields(const char *section, const char *text, struct strlist *warnings)
-{
-	json_t *config CLEANUP(json_done) = json_loads(text, 0, NULL), *value;
-	const char *name;
-
-	json_object_foreach(config, name, value)
-	{
-		if (!configuration_has_field(section, name))
-			warn_once(warnings,
-				PATH("node.%s.config has the unknown field '%s', which is ignored: check its spelling",
-					section, name));
-	}
-}
-
-static int check_mounts(const struct cluster_params *params, enum component component,
-	struct strlist *warnings, struct err *err)
-{
-	const struct role_map *args = &overlay_section(params->settings, component)->args;
-	json_t *pod CLEANUP(json_done) = NULL;
-	char host[HOST_PATH_SIZE];
-
-	if (args->count)
-		TRY(manifest_make(params, component, &pod, err));
-	for (size_t i = 0; i < args->count; i++) {
-		const struct role_pair *arg = &args->items[i];
-
-		if (*arg->value == '/' && !strpbrk(arg->value, ",#$") &&
-			!str_is_beneath(arg->value, "/dev") &&
-			!host_path_of(pod, arg->value, host))
-			warn_once(warnings,
-				PATH("--%s of %s names '%s', which is not mounted in its pod: add it to 'files' or 'extraVolumes'",
-					arg->key, component_name(component), arg->value));
-	}
-	return 0;
-}
-
 int preflight_role(const struct role *role, struct strlist *warnings, struct err *err)
 {
 	struct cluster_params params;
@@ -123,14 +78,9 @@ int preflight_role(const struct role *role, struct strlist *warnings, struct err
 		TRY(params_from_role(role, &params, err));
 		TRY(params_finish(&params, err));
 		params.settings = &role->cluster;
-		for (enum component i = COMPONENT_ETCD; i < COMPONENT_COUNT; i++)
-			TRY(check_mounts(&params, i, warnings, err));
+		TRY(advice_on_flags(&params, warnings, err));
 	}
-	check_fields("kubelet", role->node.kubelet.config, warnings);
-	check_fields("kubeProxy", role->node.kube_proxy_config, warnings);
-	if (role->node.kube_proxy_config && !role->cluster.addons.kube_proxy)
-		warn_once(warnings,
-			"node.kubeProxy has no effect, because the cluster does not run kube-proxy");
+	advice_on_maps(role, warnings);
 	params_list_gaps(role, warnings);
 	check_identity_flags(role, warnings);
 	check_ssh_keys(&role->os.install.ssh_keys, warnings);

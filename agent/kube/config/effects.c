@@ -36,6 +36,10 @@ static const struct effect effects[] = {
 		EFFECT_REBOOT, true, NULL},
 	{"apiServer.certSANs etcd.serverCertSANs etcd.peerCertSANs", EFFECT_REBOOT, true,
 		"names are added to existing certificates, but never taken out"},
+	{"apiServer.extraArgs.service-account-issuer", EFFECT_REBOOT, true,
+		"existing tokens stop working unless you repeat the flag with the previous issuer"},
+	{"controllerManager.extraArgs.node-cidr-mask-size controllerManager.extraArgs.node-cidr-mask-size-ipv4 controllerManager.extraArgs.node-cidr-mask-size-ipv6",
+		EFFECT_REBOOT, true, "existing Nodes keep their ranges"},
 	{"checks os report timeouts endpoints exposeCAKeys secrets.url serve.cmdline serve.kernel serve.initramfs serve.secureBoot serve.ipxeDrivers",
 		EFFECT_NEXT_BOOT, false, NULL},
 	{"os.modules.url node.runtime.containerd.url node.runtime.runc.url node.runtime.crictl.url node.runtime.kubectl.url",
@@ -102,8 +106,12 @@ static int collect(const char *path, json_t *value, bool is_worker, json_t *ret)
 	{
 		TRY(collect(PATH("%s.%zu", path, i), inner, is_worker, ret));
 	}
-	if (!effect || effect->kind != EFFECT_REBOOT || json_is_object(value) ||
-		json_is_array(value))
+	if (!effect || effect->kind != EFFECT_REBOOT || json_object_size(value) ||
+		json_array_size(value))
+		return 0;
+	/* For kubelet, an empty list or map differs from the default. */
+	if ((json_is_object(value) || json_is_array(value)) &&
+		!str_has_prefix(path, "node.kubelet.config."))
 		return 0;
 	return json_object_set(ret, path, value);
 }

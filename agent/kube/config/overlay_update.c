@@ -137,6 +137,13 @@ static int set_volume(json_t *pod, const char *name, json_t *volume)
 		       : host_path_mount(pod, &mount);
 }
 
+static json_t *as_written(const json_t *overlay, const char *name, json_t *packed)
+{
+	json_t *item = api_json_find(json_object_get(overlay, "extraEnvs"), "name", name);
+
+	return json_object_get(item, "valueFrom") ? item : packed;
+}
+
 static int update_part(
 	json_t *pod, const json_t *standard, const json_t *overlay, enum part part)
 {
@@ -162,7 +169,9 @@ static int update_part(
 
 		if (!json_equal(value, old) &&
 			json_same(old, json_object_get(found, name)))
-			TRY(set[part](pod, name, value));
+			TRY(set[part](pod, name,
+				part == VARIABLES ? as_written(overlay, name, value)
+						  : value));
 	}
 	return 0;
 }

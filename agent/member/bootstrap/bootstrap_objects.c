@@ -11,7 +11,9 @@
 #include "member/bootstrap/bootstrap_parts.h"
 #include "member/config/agreement.h"
 #include "record/record.h"
+#include "role/role_decode.h"
 #include "role/tree/kube_yaml.h"
+#include "role/yaml.h"
 
 #define MANIFESTS_DIR RECORD_BOOTSTRAP_WORK "/manifests"
 #define MANIFEST_BYTES_MAX (16U * 1024U * 1024U)
@@ -62,16 +64,44 @@ static int fetch_manifests(struct bootstrap *bootstrap, struct err *err)
 	return rc;
 }
 
+/* Released agents accept an unquoted `on` or 1.10 as a string, so the fields that hold strings keep that reading. */
+static int keep_strings(json_t *value, json_t *plain)
+{
+	const char *key;
+	json_t *inner;
+	size_t i;
+
+	json_array_foreach(plain, i, inner)
+	{
+		TRY(keep_strings(json_array_get(value, i), inner));
+	}
+	json_object_foreach(plain, key, inner)
+	{
+		if (json_object_get(value, key) &&
+			role_has_word(
+				"annotations args command data labels matchLabels name namespace nodeSelector parameters selector stringData value",
+				key))
+			TRY(json_object_set(value, key, inner));
+		else
+			TRY(keep_strings(json_object_get(value, key), inner));
+	}
+	return 0;
+}
+
 static int read_manifest(const struct env *env, const struct role_archive *from,
 	json_t *objects, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	json_t *found CLEANUP(json_done) = NULL;
+	json_t *found CLEANUP(json_done) = NULL, *plain CLEANUP(json_done) = NULL;
 	char path[FURTHER_PATH_SIZE];
 
 	further_path(from, path);
 	TRY(fs_read(env->target_fd, path, MANIFEST_BYTES_MAX, &text, err));
 	TRY(kube_yaml_read(&text, from->source.url, &found, err));
+	if (yaml_read_all(buf_text(&text), text.len, "", &plain, &(struct err)ERR_INIT) ==
+			0 &&
+		json_array_size(plain) == json_array_size(found))
+		TRY(OOM_IF(keep_strings(found, plain) < 0, err));
 	return OOM_IF(json_array_extend(objects, found) < 0, err);
 }
 

@@ -126,17 +126,20 @@ int agreement_install_keys(const struct secret_source *source, struct api *api,
 {
 	const char *id = source->role->cluster.secrets.encryption_key;
 	struct strlist keys CLEANUP(vault_keys_done) = STRLIST_INIT;
-	struct key_name writer = read_writer(source->env);
+	struct key_name writer = {""};
 
 	if (!*id)
 		return 0;
-	TRY(secrets_install_keys(source, id, SECRETS_ENCRYPTION_KEY, err));
-	TRY(secrets_read_keys(source->env, SECRETS_ENCRYPTION_KEY, &keys, err));
+	TRY(secrets_merge_keys(source, id, SECRETS_ENCRYPTION_KEY, &keys, err));
 	if (is_alone)
 		TRY(name_key(keys.items[0], &writer, err));
-	else if (api && !*writer.text)
+	else if (api)
 		TRY(find_writer(api, &keys, &writer, err));
-	return write_config(source->env, &keys, writer.text, err);
+	else
+		writer = read_writer(source->env);
+	TRY(write_config(source->env, &keys, writer.text, err));
+	/* Last, because this machine reports that its API server reads the keys in this file. */
+	return secrets_install_keys(source, id, SECRETS_ENCRYPTION_KEY, err);
 }
 
 static json_t *make_reports(const char *key, const char *value)

@@ -14,9 +14,9 @@
 
 #include "member/config/secrets.h"
 
-/* Installs the role's encryption keys, and writes the API server's file for them. An existing file keeps the key that it writes
- * with. A new file writes with the current key if is_alone, otherwise with a key that api, which may be NULL, shows to be in use,
- * and otherwise in plain text. Errors: those of secrets_get() and api_get(). */
+/* Installs the role's encryption keys, and writes the API server's file for them. That file encrypts with the current key if
+ * is_alone, with the newest key that the cluster at api has agreed on, if any, or else with the same key as before.
+ * Errors: those of secrets_get() and api_get(). */
 int agreement_install_keys(const struct secret_source *source, struct api *api,
 	bool is_alone, struct err *err) MUST_USE;
 

@@ -145,6 +145,24 @@ void pod_settings_list_files(const struct role *role, struct strlist *ret)
 	}
 }
 
+int pod_settings_check(const struct env *env, const struct role *role, struct err *err)
+{
+	json_t *pod CLEANUP(json_done) = NULL;
+	const char *path;
+
+	TRY(manifest_read(env->target_fd, "", COMPONENT_API_SERVER, &pod, err));
+	path = manifest_flag(pod, OVERLAY_ENCRYPTION_FLAG);
+	if (!*role->cluster.secrets.encryption_key || !*path ||
+		strcmp(path, OVERLAY_ENCRYPTION_FILE) == 0 ||
+		strstr(json_find_text(pod, OVERLAY_ANNOTATION),
+			"\"" OVERLAY_ENCRYPTION_FLAG "\""))
+		return 0;
+	return err_set(err, E_ROLE,
+		"its API server already encrypts with '%.100s': instead of 'encryption', set " OVERLAY_ENCRYPTION_FLAG
+		" in apiServer.extraArgs, and list that file in apiServer.files",
+		path);
+}
+
 static int update_pod(
 	const struct control_plane *node, enum component component, struct err *err)
 {

@@ -26,4 +26,8 @@ int pod_settings_keep_keys(
 /* Appends a warning for each static pod with manual edits. */
 void pod_settings_warn(const struct control_plane_config *config, struct strlist *ret);
 
+/* Refuses `encryption` for an API server that was given its own keys by hand. Errors: E_ROLE, those of manifest_read(). */
+int pod_settings_check(
+	const struct env *env, const struct role *role, struct err *err) MUST_USE;
+
 #endif

@@ -20,6 +20,7 @@
 #include "record/record.h"
 #include "role/role.h"
 #include "role/role_value.h"
+#include "steps/ops.h"
 
 #define PATIENCE_MS 30000U
 #define PAUSE_MS 2000U
@@ -126,17 +127,25 @@ int secrets_read_keys(
 	return vault_read_keys(&text, path, ret, err);
 }
 
+int secrets_merge_keys(const struct secret_source *source, const char *id,
+	const char *path, struct strlist *ret, struct err *err)
+{
+	struct buf given CLEANUP(secret_done) = BUF_INIT;
+
+	TRY(secrets_get(source, id, &given, err));
+	TRY(vault_read_keys(&given, path, ret, err));
+	return fs_exists(source->env->target_fd, path)
+		       ? secrets_read_keys(source->env, path, ret, err)
+		       : 0;
+}
+
 int secrets_install_keys(const struct secret_source *source, const char *id,
 	const char *path, struct err *err)
 {
-	struct buf given CLEANUP(secret_done) = BUF_INIT,
-			 text CLEANUP(secret_done) = BUF_INIT;
+	struct buf text CLEANUP(secret_done) = BUF_INIT;
 	struct strlist keys CLEANUP(vault_keys_done) = STRLIST_INIT;
 
-	TRY(secrets_get(source, id, &given, err));
-	TRY(vault_read_keys(&given, path, &keys, err));
-	if (fs_exists(source->env->target_fd, path))
-		TRY(secrets_read_keys(source->env, path, &keys, err));
+	TRY(secrets_merge_keys(source, id, path, &keys, err));
 	for (size_t i = 0; i < keys.count; i++)
 		TRY(OOM_IF(secret_add_str(&text, keys.items[i]) < 0 ||
 				   secret_add_str(&text, "\n") < 0,
@@ -183,7 +192,8 @@ static int secrets_check(struct step_context *context, const struct step *step U
 	const struct role_cluster *cluster = &context->role->cluster;
 
 	if (context->put_off.code) {
-		strlist_printf(&ret->warnings, "%s; the next boot tries again",
+		strlist_printf(&ret->warnings,
+			"%s; 'promenade update' or the next boot tries again",
 			context->put_off.text);
 		context->put_off.code = 0;
 		return 0;
@@ -200,21 +210,41 @@ static int secrets_check(struct step_context *context, const struct step *step U
 	return 0;
 }
 
+/* One missing secret does not hold up the others. */
 static int get_all(const struct secret_source *source, struct err *err)
 {
 	const struct role_cluster *cluster = &source->role->cluster;
+	int rc = *cluster->secrets.backup_key
+			 ? secrets_install_keys(source, cluster->secrets.backup_key,
+				   SECRETS_BACKUP_KEY, err)
+			 : 0;
 
 	for (size_t i = 0; i < cluster->registry_count; i++) {
 		struct buf password CLEANUP(secret_done) = BUF_INIT;
+		struct err why = ERR_INIT;
 
-		if (*cluster->registries[i].sealed)
-			TRY(secrets_get(
-				source, cluster->registries[i].sealed, &password, err));
+		if (*cluster->registries[i].sealed &&
+			secrets_get(source, cluster->registries[i].sealed, &password,
+				&why) < 0) {
+			*err = why;
+			rc = why.code;
+		}
 	}
-	return *cluster->secrets.backup_key
-		       ? secrets_install_keys(source, cluster->secrets.backup_key,
-				 SECRETS_BACKUP_KEY, err)
-		       : 0;
+	return rc;
+}
+
+int secrets_catch_up(const struct secret_source *source, struct err *err)
+{
+	struct step_context context = {.env = source->env, .role = source->role};
+	struct step_report report CLEANUP(step_report_done) = {.edits = EDITS_INIT};
+
+	TRY(secrets_check(&context, NULL, &report, err));
+	if (!report.changes.count)
+		return 0;
+	TRY(get_all(source, err));
+	TRY(step_compute(&context, &step_registries_ops, &report.edits, err));
+	TRY(edits_apply(source->env, &report.edits, err));
+	return 1;
 }
 
 /* A failure is only a warning, because a member must boot while its cluster or its site is down. */

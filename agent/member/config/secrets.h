@@ -25,7 +25,11 @@ int secrets_store_delivered(
 int secrets_get(const struct secret_source *source, const char *id, struct buf *ret,
 	struct err *err) MUST_USE;
 
-/* Writes the key file with this ID to path. Keys that were there stay, after the new ones. Errors: as secrets_get(). */
+/* Appends the keys of the file with this ID, and then those at path. The caller vault_keys_done()s ret. Errors: as secrets_get(). */
+int secrets_merge_keys(const struct secret_source *source, const char *id,
+	const char *path, struct strlist *ret, struct err *err) MUST_USE;
+
+/* Writes those keys to path. Errors: as secrets_get(). */
 int secrets_install_keys(const struct secret_source *source, const char *id,
 	const char *path, struct err *err) MUST_USE;
 
@@ -36,5 +40,9 @@ int secrets_read_keys(const struct env *env, const char *path, struct strlist *r
 /* For a bootstrap: appends the objects that give the registry passwords to the workers. Errors: as secrets_get(). */
 int secrets_add_objects(
 	const struct secret_source *source, json_t *objects, struct err *err) MUST_USE;
+
+/* On a running node, gets what the boot could not, and gives the passwords to containerd. Returns 1 if anything was missing.
+ * Errors: as secrets_get(). */
+int secrets_catch_up(const struct secret_source *source, struct err *err) MUST_USE;
 
 #endif

@@ -13,6 +13,7 @@
 #include "kube/api/client.h"
 #include "kube/assets/manifests.h"
 #include "kube/pki/identity.h"
+#include "member/config/pod_settings.h"
 #include "member/data/aside.h"
 #include "member/etcd/members.h"
 #include "member/etcd/scratch.h"
@@ -392,6 +393,7 @@ static int remove_moved_data(
 
 int leave_run(const struct leave *leave, struct strlist *warnings, struct err *err)
 {
+	struct strlist delivered CLEANUP(strlist_done) = STRLIST_INIT;
 	struct env *env = leave->env;
 
 	if (local_etcd_may_run(env))
@@ -401,6 +403,10 @@ int leave_run(const struct leave *leave, struct strlist *warnings, struct err *e
 		TRY(begin(leave, warnings, err));
 	for (size_t i = 0; i < ARRAY_LEN(files); i++)
 		TRY(env_remove(env, files[i], err));
+	pod_settings_list_files(leave->earlier, &delivered);
+	TRY(OOM_IF(delivered.failed, err));
+	for (size_t i = 0; i < delivered.count; i++)
+		TRY(env_remove(env, delivered.items[i], err));
 	TRY(record_forget(env->sys, env->target_fd, RECORD_SCOPE_CLUSTER, err));
 	TRY(unit_uninstall(env, MOVE_UNIT, err));
 	TRY(remove_moved_data(env, warnings, err));

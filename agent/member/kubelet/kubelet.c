@@ -169,7 +169,7 @@ static int add_flags(struct step_context *context, struct edits *edits, struct e
 		err);
 }
 
-/* A trial has no step leftovers, so a file that is no longer wanted is emptied for it. */
+/* kubelet's files outlast a trial, so one that is no longer wanted is emptied for it. */
 static void add_drop_in(const struct step_context *context, struct edits *edits)
 {
 	const struct role_kubelet *kubelet = &context->role->node.kubelet;

@@ -337,7 +337,7 @@ static enum upgrade_action at_offer(struct input *in, struct upgrade_next *next)
 	const bool upgrades = !facts->leave_is_due && wants_trial(in);
 	const bool is_due =
 		update->present &&
-		(wants_other_version(in) ||
+		(wants_other_version(in) || (upgrades && in->lock->state == TURN_KEPT) ||
 			(update->on_change && (upgrades || facts->has_other_revision)) ||
 			facts->leave_is_due || facts->answer.code ||
 			update->generation > facts->generation);

@@ -81,6 +81,10 @@ static int look_at_node(struct env *env, const struct role *role,
 		TRY(api_endpoints(&role->cluster, &urls, err));
 	TRY(client_open(env, CLIENT_NODE, urls.items, urls.count, &client, err));
 	rc = api_get(client.api, PATH("/api/v1/nodes/%s", role->name), &node, err);
+	/* New settings can lock kubelet out of a healthy API server. */
+	if (rc < 0 && record && role->cluster.role != ROLE_NODE_WORKER &&
+		(upgrade_is_of_settings(record) || rc == -E_FORBIDDEN))
+		return err_wrap(err, "kubelet's access to kube-apiserver");
 	if (rc < 0 && rc != -E_NOT_FOUND)
 		return FAULT_ELSEWHERE;
 	if (record && role->cluster.self_hosted && role->cluster.role != ROLE_NODE_WORKER)

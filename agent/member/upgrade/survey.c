@@ -121,6 +121,10 @@ static bool has_other_settings(
 	if (!member->joined || role->cluster.action == ROLE_CLUSTER_NONE ||
 		!role->cluster.version)
 		return false;
+	/* The earlier role is kept for a moment after its successor has passed the trial. */
+	if (state == UPGRADE_PROVEN &&
+		strcmp(survey->records.upgrade.role, survey->facts.role) == 0)
+		return false;
 	if (*member->role_name && role->node.install_agent &&
 		strcmp(had ? had : "", has ? has : "") != 0)
 		return true;
@@ -147,12 +151,13 @@ int survey_read(struct env *env, const struct role *role, const struct buf *text
 	TRY(describe_member(env, role, &survey->earlier, &facts->member, err));
 	(void)env_boot_id(env, facts->boot);
 	facts->leave_is_due = leave_is_due(env, role);
+	TRY(upgrade_digest(buf_text(text), text->len, facts->role, err));
 	facts->has_other_settings = has_other_settings(env, role, survey);
 	facts->has_left = leave_has_left(env, role);
 	facts->is_running = is_boot && facts->member.joined && local_etcd_may_run(env);
 	facts->renews_etcd = facts->member.is_parked ||
 			     (facts->member.control_plane && recover_is_due(env, role));
-	return upgrade_digest(buf_text(text), text->len, facts->role, err);
+	return 0;
 }
 
 int survey_capture(struct env *env, struct fact_member *ret, struct err *err)

@@ -7,6 +7,7 @@
 #include "kube/api/shared_config.h"
 #include "kube/assets/manifests.h"
 #include "kube/pki/identity.h"
+#include "member/config/pod_settings.h"
 #include "member/data/local_etcd.h"
 #include "member/etcd/scratch.h"
 #include "member/upgrade/rules.h"
@@ -129,7 +130,7 @@ static int check_files(const struct env *env, const struct role *role, struct er
 
 		TRY(manifest_read(env->target_fd, "", (enum component)i, &pod, err));
 	}
-	return 0;
+	return pod_settings_check(env, role, err);
 }
 
 /* For the copy of etcd's data. That of kubelet fits into what scratch_check_room() adds. */

@@ -177,6 +177,11 @@ static void check_component(const struct checker *checker,
 	EACH(volume, section, "extraVolumes")
 	{
 		check_volume(checker, volume);
+		if (role_has_word("apiServer controllerManager", section->key) &&
+			strcmp(text_at(volume, "mountPath"), "/etc/ssl/certs") == 0 &&
+			strcmp(text_at(volume, "name"), "ca-certs") != 0)
+			forbid(checker, volume, "name",
+				"to replace the default volume at /etc/ssl/certs, name this one 'ca-certs'");
 	}
 	EACH(file, section, "files")
 	{
@@ -217,11 +222,6 @@ static void check_registry(
 	}
 }
 
-static bool begins_with_ipv6(const char *ranges)
-{
-	return ranges[strcspn(ranges, ":,")] == ':';
-}
-
 static void check_shared(const struct checker *checker, const struct tree_node *cluster)
 {
 	const struct tree_node *networking = tree_child(cluster, "networking"),
@@ -233,9 +233,14 @@ static void check_shared(const struct checker *checker, const struct tree_node *
 		forbid(checker, networking, "serviceCIDR",
 			"dual-stack Services need two ranges in podCIDR too");
 	else if (strchr(pods, ',') &&
-		 begins_with_ipv6(pods) != begins_with_ipv6(services))
+		 value_begins_with_ipv6(pods) != value_begins_with_ipv6(services))
 		forbid(checker, networking, "podCIDR",
-			"its first range must have the IP family of serviceCIDR's first range");
+			"its first range must have the same IP family as the first range of serviceCIDR, which is IPv4 by default: swap its two ranges");
+	if (strchr(pods, ','))
+		forbid(checker,
+			tree_child(tree_child(cluster, "controllerManager"), "extraArgs"),
+			"node-cidr-mask-size",
+			"with dual stack, set node-cidr-mask-size-ipv4 and node-cidr-mask-size-ipv6 instead");
 	if (!tree_child(backup, "url") && strcmp(text_at(backup, "encrypt"), "true") == 0)
 		forbid(checker, backup, "encrypt",
 			"only with 'url': the snapshots on the machine are not encrypted");

@@ -96,6 +96,10 @@ static int next_event(struct reader *reader, yaml_event_t *event)
 		return 0;
 	}
 	reader->line = reader->parser.problem_mark.line;
+	if (reader->parser.problem &&
+		strstr(reader->parser.problem, "cannot start any token"))
+		return refuse(reader,
+			"indent with spaces instead of tabs, take out any Markdown fence, and quote a value that begins with @, % or `");
 	return refuse(reader, reader->parser.problem);
 }
 

@@ -2,13 +2,14 @@
 /*
  * The objects that the cluster file asks for (add-ons.md). They are built once for each version of the file, into site->addons:
  *
- *	items       by "KIND.GROUP NAMESPACE/NAME": {object, twin, keep, builtIn}
+ *	items       by "KIND.GROUP NAMESPACE/NAME": {object, source, twin, keep, builtIn, yields}
  *	images      name: its archive, null before it has been fetched, or false if that failed
  *	incomplete  why some objects are missing, so that nothing may be pruned
  *	endpoint    for which the charts were rendered
  *	passwords   of the registries
  *
  * `twin` is a second rendering of a chart's object, if that differs. `keep` is a reason never to prune the object.
+ * With `yields`, a missing manifest may override the object, so it is not updated meanwhile.
  */
 #ifndef PROMENADE_SITE_ADDONS_ADDONS_H
 #define PROMENADE_SITE_ADDONS_ADDONS_H

@@ -16,6 +16,7 @@
 #include "role/role_decode.h"
 
 #define MANAGER "promenade"
+#define KEEP_FOREIGN "it existed before Promenade applied it"
 #define DELETE_QUERY "?propagationPolicy=Background"
 
 enum stage { DEFINITIONS, DEPENDENCIES, WORKLOADS, WEBHOOKS, STAGE_COUNT };
@@ -62,33 +63,6 @@ static int find_path(struct api *api, json_t *object, struct buf *ret, struct er
 	if (!kind.namespaced)
 		(void)json_object_del(json_object_get(object, "metadata"), "namespace");
 	return api_object_path(api, object, ret, err);
-}
-
-/* A text that differs between two renderings is generated, such as a password or a certificate, and keeps its live value.
- * Annotations do not, because charts put checksums there to restart pods. */
-static int keep_generated(json_t *value, const json_t *twin, const json_t *live)
-{
-	const char *key;
-	json_t *inner;
-	size_t i;
-
-	if (json_is_string(value) && json_is_string(twin) && json_is_string(live) &&
-		!json_equal(value, twin))
-		return json_string_set(value, json_string_value(live));
-	json_object_foreach(value, key, inner)
-	{
-		if (strcmp(key, "annotations") != 0)
-			TRY(keep_generated(inner, json_object_get(twin, key),
-				json_object_get(live, key)));
-	}
-	json_array_foreach(value, i, inner)
-	{
-		TRY(keep_generated(inner, json_array_get(twin, i),
-			*json_text_at(inner, "name")
-				? api_json_find(live, "name", json_text_at(inner, "name"))
-				: NULL));
-	}
-	return 0;
 }
 
 static int find_manager(const json_t *live, const char *operation)
@@ -175,15 +149,25 @@ static const char *why_keep(
 		is_ours = true;
 	}
 	if (!is_ours)
-		return "it existed before Promenade applied it";
+		return KEEP_FOREIGN;
 	if (role_has_word("kubeadm-config kubelet-config cluster-info",
 		    json_find_text(live, "metadata.name")) ||
-		str_has_prefix(json_find_text(live, "metadata.name"), "kubeadm:"))
+		(str_has_prefix(json_find_text(live, "metadata.name"), "kubeadm:") &&
+			!json_is_true(json_object_get(item, "builtIn"))))
 		return "the cluster needs it";
 	if (json_object_get(item, "twin") &&
 		strcmp(json_find_text(item, "object.kind"), "Secret") == 0)
 		return "it has generated values";
 	return json_string_value(json_object_get(item, "keep"));
+}
+
+static int record_item(const struct addon_round *round, const char *key, const char *path,
+	const json_t *object, const char *digest, const char *keep)
+{
+	return json_object_set_new(round->record, key,
+		json_pack("{s:s, s:s, s:s*, s:s*}", "path", path, "uid",
+			json_find_text(object, "metadata.uid"), "digest", digest, "keep",
+			keep));
 }
 
 static int apply_item(
@@ -193,6 +177,7 @@ static int apply_item(
 		     *object = json_object_get(item, "object");
 	const json_t *known = json_object_get(round->record, key);
 	struct buf path CLEANUP(buf_done) = BUF_INIT;
+	const char *keep;
 	char digest[65];
 
 	TRY(digest_of(round, object, digest, err));
@@ -205,20 +190,29 @@ static int apply_item(
 		return err->code;
 	if (json_find(live, "metadata.deletionTimestamp"))
 		return err_set(err, E_NOT_YET, "it is still terminating");
-	TRY(OOM_IF(
-		json_object_set_new(round->in_use, json_find_text(live, "metadata.uid"),
-			json_true()) < 0 ||
-			keep_generated(object, json_object_get(item, "twin"), live) < 0,
+	if (live && round->is_incomplete &&
+		(json_is_true(json_object_get(item, "builtIn")) ||
+			json_object_get(item, "yields")))
+		return 0;
+	/* Once an object has been applied, nothing in it shows that it was there before. */
+	keep = why_keep(round, item, live);
+	if (keep && strcmp(keep, KEEP_FOREIGN) == 0) {
+		TRY(OOM_IF(
+			record_item(round, key, path.bytes, live, NULL, KEEP_FOREIGN) < 0,
+			err));
+		TRY(addon_save_record(round, err));
+	}
+	TRY(OOM_IF(json_object_set_new(round->in_use,
+			   json_find_text(live, "metadata.uid"), json_true()) < 0 ||
+			   generated_keep(round, key, item, live) < 0 ||
+			   pod_network_keep_defaults(object, live) < 0,
 		err));
 	TRY(send_object(round->api, path.bytes, object, live, &answer, err));
 	if (!json_equal(json_find(live, "metadata.resourceVersion"),
 		    json_find(answer, "metadata.resourceVersion")))
 		addon_tell(round, "+%s %s", live ? "updated" : "created", key);
-	return OOM_IF(
-		json_object_set_new(round->record, key,
-			json_pack("{s:s, s:s, s:s, s:s*}", "path", path.bytes, "uid",
-				json_find_text(answer, "metadata.uid"), "digest", digest,
-				"keep", why_keep(round, item, live))) < 0,
+	return OOM_IF(record_item(round, key, path.bytes, answer, digest,
+			      why_keep(round, item, live)) < 0,
 		err);
 }
 
@@ -254,8 +248,7 @@ void addon_apply_all(struct addon_round *round)
 				apply_item(round, key, item, &err) == 0)
 				continue;
 			tell_failure(round, key, &err);
-			/* An object with a conflict exists, so it can stand in for one that is pruned. */
-			round->has_failed |= err.code != -E_CONFLICT;
+			round->has_failed = true;
 			if (err.code == -E_NET || err.code == -E_TIMEOUT)
 				return;
 		}
@@ -347,6 +340,12 @@ void addon_prune_all(struct addon_round *round)
 				stage_of(PATH("%.*s", (int)strcspn(key, ". "), key)) !=
 					stage)
 				continue;
+			if (round->has_failed) {
+				addon_tell(round,
+					"!%s is not pruned while other objects cannot be applied",
+					key);
+				continue;
+			}
 			(void)json_object_del(
 				entry, "digest"); /* it is applied again if it returns */
 			rc = prune(round, key, entry, &err);

@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 
 #include "base/fs.h"
@@ -181,6 +182,10 @@ static int add_object(
 			json_object_get(twin, "items"), err);
 	if (source->addon->chart && *hook && !strstr(hook, "-install"))
 		return 0;
+	if (json_find(object, "metadata.generateName") &&
+		!json_find(object, "metadata.name"))
+		return err_set(err, E_FORMAT,
+			"server-side apply does not support generateName: set metadata.name");
 	if (!*json_text_at(object, "apiVersion") || !*json_text_at(object, "kind") ||
 		!*json_find_text(object, "metadata.name"))
 		return err_set(err, E_FORMAT,
@@ -220,12 +225,32 @@ static int add_text(
 		       : 0;
 }
 
+static int check_directory(const struct site *site, const char *path, struct err *err)
+{
+	int fd CLEANUP(fd_close) = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	struct strlist nested CLEANUP(strlist_done) = STRLIST_INIT;
+
+	if (fs_exists(fd, "Chart.yaml"))
+		return err_set(err, E_ROLE,
+			"this is a Helm chart: use 'chart' instead of 'file'");
+	if (fs_exists(fd, "kustomization.yaml") || fs_exists(fd, "kustomization.yml"))
+		return err_set(err, E_ROLE,
+			"Kustomize is not supported: save the output of 'kubectl kustomize' in a file, and name that file");
+	if (fs_glob(fd, "/*/*.y*ml", &nested) == 0 && nested.count)
+		screen_say_once(site->screen,
+			"warning: the subdirectories of '%s' are not read: give each its own entry in 'manifests'",
+			path);
+	return 0;
+}
+
 static int add_files(struct source *source, struct err *err)
 {
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 
 	inputs_of_addon(source->site, source->addon, &paths);
 	TRY(OOM_IF(paths.failed, err));
+	if (paths.count && str_has_suffix(paths.items[0], "/"))
+		TRY(check_directory(source->site, paths.items[0], err));
 	if (!paths.count || str_has_suffix(paths.items[paths.count - 1], "/"))
 		return err_set(
 			err, E_FORMAT, "the directory has no .yaml, .yml or .json file");
@@ -247,7 +272,7 @@ static int download(
 	char digest[65];
 	int rc;
 
-	screen_say(source->site->screen, "fetching %s", url);
+	screen_say(source->site->screen, "fetching %.*s", (int)strcspn(url, "?"), url);
 	rc = fetch_small(source->site->fetch,
 		&(struct fetch_request){
 			.url = url, .limit = KUBE_YAML_BYTES_MAX, .max_ms = DOWNLOAD_MS},
@@ -260,6 +285,21 @@ static int download(
 		return err_set(err, E_DIGEST,
 			"its SHA-256 is %s; correct 'sha256' or 'url'", digest);
 	return 0;
+}
+
+static int note_missing(const struct source *source, const char *why)
+{
+	const char *key;
+	json_t *item;
+
+	json_object_foreach(json_object_get(source->built, "items"), key, item)
+	{
+		TRY(json_put(item, "yields", json_true()));
+	}
+	return json_put(source->built, "incomplete",
+		json_sprintf(
+			"%s could not be downloaded (%s); save the cluster file to try again",
+			addons_label(source->addon).text, why));
 }
 
 static int add_url(struct source *source, struct err *err)
@@ -278,15 +318,27 @@ static int add_url(struct source *source, struct err *err)
 		rc = download(source, strsep(&rest, " "), &text, err);
 	/* A bootstrap fetches a pinned manifest itself, perhaps from a server that only the machines reach. */
 	if (rc < 0 && *addon->sha256)
-		return OOM_IF(
-			json_put(source->built, "incomplete",
-				json_sprintf(
-					"%s could not be downloaded (%s); save the cluster file to try again",
-					addons_label(addon).text, err->text)) < 0,
-			err);
+		return OOM_IF(note_missing(source, err->text) < 0, err);
 	TRY(rc);
 	TRY(add_text(source, &text, "the download", err));
 	return site_put(source->site, path.text, &text, err);
+}
+
+/* What can be checked without running Helm. */
+static int check_chart(const struct source *source, struct err *err)
+{
+	const struct strlist *names = &source->addon->values_files;
+	char digest[65], path[PATH_MAX];
+
+	for (size_t i = 0; i < names->count; i++) {
+		struct buf text CLEANUP(secret_done) = BUF_INIT;
+		json_t *documents CLEANUP(json_done) = NULL;
+
+		site_path_beside(source->site, names->items[i], path);
+		TRY(inputs_read(path, &text, err));
+		TRY(kube_yaml_read(&text, names->items[i], &documents, err));
+	}
+	return inputs_digest(source->site, source->addon, digest, err);
 }
 
 static int add_chart(struct source *source, const json_t *defaults, struct err *err)
@@ -294,7 +346,6 @@ static int add_chart(struct source *source, const json_t *defaults, struct err *
 	struct cluster_addon addon = *source->addon; /* borrows */
 	struct str_path name = release_name(&addon);
 	json_t *both CLEANUP(json_done) = NULL;
-	char digest[65];
 
 	if (value_word(name.text))
 		return err_set(err, E_ROLE, "give it a 'name' of a-z, 0-9 and hyphens");
@@ -305,7 +356,7 @@ static int add_chart(struct source *source, const json_t *defaults, struct err *
 			   json_true()) < 0,
 		err));
 	if (!source->site->fetch)
-		return inputs_digest(source->site, &addon, digest, err);
+		return check_chart(source, err);
 	addon.name = name.text;
 	addon.namespace = addon.namespace ? addon.namespace : (char *)"default";
 	TRY(helm_render(source->site,
@@ -327,12 +378,15 @@ static int merge_items(const struct source *source, bool is_built_in)
 			json_pack("{s:s, s:s, s:{s:s}}", "apiVersion", "v1", "kind",
 				"Namespace", "metadata", "name", namespace);
 
-		TRY(addon_add_item(all, object) ? 0 : -ENOMEM);
+		TRY(json_object_set_new(
+			addon_add_item(all, object), "yields", json_true()));
 	}
 	json_object_foreach(source->items, key, item)
 	{
 		if (source->is_network || is_built_in)
 			TRY(json_put(item, "keep", json_string(ADDON_KEEP_NETWORK)));
+		TRY(json_put(
+			item, "source", json_string(addons_label(source->addon).text)));
 		TRY(json_put(item, "builtIn", json_boolean(is_built_in)));
 		TRY(json_object_set(all, key, item));
 	}

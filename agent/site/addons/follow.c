@@ -42,10 +42,11 @@ static void round_done(struct addon_round *round)
 	json_done(&round->items);
 	json_done(&round->record);
 	json_done(&round->in_use);
+	json_done(&round->saved);
+	json_done(&round->generated);
 }
 
-static int save_record(
-	const struct addon_round *round, const json_t *before, struct err *err)
+int addon_save_record(struct addon_round *round, struct err *err)
 {
 	char *text CLEANUP(str_free) =
 		json_dumps(round->record, JSON_COMPACT | JSON_SORT_KEYS);
@@ -55,9 +56,12 @@ static int save_record(
 
 	if (!map || !text)
 		return ERR_OOM(err);
-	return strcmp(text, before ? json_find_text(before, "data.objects") : "{}") == 0
-		       ? 0
-		       : api_apply(round->api, map, err);
+	if (json_equal(round->record, round->saved))
+		return 0;
+	TRY(api_apply(round->api, map, err));
+	json_done(&round->saved);
+	round->saved = json_deep_copy(round->record);
+	return 0;
 }
 
 /* Returns 1 if some items have to wait. */
@@ -105,23 +109,29 @@ static int run_round(struct addon_round *round, const struct site *site,
 			"the ConfigMap kube-system/" INVENTORY_NAME
 			" is damaged: set its 'objects' to {}");
 	TRY(record_read(site->fd, RECORD_SITE_PKI "/etcd/ca.key", &round->salt, err));
+	round->saved = json_deep_copy(round->record);
+	round->is_incomplete = *incomplete;
 	addon_apply_all(round);
 	if (!waits && built_in_label_nodes(round->api, site, err) < 0) {
 		addon_tell(round, "!label the Nodes for kube-proxy: %s", err->text);
 		round->has_failed = true;
 	}
 	if (*incomplete)
-		addon_tell(round, "!nothing is pruned, because %s", incomplete);
-	else if (!waits && !round->has_failed)
+		addon_tell(round,
+			"!nothing is pruned, and built-in add-ons and earlier manifests are not updated, because %s",
+			incomplete);
+	else if (!waits)
 		addon_prune_all(round);
-	return save_record(round, before, err);
+	return addon_save_record(round, err);
 }
 
 static int run_child(void *context)
 {
 	const struct task *task = context;
-	struct addon_round round CLEANUP(round_done) = {
-		.output = task->output, .items = json_object(), .in_use = json_object()};
+	struct addon_round round CLEANUP(round_done) = {.output = task->output,
+		.items = json_object(),
+		.in_use = json_object(),
+		.generated = json_object()};
 	struct client client CLEANUP(client_done) = {.api = NULL};
 	json_t *before CLEANUP(json_done) = NULL;
 	struct err err = ERR_INIT;

@@ -19,6 +19,7 @@
 #include "crypto/secret.h"
 #include "crypto/verify.h"
 #include "formats/json.h"
+#include "kube/api/api_kind.h"
 #include "kube/config/registry.h"
 #include "record/record.h"
 #include "role/config/configuration.h"
@@ -255,6 +256,9 @@ static void add_api_versions(const json_t *items, struct strlist *words)
 	json_t *item, *version;
 	size_t i;
 
+	api_kind_list_builtin("--api-versions=", words);
+	strlist_add(words,
+		"--api-versions=autoscaling/v2/HorizontalPodAutoscaler,discovery.k8s.io/v1/EndpointSlice");
 	json_object_foreach((json_t *)items, key, item)
 	{
 		const json_t *spec = str_has_prefix(key, "CustomResourceDefinition.")
@@ -321,6 +325,7 @@ int helm_render(struct site *site, const struct helm_release *release, json_t **
 		       *fresh CLEANUP(json_done) = NULL;
 	struct strlist options CLEANUP(strlist_done) = STRLIST_INIT;
 	struct buf joined CLEANUP(buf_done) = BUF_INIT;
+	json_t *before = NULL, *after;
 	char files[65];
 
 	strlist_printf(&options, "--namespace=%s", addon->namespace);
@@ -328,17 +333,23 @@ int helm_render(struct site *site, const struct helm_release *release, json_t **
 	add_api_versions(release->items, &options);
 	buf_add_list(&joined, &options, " ");
 	TRY(inputs_digest(site, addon, files, err));
-	fresh = json_pack("{s:[s, s?, s?, s?, s, s, O?]}", "inputs", addon->chart,
-		addon->repo, addon->version, addon->values, files, joined.bytes,
-		(json_t *)release->defaults);
+	fresh = json_pack("{s:[s, s?, s?, s?, s, O?], s:s}", "inputs", addon->chart,
+		addon->repo, addon->version, addon->values, files,
+		(json_t *)release->defaults, "options", joined.bytes);
 	TRY(OOM_IF(!fresh || options.failed || joined.failed, err));
-	if (json_equal(json_object_get(cached, "inputs"),
-		    json_object_get(fresh, "inputs")) &&
-		json_object_get(cached, "renderings")) {
-		*ret = json_incref(json_object_get(cached, "renderings"));
+	if (json_equal(
+		    json_object_get(cached, "inputs"), json_object_get(fresh, "inputs")))
+		before = json_object_get(cached, "renderings");
+	if (before && strcmp(json_text_at(cached, "options"), joined.bytes) == 0) {
+		*ret = json_incref(before);
 		return 0;
 	}
 	TRY(render(site, release, &options, fresh, err));
+	after = json_object_get(fresh, "renderings");
+	/* A new Kubernetes version or CRD must not restart pods through the checksum of a random value. */
+	if (generated_is_equivalent(json_array_get(before, 0), json_array_get(before, 1),
+		    json_array_get(after, 0), json_array_get(after, 1)))
+		TRY(OOM_IF(json_object_set(fresh, "renderings", before) < 0, err));
 	TRY(site_put_json(site, path.text, fresh, err));
 	*ret = json_incref(json_object_get(fresh, "renderings"));
 	return 0;

@@ -34,6 +34,9 @@ json_t *pod_network_values(
 int pod_network_add_images(
 	const struct cluster_document *document, json_t *images) MUST_USE;
 
+/* Copies the defaults that Calico's operator has added to its Installation into object. Errors: -ENOMEM. */
+int pod_network_keep_defaults(json_t *object, const json_t *live) MUST_USE;
+
 /* Succeeds unless the cluster runs another pod network than the file's. Errors: E_CONFLICT, those of api_get(). */
 int pod_network_check(struct api *api, const struct cluster_document *document,
 	struct err *err) MUST_USE;
@@ -57,8 +60,11 @@ struct addon_round {
 	int output; /* gets a line for each change, which begins with '+', and for each problem, with '!' */
 	struct buf salt; /* of the digests, which must not reveal a Secret */
 	json_t *items;
-	json_t *record; /* by the keys of items: {path, uid, digest, keep} */
-	json_t *in_use; /* the UIDs of wanted objects */
+	json_t *record;     /* by the keys of items: {path, uid, digest, keep} */
+	json_t *in_use;     /* the UIDs of wanted objects */
+	json_t *saved;      /* the record as the cluster has it */
+	json_t *generated;  /* by chart: whether values were kept or newly generated */
+	bool is_incomplete; /* a manifest is missing */
 	bool has_failed;
 };
 
@@ -70,5 +76,16 @@ void addon_apply_all(struct addon_round *round);
 
 /* Deletes or reports the recorded objects that are not among the items. */
 void addon_prune_all(struct addon_round *round);
+
+/* Writes the record to the cluster, if it has changed. Errors: those of api_apply(). */
+int addon_save_record(struct addon_round *round, struct err *err) MUST_USE;
+
+/* Gives the generated fields of an item their live values, and reports that. live may be NULL. Errors: -ENOMEM. */
+int generated_keep(const struct addon_round *round, const char *key, const json_t *item,
+	const json_t *live) MUST_USE;
+
+/* True if two renderings, each with its twin, differ only in generated values. */
+bool generated_is_equivalent(json_t *one, const json_t *its_twin, const json_t *other,
+	const json_t *twin) MUST_USE;
 
 #endif

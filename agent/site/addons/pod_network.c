@@ -37,17 +37,19 @@ struct cluster_addon pod_network_chart(const struct cluster_document *document)
 	return addon;
 }
 
-/* Hubble is off, because nothing would renew the certificates that its chart generates. Two operators need two nodes. */
+/* Hubble is off, because nothing would renew the certificates that its chart generates. Two operators need two nodes.
+ * The pods read their ConfigMap only when they start, so they must roll out when it changes. */
 static json_t *cilium_values(const struct cluster_document *document,
 	const struct cluster_params *params, const char *host, const char *port)
 {
 	return json_pack(
-		"{s:s, s:s, s:b, s:{s:s}, s:{s:b}, s:{s:b}, s:s, s:{s:b}, s:{s:i}}",
+		"{s:s, s:s, s:b, s:{s:s}, s:{s:b}, s:{s:b}, s:s, s:{s:b}, s:b, s:{s:b}, s:{s:b, s:i}}",
 		"k8sServiceHost", host, "k8sServicePort", port, "kubeProxyReplacement",
 		!params->kube_proxy, "ipam", "mode", "kubernetes", "ipv4", "enabled",
 		params->pod_ipv4, "ipv6", "enabled", params->pod_ipv6, "underlayProtocol",
 		params->pod_ipv4 ? "ipv4" : "ipv6", "hubble", "enabled", false,
-		"operator", "replicas", document->machine_count > 1 ? 2 : 1);
+		"rollOutCiliumPods", true, "envoy", "rollOutPods", true, "operator",
+		"rollOutPods", true, "replicas", document->machine_count > 1 ? 2 : 1);
 }
 
 /* VXLAN needs neither BGP nor anything from the switches. */
@@ -96,6 +98,24 @@ int pod_network_add_images(const struct cluster_document *document, json_t *imag
 			PATH(CALICO_REPOSITORY "/%s:v%s", names[i],
 				version + (*version == 'v')),
 			json_null()));
+	return 0;
+}
+
+/* ipPools is an atomic list, so any difference from the operator's version is a conflict. */
+int pod_network_keep_defaults(json_t *object, const json_t *live)
+{
+	static const char path[] = "spec.calicoNetwork.ipPools";
+	json_t *pool;
+	size_t i;
+
+	json_array_foreach(json_find(object, path), i, pool)
+	{
+		json_t *found = api_json_find(
+			json_find(live, path), "cidr", json_text_at(pool, "cidr"));
+
+		if (found)
+			TRY(json_object_update_missing(pool, found));
+	}
 	return 0;
 }
 

@@ -195,6 +195,13 @@ static int compare_manifests(struct comparison *comparison)
 		json_is_true(json_find(comparison->before, "shared.addons.follow"));
 	const char *label;
 
+	if (json_equal(before, after) &&
+		!json_same(json_object_get(comparison->before, "order"),
+			json_object_get(comparison->after, "order")))
+		TRY(say(comparison, "manifests",
+			(struct effect){.kind = EFFECT_ADDON,
+				.note = "the new order matters where two entries define the same object"},
+			NULL));
 	json_object_foreach(after, label, entry)
 	{
 		if (!json_equal(entry, json_object_get(before, label)) ||
@@ -216,7 +223,16 @@ static int compare_manifests(struct comparison *comparison)
 static struct effect judge(const struct comparison *comparison, const char *key)
 {
 	const struct effect *effect = effect_of(key);
+	const unsigned int from = params_minor_of(
+				   json_find_text(comparison->before, "shared.version")),
+			   to = params_minor_of(
+				   json_find_text(comparison->after, "shared.version"));
 
+	if (strcmp(key, "version") == 0 && from && to && (to < from || to > from + 1))
+		return (struct effect){.kind = EFFECT_NONE,
+			.note = to < from
+					? "control planes that have all been upgraded refuse an earlier minor version"
+					: "control planes refuse to skip a minor version, so upgrade one at a time"};
 	if (role_has_word("addons.flannel addons.cilium addons.calico", key) &&
 		!*json_text_at(comparison->after, "podNetwork"))
 		return (struct effect){.kind = EFFECT_NONE,

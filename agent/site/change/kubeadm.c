@@ -53,6 +53,8 @@ static const char *const hints[][2] = {
 	{"etcd.external", "only a stacked etcd is supported"},
 	{"etcd.local.dataDir", "mount a disk at /var/lib/etcd"},
 	{"kubernetesVersion", "set 'version' to an exact release"},
+	{"featureGates",
+		"these gates control kubeadm itself; for a component, set feature-gates in its extraArgs"},
 	{"timeouts", "see 'timeouts' in promenade-cluster(5)"},
 	{"patches", "use extraArgs and node.kubelet.config, or edit the static pods"},
 };

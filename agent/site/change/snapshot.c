@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "crypto/secret.h"
 #include "crypto/verify.h"
 #include "formats/json.h"
+#include "kube/config/vault.h"
 #include "record/record.h"
 #include "role/cloud/groups.h"
 #include "role/config/configuration.h"
@@ -61,6 +63,7 @@ static int add_addons(const struct site *site, json_t *snapshot)
 		       *all = json_ensure(snapshot, "manifests");
 		const struct str_path label = addons_label(&document->manifests[i]);
 
+		TRY(json_push(snapshot, "order", json_string(label.text)));
 		TRY(digest_addon(site, &document->manifests[i], entry));
 		TRY(json_object_set_new(all, label.text,
 			json_pack("[O, O*]", entry, json_object_get(all, label.text))));
@@ -112,6 +115,21 @@ static int add_defaults(const struct site *site, json_t *shared)
 			is_new || fs_exists(site->fd, RECORD_SITE_ENCRYPTION_KEY)));
 }
 
+/* Only a rotation counts, because the first key comes with the setting that needs it. Rendering reports a damaged file. */
+static int add_rotation(
+	const struct site *site, const char *path, json_t *shared, const char *key)
+{
+	struct strlist keys CLEANUP(vault_keys_done) = STRLIST_INIT;
+	struct buf text CLEANUP(secret_done) = BUF_INIT;
+	char digest[65];
+
+	if (record_read(site->fd, path, &text, NULL) < 0 ||
+		vault_read_keys(&text, path, &keys, NULL) < 0 || keys.count < 2)
+		return 0;
+	TRY(verify_sha256_of(keys.items[0], strlen(keys.items[0]), digest, NULL));
+	return json_put(shared, key, json_sprintf("%s of %zu", digest, keys.count));
+}
+
 int change_snapshot(const struct site *site, json_t **ret, struct err *err)
 {
 	const struct cluster_document *document = &site->document;
@@ -131,6 +149,10 @@ int change_snapshot(const struct site *site, json_t **ret, struct err *err)
 	TRY(digest_files(document, json_object_get(shared, "registries"), err));
 	return OOM_IF(
 		add_addons(site, *ret) < 0 || add_defaults(site, shared) < 0 ||
+			add_rotation(site, RECORD_SITE_ENCRYPTION_KEY, shared,
+				"secrets.encryptionKey") < 0 ||
+			add_rotation(site, RECORD_SITE_BACKUP_KEY, shared,
+				"secrets.backupKey") < 0 ||
 			add_machines(document, json_object_get(*ret, "machines")) < 0,
 		err);
 }

@@ -33,6 +33,19 @@ static int add_kubelet_config(struct render *render)
 
 	TRY(kubelet_config_base(&render->params, &config, render->err));
 	yaml_write(config, &text);
+	for (size_t i = 0; i < render->input->document->machine_count; i++) {
+		const struct cluster_machine *machine =
+			&render->input->document->machines[i];
+		struct buf own CLEANUP(buf_done) = BUF_INIT;
+
+		if (!machine->own.node.kubelet.config)
+			continue;
+		kubelet_drop_in_write(&machine->own.node.kubelet, &own);
+		TRY(render_add(render,
+			PATH(RECORD_SITE_REVIEW "/%s/kubelet-drop-in.yaml",
+				machine->name),
+			&own));
+	}
 	return render_add(render, RECORD_SITE_REVIEW "/kubelet-config.yaml", &text);
 }
 

@@ -22,6 +22,8 @@
 #include "site/render/render.h"
 
 #define KEY_BYTES 32U
+/* In RECORD_SITE_KEYS_ISSUED, for a `pki` that is restored from a control plane, which lacks RECORD_SITE_DEFAULTS. */
+#define HAD_DEFAULTS RECORD_SITE_DEFAULTS "=present\n"
 /* In base64, and together with the CAs, they must fit into a credential. */
 #define SEALED_BYTES_MAX (160U * 1024U)
 
@@ -46,9 +48,13 @@ static bool has_file(int out_fd, const char *path)
 /* The agent in a site's own netboot image may be too old for the keys. */
 bool render_has_new_defaults(const struct cluster_document *document, int out_fd)
 {
-	return has_file(out_fd, RECORD_SITE_PKI "/ca.crt")
-		       ? has_file(out_fd, RECORD_SITE_DEFAULTS)
-		       : !document->serve.initramfs;
+	struct buf issued CLEANUP(buf_done) = BUF_INIT;
+
+	if (!has_file(out_fd, RECORD_SITE_PKI "/ca.crt"))
+		return !document->serve.initramfs;
+	return has_file(out_fd, RECORD_SITE_DEFAULTS) ||
+	       (record_read(out_fd, RECORD_SITE_KEYS_ISSUED, &issued, NULL) == 0 &&
+		       strstr(buf_text(&issued), HAD_DEFAULTS));
 }
 
 /* Seals a content, and stores its ID at a key of the role. */
@@ -95,7 +101,7 @@ static int generate_key(struct render *render, const char *path, struct buf *ret
 	explicit_bzero(key, sizeof(key));
 	if (has_file(render->input->out_fd, RECORD_SITE_PKI "/ca.crt"))
 		strlist_printf(&render->files->gaps,
-			"'%s' is new: back up the directory 'pki' again, because a recovery needs that key",
+			"this change adds '%s': back up the directory 'pki' again afterwards, because a recovery needs that key",
 			path);
 	return render_add(render, path, &copy);
 }
@@ -172,6 +178,8 @@ static int add_keys(struct sealer *sealer, bool is_new)
 			sealer, RECORD_SITE_ENCRYPTION_KEY, "secrets.encryptionKey"));
 	if (document->shared.backup.encrypt || has_key(sealer, RECORD_SITE_BACKUP_KEY))
 		TRY(add_key_file(sealer, RECORD_SITE_BACKUP_KEY, "secrets.backupKey"));
+	if (is_new && sealer->issued.len && !strstr(sealer->issued.bytes, HAD_DEFAULTS))
+		buf_add_str(&sealer->issued, HAD_DEFAULTS);
 	return sealer->issued.len
 		       ? render_add(render, RECORD_SITE_KEYS_ISSUED, &sealer->issued)
 		       : 0;
@@ -305,11 +313,11 @@ int render_settings(struct render *render)
 		"While this file exists, encryption, audit and addons.follow default to true.\n");
 	if (has_file(render->input->out_fd, RECORD_SITE_PKI "/ca.crt"))
 		TRY(render_read(render, RECORD_SITE_KEYS_ISSUED, &sealer.issued));
-	else if (is_new)
-		TRY(render_add(render, RECORD_SITE_DEFAULTS, &marker));
-	else if (!tree_child(document->tree.root, "encryption"))
+	else if (!is_new && !tree_child(document->tree.root, "encryption"))
 		strlist_add(&render->files->gaps,
 			"encryption, audit and addons.follow are off, because the agent in serve.initramfs may be too old for them: set them to true");
+	if (is_new && !has_file(render->input->out_fd, RECORD_SITE_DEFAULTS))
+		TRY(render_add(render, RECORD_SITE_DEFAULTS, &marker));
 	TRY(vault_of_cluster(&render->authorities, &sealer.vault, render->err));
 	TRY(add_keys(&sealer, is_new));
 	for (const struct tree_node *node = document->tree.root->first; node;

@@ -110,6 +110,10 @@ int site_open(struct site *site, const char *path, struct err *err)
 		(int)(strlen(site->path) - strlen(dot)), site->path);
 	(void)str_copy(site->served_folder, PATH_MAX, site->folder);
 	site->fd = open(site->folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	if (site->fd < 0 && errno == ENOTDIR && str_has_suffix(site->folder, ".yaml"))
+		return err_errno(err, errno,
+			"name a copy of NAME.yaml NAME.draft, with a single suffix: open '%s'",
+			site->folder);
 	return site->fd < 0 && errno != ENOENT
 		       ? err_errno(err, errno, "open directory '%s'", site->folder)
 		       : 0;

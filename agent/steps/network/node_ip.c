@@ -12,6 +12,7 @@
 
 #include "base/fs.h"
 #include "net/address.h"
+#include "role/role_value.h"
 #include "steps/edit/exec_flags.h"
 #include "steps/network/network_map.h"
 #include "steps/network/network_os.h"
@@ -182,7 +183,7 @@ int kubelet_node_ip_flag(
 	const struct step_context *context, const char *known, struct str_path *ret)
 {
 	const char *pods = context->role->cluster.networking.pod_cidr;
-	const bool wants_ipv6 = pods && pods[strcspn(pods, ":,")] == ':',
+	const bool wants_ipv6 = pods && value_begins_with_ipv6(pods),
 		   is_dual = pods && strchr(pods, ',');
 	const bool is_primary = (strchr(known, ':') != NULL) == wants_ipv6;
 	char other[64] = "";
