@@ -11,6 +11,7 @@ import sys
 import textwrap
 
 import keys
+import releases
 import values
 from rules import RULES
 from values import Key, LikeRole, Member
@@ -51,6 +52,18 @@ class Document:
         """(key, row, its value) of the map at path."""
         return [(row.path.rpartition(".")[2], row, self.value(row))
                 for row in self.maps[path] if not isinstance(row, Member)]
+
+    def paths(self, path=""):
+        """Every key below the map at path, with shared maps expanded: {relative path: the same key of a role, or ""}."""
+        found = {}
+        for key, row, value in self.keys_in(path):
+            shared, origin = isinstance(row, LikeRole), self.origin(row)
+            found[key] = row.role_path if shared else ""
+            if is_map(origin):
+                dot = "[]." if value.type == "FIELD_ITEMS" else "."
+                for below, same in (self.role if shared else self).paths(inside(origin)).items():
+                    found[key + dot + below] = row.role_path + dot + below if shared else same
+        return found
 
     def text(self, path):
         """The paragraphs about the key at path."""
@@ -236,7 +249,7 @@ def schema_of_document(document, **head):
     return json.dumps(schema, indent=2) + "\n"
 
 
-# The manual pages and role.md
+# The manual pages, role.md and keys.md
 
 
 def plain(text):
@@ -276,21 +289,41 @@ def manual_keys(document):
             default = default_of(value)
             text += f".TP\n.B {key}\n" + roff(" ".join(filter(None, [
                 document.text(row.path)[0],
-                f"The same as `{row.role_path}` of a role." if isinstance(row, LikeRole) else "",
+                f"See `{row.role_path}` in promenade-role(5)." if isinstance(row, LikeRole) else "",
                 f"Value: {value.words}.",
                 "Required." if value.is_required else default and f"Default: {default}."])))
     return text
 
 
+def page_values():
+    return "\n## Value types\n\n" + "".join(
+        wrapped(f"* *{value.name}*: {value.help}", "  ") + "\n" for value in KINDS if value.help)
+
+
+def wrapped(text, indent=""):
+    return textwrap.fill(text, 130, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False)
+
+
+def page_link(document, row):
+    """The key's path. A map links to the section that lists its keys."""
+    origin = document.origin(row)
+    if not is_map(origin):
+        return f"`{row.path}`"
+    anchor = re.sub(r"[^\w-]", "", inside(origin).lower())
+    return f"[`{row.path}`]({'role.md' if isinstance(row, LikeRole) else ''}#{anchor})"
+
+
 def page_keys(document):
-    """The kinds of values and a table for each map, for role.md."""
-    text = "\n## Kinds of values\n\n" + "".join(f"* *{value.name}*: {value.help}\n" for value in KINDS if value.help)
+    """A table for each map, for role.md and keys.md."""
+    text = ""
     for path in document.maps:
         about = document.text(path.removesuffix("[]"))[1:] if path else []
         text += "\n" + "\n\n".join([
-            f"## {path or 'Top level'}", *about, "| key | value | default | |\n|---|---|---|---|"])
-        for _, row, value in document.keys_in(path):
-            cells = [f"`{row.path}`", value.words, "required" if value.is_required else default_of(value),
+            f"## {path or 'Top level'}", *map(wrapped, about), "| Key | Value | Default | Description |\n|---|---|---|---|"])
+        rows = document.keys_in(path)
+        # `defaults` has only unlisted keys. The maps that repeat those keys refer to it.
+        for _, row, value in [entry for entry in rows if getattr(entry[1], "listed", True)] or rows:
+            cells = [page_link(document, row), value.words, "required" if value.is_required else default_of(value),
                      document.text(row.path)[0]]
             text += "\n| " + " | ".join(cell.replace("|", r"\|") for cell in cells) + " |"
         text += "\n"
@@ -326,13 +359,16 @@ def main():
         "agent/role.schema.json": schema_of_document(
             role, **{"$id": "urn:promenade:role:v1"}, title="Promenade role, promenade/v1", description=keys.ABOUT_ROLE),
         "agent/cluster.schema.json": schema_of_document(
-            cluster, **{"$id": "urn:promenade:cluster:v1"}, title="Promenade cluster document, promenade/v1",
+            cluster, **{"$id": "urn:promenade:cluster:v1"}, title="Promenade cluster file, promenade/v1",
             description=keys.ABOUT_CLUSTER),
         "agent/man/promenade-role.5": within(
             "agent/man/promenade-role.5", keys=manual_keys(role),
             values="".join(f".TP\n.I {value.name}\n{roff(value.help)}" for value in KINDS if value.help)),
         "agent/man/promenade-cluster.5": within("agent/man/promenade-cluster.5", keys=manual_keys(cluster)),
-        "agent/doc/role.md": within("agent/doc/role.md", keys=page_keys(role)),
+        "agent/doc/role.md": within("agent/doc/role.md", keys=page_values() + page_keys(role)),
+        "agent/doc/keys.md": within("agent/doc/keys.md", keys=page_keys(cluster)),
+        "agent/doc/compatibility.md": within(
+            "agent/doc/compatibility.md", releases=releases.tables(list(role.paths()), cluster.paths())),
     }
     stale = [path for path, text in made.items() if not os.path.exists(path) or read(path) != text]
     if stale and "--check" in sys.argv:

@@ -7,7 +7,7 @@ text. `make role-keys` makes of it
     role_keys.h, cluster_keys.h    the structs and enums
     role_keys.c                    the tables of the decoder
     role.schema.json, cluster.schema.json
-    the lists of keys in promenade-role(5) and promenade-cluster(5), and agent/doc/role.md
+    the lists of keys in promenade-role(5) and promenade-cluster(5), and role.md, keys.md and compatibility.md in agent/doc
 
 The struct is that of the nearest map around the key that names one. In a text `word` is literal and
 *word* stands for something. The text need not tell the kind, the default and whether the key is required:
@@ -50,7 +50,7 @@ def source(path, name, text):
     return [
         Member(path, f"struct role_source {name}", "url and sha256"),
         Key(f"{path}.url", URLS.required(), f"{name}.url", text),
-        Key(f"{path}.sha256", SHA256.required(), f"{name}.sha256", "The digest of that file."),
+        Key(f"{path}.sha256", SHA256.required(), f"{name}.sha256", "The file's digest."),
     ]
 
 
@@ -75,117 +75,116 @@ NETPLAN_ONLY = {
 }
 NETWORK = [
     Key("network", map_with("role_network", present=True), "network", """
-        The network configuration of the installed OS, with netplan's keys, whatever the OS configures its network
-        with: systemd-networkd, NetworkManager, netplan or ifupdown. Default: the OS's own configuration stands.
+        The installed OS's network configuration, in netplan's format. It works with systemd-networkd, NetworkManager,
+        netplan and ifupdown. Default: the OS keeps its configuration.
 
-        What the OS's own files say of the same links, and of the bonds, bridges and VLANs above them, is set
-        aside, and given back when no role has this key any more. What they say of other links stays. The address
-        of the link with the default route is the node's.
+        The OS's own settings for these links, and for the bonds, bridges and VLANs on them, are disabled until you
+        remove this key. Other links are unchanged. The node's address is the address of the link with the default
+        route.
 
-        Other keys of netplan go to an OS with netplan as they are, and it configures no link at all if its version does not
-        know one of them. In another OS they have no effect. `promenade validate` names them in a warning. A key that
-        netplan does not have is a mistake."""),
+        Netplan keys that are not listed here cause a warning in `promenade validate`. They are passed to an OS that
+        uses netplan, and ignored otherwise. If the OS's netplan version does not know one of them, no link is
+        configured. Any other key is an error."""),
     Member("network", "char ignored[240]", "keys that are not known here, for people"),
     Key("network.version", netplan_number(2, 2), None, "Version of netplan's format."),
-    Key("network.renderer", SETTING, None, "Without effect: the program that the OS runs gets the configuration."),
+    Key("network.renderer", SETTING, None, "Ignored: the OS's own network service is used."),
     Key("network.ethernets", named(LINK_NAME, 64), None, """
-        The NICs, also each member of a bond or bridge: `eno2: {}`. A NIC is found by `match`, or by the name that the OS or
-        this boot gives it; `boot` is the one that the machine boots from. ifupdown knows NICs by their names alone: with it each gets that of `set-name`, or its key.
+        The NICs, including every bond or bridge member: `eno2: {}`. A NIC is selected by `match`, or by its name in the
+        OS or the netboot; `boot` is the boot NIC. With ifupdown, each NIC is renamed to its `set-name` or its key.
 
-        All kinds of links have these keys, but for those whose text names a kind."""),
+        These keys apply to every link type unless noted."""),
     *settings(LINK, """
-        dhcp4: Ask for an IPv4 address. The DHCP server gives the boot NIC the address that it has in this boot.
-        dhcp6: Ask for an IPv6 address.
-        accept-ra: Take addresses and routes from IPv6 routers.
-        optional: The boot of the OS does not wait for this link.
-        critical: Keep addresses when the program that configures the network stops.
-        ignore-carrier: Configure the link also while it has no carrier.
-        wakeonlan: Without effect but with netplan.""", SWITCH),
-    Key(f"{LINK}.addresses", list_of(LINK_ADDRESS, 16), None, "Fixed addresses."),
+        dhcp4: Enables DHCPv4. The boot NIC gets the same address as in the netboot.
+        dhcp6: Enables DHCPv6.
+        accept-ra: Accepts IPv6 router advertisements.
+        optional: The OS does not wait for this link at boot.
+        critical: Keeps the addresses when the network service stops.
+        ignore-carrier: Configures the link even without a carrier.
+        wakeonlan: Enables Wake-on-LAN. Only with netplan.""", SWITCH),
+    Key(f"{LINK}.addresses", list_of(LINK_ADDRESS, 16), None, "Static addresses."),
     *settings(LINK, """
-        gateway4: The router of IPv4, as `routes` to `default`.
-        gateway6: The router of IPv6.""", ADDRESS),
+        gateway4: The default IPv4 gateway.
+        gateway6: The default IPv6 gateway.""", ADDRESS),
     Key(f"{LINK}.nameservers", map_with(), None, "DNS."),
     Key(f"{LINK}.nameservers.addresses", list_of(ADDRESS, 8), None, "DNS servers."),
-    Key(f"{LINK}.nameservers.search", list_of(SETTING, 16), None, "Domains in which short names are looked up."),
-    Key(f"{LINK}.mtu", netplan_number(68, 65535), None, "The largest packet, in bytes. That of a VLAN cannot be above that of its `link`."),
-    Key(f"{LINK}.macaddress", LINK_MAC, None, "The MAC address that the link gets. To find a NIC by its own, use `match`."),
-    Key(f"{LINK}.match", map_with(), None, "Which NIC it is. Of `ethernets` alone."),
-    Key(f"{LINK}.match.macaddress", LINK_MAC, None, "Its MAC address."),
+    Key(f"{LINK}.nameservers.search", list_of(SETTING, 16), None, "DNS search domains."),
+    Key(f"{LINK}.mtu", netplan_number(68, 65535), None, "MTU in bytes. A VLAN's MTU cannot exceed the MTU of its `link`."),
+    Key(f"{LINK}.macaddress", LINK_MAC, None, "The MAC address to set. To select a NIC, use `match`."),
+    Key(f"{LINK}.match", map_with(), None, "Selects the NIC. Only in `ethernets`."),
+    Key(f"{LINK}.match.macaddress", LINK_MAC, None, "The NIC's MAC address."),
     *settings(f"{LINK}.match", """
-        name: Its name in the installed OS, also with `*`.
-        driver: Its driver. With netplan and systemd-networkd."""),
-    Key(f"{LINK}.set-name", LINK_NAME, None, "The name that the NIC gets. Of `ethernets` alone."),
-    Key(f"{LINK}.dhcp-identifier", one_of("mac duid"), None,
-        "What the DHCP client says who it is. Default: `mac`, as in this boot."),
-    Key(f"{LINK}.networkmanager", map_with(), None, "What only NetworkManager knows."),
+        name: The NIC's name in the installed OS; `*` is a wildcard.
+        driver: The NIC's driver. Only with netplan or systemd-networkd."""),
+    Key(f"{LINK}.set-name", LINK_NAME, None, "Renames the NIC. Only in `ethernets`."),
+    Key(f"{LINK}.dhcp-identifier", one_of("mac duid"), None, "The DHCP client identifier. Default: `mac`, as in the netboot."),
+    Key(f"{LINK}.networkmanager", map_with(), None, "Settings for NetworkManager only."),
     Key(f"{LINK}.networkmanager.passthrough", map_of(SETTING, SETTING, 64), None,
         "Settings of the link's profile: *SECTION*`.`*KEY*."),
-    Key(f"{LINK}.dhcp4-overrides", map_with(), None, "What is taken from a DHCP server."),
+    Key(f"{LINK}.dhcp4-overrides", map_with(), None, "DHCPv4 client options."),
     *settings(f"{LINK}.dhcp4-overrides", """
-        route-metric: Metric of its routes.
-        hostname: The host name that the server is told."""),
-    Key(f"{LINK}.dhcp4-overrides.use-domains", one_of("true false route", [*SWITCH.schema["enum"], "True", "False"]), None, "Its domains."),
+        route-metric: Metric of the offered routes.
+        hostname: The host name to send."""),
+    Key(f"{LINK}.dhcp4-overrides.use-domains", one_of("true false route", [*SWITCH.schema["enum"], "True", "False"]), None, """
+        Use the offered domains."""),
     *settings(f"{LINK}.dhcp4-overrides", """
-        use-dns: Its DNS servers.
-        use-routes: Its routes.
-        use-ntp: Its time servers.
-        use-mtu: Its MTU.
-        use-hostname: Its host name.
-        send-hostname: Tell it the host name.""", SWITCH),
-    Key(f"{LINK}.dhcp6-overrides", map_with(like=f"{LINK}.dhcp4-overrides"), None, "The same of DHCPv6."),
+        use-dns: Use the offered DNS servers.
+        use-routes: Use the offered routes.
+        use-ntp: Use the offered NTP servers.
+        use-mtu: Use the offered MTU.
+        use-hostname: Use the offered host name.
+        send-hostname: Send the host name.""", SWITCH),
+    Key(f"{LINK}.dhcp6-overrides", map_with(like=f"{LINK}.dhcp4-overrides"), None, "The same options for DHCPv6."),
     Key(f"{LINK}.routes", maps("", 64), None, "Routes."),
-    Key(f"{LINK}.routes[].to", DESTINATION, None, "Where the route leads."),
-    Key(f"{LINK}.routes[].via", ADDRESS, None, "The router."),
-    Key(f"{LINK}.routes[].from", ADDRESS, None, "The source address of packets that take the route."),
+    Key(f"{LINK}.routes[].to", DESTINATION, None, "The destination."),
+    Key(f"{LINK}.routes[].via", ADDRESS, None, "The gateway."),
+    Key(f"{LINK}.routes[].from", ADDRESS, None, "The source address."),
     *settings(f"{LINK}.routes[]", """
-        metric: Of several routes that with the lowest metric counts.
+        metric: The route with the lowest metric is preferred.
         table: Routing table.
-        mtu: The largest packet on this route."""),
+        mtu: The route's MTU."""),
     Key(f"{LINK}.routes[].type", one_of("unicast anycast blackhole broadcast local multicast nat prohibit throw unreachable "
-                                        "xresolve"), None, "What becomes of the packets. With netplan and systemd-networkd."),
-    Key(f"{LINK}.routes[].scope", one_of("global link host"), None,
-        "How far the route leads. With netplan and systemd-networkd."),
-    Key(f"{LINK}.routes[].on-link", SWITCH, None, "The router is on the link, though in no network of its addresses."),
-    Key(f"{LINK}.interfaces", list_of(LINK_NAME, 32), None, "Members of a bond, ports of a bridge: names of other links."),
-    Key(f"{LINK}.id", netplan_number(0, 4094), None, "Number of a VLAN."),
-    Key(f"{LINK}.link", LINK_NAME, None, "The link that a VLAN is on."),
-    Key(f"{LINK}.parameters", map_with(), None, "Of a bond or a bridge."),
+                                        "xresolve"), None, "The route type. Only with netplan or systemd-networkd."),
+    Key(f"{LINK}.routes[].scope", one_of("global link host"), None, "The route scope. Only with netplan or systemd-networkd."),
+    Key(f"{LINK}.routes[].on-link", SWITCH, None, "The gateway is directly reachable, although outside the link's subnets."),
+    Key(f"{LINK}.interfaces", list_of(LINK_NAME, 32), None, "Names of the bond members or bridge ports."),
+    Key(f"{LINK}.id", netplan_number(0, 4094), None, "The VLAN ID."),
+    Key(f"{LINK}.link", LINK_NAME, None, "The VLAN's parent link."),
+    Key(f"{LINK}.parameters", map_with(), None, "Bond or bridge parameters."),
     *settings(f"{LINK}.parameters", """
-        mode: Of a bond: `802.3ad` (LACP), `active-backup`, ... . Without it Linux takes `balance-rr`, which speaks no LACP.
-        primary: Of a bond: the member that is used when it can be."""),
+        mode: Bond: the mode, such as `802.3ad` (LACP) or `active-backup`. Default: `balance-rr`, without LACP.
+        primary: Bond: the preferred member."""),
     *settings(f"{LINK}.parameters", """
-        mii-monitor-interval: Of a bond: how often the carrier is looked at.
-        arp-interval: Of a bond: how often the targets are asked.
-        up-delay: Of a bond: from carrier to use.
-        down-delay: Of a bond: from no carrier to no use.""", LINK_MS),
+        mii-monitor-interval: Bond: the carrier check interval.
+        arp-interval: Bond: the ARP monitoring interval.
+        up-delay: Bond: the delay before enabling a member that gains carrier.
+        down-delay: Bond: the delay before disabling a member that loses carrier.""", LINK_MS),
     *settings(f"{LINK}.parameters", """
-        gratuitous-arp: Of a bond: ARP packets after a change of member.
-        gratuitious-arp: The same, as netplan misspells it.
-        resend-igmp: Of a bond: IGMP reports after a change of member.""", netplan_number(0, 255)),
+        gratuitous-arp: Bond: ARP packets to send after a failover.
+        gratuitious-arp: Netplan's alias of `gratuitous-arp`.
+        resend-igmp: Bond: IGMP reports to send after a failover.""", netplan_number(0, 255)),
     *settings(f"{LINK}.parameters", """
-        min-links: Of a bond: so many members must have a carrier.
-        packets-per-slave: Of a bond with balance-rr.
-        priority: Of a bridge.""", netplan_number(0, 65535)),
+        min-links: Bond: the minimum number of members with a carrier.
+        packets-per-slave: Bond: packets per member with `balance-rr`.
+        priority: Bridge: the STP priority.""", netplan_number(0, 65535)),
     *settings(f"{LINK}.parameters", """
-        learn-packet-interval: Of a bond: the time between learning packets.
-        forward-delay: Of a bridge.
-        hello-time: Of a bridge.
-        max-age: Of a bridge.
-        ageing-time: Of a bridge.""", LINK_SECONDS),
+        learn-packet-interval: Bond: the time between learning packets.
+        forward-delay: Bridge: the STP forward delay.
+        hello-time: Bridge: the STP hello interval.
+        max-age: Bridge: the maximum STP message age.
+        ageing-time: Bridge: how long a learned MAC address is kept.""", LINK_SECONDS),
     *settings(f"{LINK}.parameters", """
-        all-slaves-active: Of a bond: take frames from inactive members.
-        stp: Of a bridge: spanning tree.""", SWITCH),
-    *[Key(f"{LINK}.parameters.{key}", one_of(words), None, f"Of a bond: {text}.") for key, words, text in [
-        ("lacp-rate", "slow fast", "how often the switch speaks LACP"),
-        ("transmit-hash-policy", "layer2 layer3+4 layer2+3 encap2+3 encap3+4", "what decides over which member a packet leaves"),
-        ("ad-select", "stable bandwidth count", "which of several switches is used"),
-        ("arp-validate", "none active backup all", "on which members ARP answers are looked at"),
+        all-slaves-active: Bond: accepts frames from inactive members.
+        stp: Bridge: enables spanning tree (STP).""", SWITCH),
+    *[Key(f"{LINK}.parameters.{key}", one_of(words), None, f"Bond: {text}.") for key, words, text in [
+        ("lacp-rate", "slow fast", "how often the switch sends LACP packets"),
+        ("transmit-hash-policy", "layer2 layer3+4 layer2+3 encap2+3 encap3+4", "the hash that selects the outgoing member"),
+        ("ad-select", "stable bandwidth count", "how the active aggregator is selected"),
+        ("arp-validate", "none active backup all", "which members validate ARP replies"),
         ("arp-all-targets", "any all", "how many targets must answer"),
-        ("fail-over-mac-policy", "none active follow", "whose MAC address the members have"),
+        ("fail-over-mac-policy", "none active follow", "how members get their MAC addresses"),
         ("primary-reselect-policy", "always better failure", "when `primary` is used again")]],
-    Key(f"{LINK}.parameters.arp-ip-targets", list_of(ADDRESS, 16), None, "Of a bond: who is asked by ARP."),
-    Key("network.bonds", named(LINK_NAME, 16, like=LINK), None, "Bonds, by the name that each gets."),
+    Key(f"{LINK}.parameters.arp-ip-targets", list_of(ADDRESS, 16), None, "Bond: ARP monitoring targets."),
+    Key("network.bonds", named(LINK_NAME, 16, like=LINK), None, "Bonds, by name."),
     Key("network.bridges", named(LINK_NAME, 16, like=LINK), None, "Bridges."),
     Key("network.vlans", named(LINK_NAME, 64, like=LINK), None, "VLANs."),
 ]
@@ -220,7 +219,8 @@ CONFIGURATION = [
     Key(f"{API}.extraEnvs[].valueFrom", ANY_MAP, "value_from", "A `fieldRef` or `resourceFieldRef`, instead of `value`."),
     Key(f"{API}.files[].path", WORD_PATH.required(), "path", "A path in */etc/kubernetes*."),
     Key(f"{API}.files[].content", CONTENT, "content", "The text of a file that is not secret."),
-    Key(f"{API}.files[].file", TEXT, "file", "Only in a cluster file: a text file of at most 64 KiB, relative to it. It is delivered sealed."),
+    Key(f"{API}.files[].file", TEXT, "file", """
+        Only in a cluster file: a text file of at most 64 KiB, relative to the cluster file. It is delivered sealed."""),
     Key(f"{API}.files[].sealed", SHA256, "sealed", "Only in a role: the ID of the sealed `file`."),
     Key(f"{API}.certSANs", list_of(CERTIFICATE_NAME, 32), "names", "Additional names for the serving certificate."),
     *component("controllerManager", "controller_manager", "kube-controller-manager"),
@@ -235,252 +235,242 @@ CONFIGURATION = [
     Key("cluster.secrets.backupKey", SHA256, "backup_key", "The ID of *pki/backup.key*."),
     Key("cluster.registries", maps("role_registry", 32), "registries", """
         Mirrors, CAs and credentials of container registries. A mirror that needs a CA or a password has an entry of its own.""", since=3),
-    Key("cluster.registries[].host", REGISTRY.required(), "host", "The registry, as image names or mirror URLs have it."),
+    Key("cluster.registries[].host", REGISTRY.required(), "host", "The registry, as written in image names or mirror URLs."),
     Key("cluster.registries[].mirrors", list_of(URL, 8), "mirrors", """
-        They are tried in order, before the registry itself. A URL's path is put in front of the repository name."""),
+        Mirrors to try in order, before the registry itself. A URL's path is prepended to the repository name."""),
     Key("cluster.registries[].ca", CONTENT, "ca", "The CAs of this host, in PEM."),
-    Key("cluster.registries[].caFile", TEXT, "ca_file", "Only in a cluster file: a file with `ca`, relative to it."),
+    Key("cluster.registries[].caFile", TEXT, "ca_file", """
+        Only in a cluster file: a file that contains `ca`, relative to the cluster file."""),
     Key("cluster.registries[].username", TEXT, "username", "The user to log in as."),
-    Key("cluster.registries[].passwordFile", TEXT, "password_file", "Only in a cluster file: a file with the password, relative to it."),
+    Key("cluster.registries[].passwordFile", TEXT, "password_file", """
+        Only in a cluster file: the password file, relative to the cluster file."""),
     Key("cluster.registries[].sealed", SHA256, "sealed", "Only in a role: the ID of the sealed password."),
 ]
 
 # The descriptions of the two schemas.
 ABOUT_ROLE = (
-    "What a machine shall become. promenade-role(5) is the reference. The agent also refuses what a schema cannot "
-    "see: keys and paths that are given twice, anchors, aliases, tags, more than one document, more than 256 KiB.")
+    "The desired state of a machine. See promenade-role(5). The agent also rejects what a schema cannot "
+    "detect: duplicate keys and paths, anchors, aliases, tags, more than one document, more than 256 KiB.")
 ABOUT_CLUSTER = (
-    "`promenade serve` and `render` make of this all that the machines of a cluster need; promenade-cluster(5) is the "
-    "reference. The agent also refuses what a schema cannot see: names that are given twice, more than one "
-    "bootstrap machine, and a role that lacks something once defaults and machine are put together.")
+    "A cluster and its machines, for `promenade serve` and `render`. See promenade-cluster(5). "
+    "The agent also rejects what a schema cannot detect: duplicate names, more than one "
+    "bootstrap machine, and a role that is incomplete after its settings are merged.")
 
 ROLE = [
     Key("apiVersion", constant("promenade/v1"), None, "Version of this format."),
-    Key("kind", constant("Role"), None, "What the document is."),
+    Key("kind", constant("Role"), None, "The file type."),
     Key("name", NAME_TEMPLATE.required(), "name", """
-        Host name of the machine, and name of its Node. On a cloud VM, this key and the values of `node.kubelet.labels` and
-        `node.kubelet.extraArgs` can have variables: `{instance-id}`, `{hostname}`, `{region}`, `{zone}`, `{uuid}`,
+        The host name and Node name. On a cloud VM, this key and the values of `node.kubelet.labels` and
+        `node.kubelet.extraArgs` can contain variables: `{instance-id}`, `{hostname}`, `{region}`, `{zone}`, `{uuid}`,
         `{serial}`, `{asset}`, `{arch}`, and paths in cloud-init's instance data such as `{ds.meta_data.instance-type}`."""),
     Key("serial", SERIAL, "serial", """
-        Counts the versions of this role. A machine refuses a role whose serial is lower than that of the
-        last one that it accepted. A signed role must have it."""),
-    Key("notAfter", TIME, "not_after", "The role is refused afterwards. A signed role must have it."),
+        The role's version number. A machine rejects a serial lower than the last one it accepted. Required in a signed
+        role."""),
+    Key("notAfter", TIME, "not_after", "When the role expires. Required in a signed role."),
     Key("match", map_with("role_match", present=True, not_empty=True), "match", """
-        The machine that the role is for. A signed role must have it.
+        Identifies the machine. Required in a signed role.
 
-        At least one key. All that are given must fit, else the machine refuses the role."""),
+        Set at least one key. The machine rejects the role unless all the keys match."""),
     Key("match.uuid", UUID, "uuid", "System UUID (DMI), in upper or lower case."),
-    Key("match.serial", SERIAL_NUMBER, "serial", "System serial number (DMI). Spaces around it are ignored; case and leading zeros count."),
+    Key("match.serial", SERIAL_NUMBER, "serial", """
+        System serial number (DMI). Surrounding spaces are ignored; case and leading zeros matter."""),
     Key("match.mac", MAC, "mac", "MAC address of any NIC of the machine."),
     Key("match.cloud", BOOL, "cloud", """
-        The machine is the cloud VM that is launched with this role's user-data. Use it instead of the other keys, whose values
-        are not known before the launch.""", since=3),
+        Matches the cloud VM launched with this role's user-data. Use it instead of the other keys, whose values are
+        unknown before the launch.""", since=3),
 
     Key("checks", map_with("role_checks"), "checks", """
-        What the machine must have.
+        Hardware and kernel requirements.
 
-        All checks run and are reported before the verdict. A machine that was prepared in an earlier boot
-        is stopped only by rules that the role names, even where such a rule repeats the default; whatever
-        else fails there is a warning."""),
+        All checks run and are reported, even if one fails. An already prepared machine is held only by rules that the
+        role sets explicitly, even to their default value. Its other failures are warnings."""),
     Key("checks.kernel", map_with(), None, "The running kernel."),
     Key("checks.kernel.newerThan", VERSION, "kernel_newer_than", """
-        The running kernel must be newer, or with `>=` at least that. Default: "4.8" where a Broadcom NIC is
-        present, else none; "4.8" written out means the same. A rule of two numbers compares only these. One of three is compared with the version
-        of Linux that a kernel of Debian or Ubuntu is made of, one with a build, like "6.8.0-45" or
-        "5.14.0-300.el9", with the name that `uname -r` prints. Kernels of RHEL, SLES, Amazon and openEuler have
-        back-ported drivers: where these claim every Broadcom NIC, only a rule with a build can refuse them."""),
+        The kernel must be newer than this version, or with `>=` at least this version. Default: "4.8", which applies
+        only to machines with a Broadcom NIC, even when set explicitly. A two-part version compares only major and
+        minor. A three-part version is compared with the upstream version of a Debian or Ubuntu kernel. A version with a
+        build, such as "6.8.0-45" or "5.14.0-300.el9", is compared with `uname -r`. If the backported drivers of a RHEL,
+        SLES, Amazon or openEuler kernel claim every Broadcom NIC, only a version with a build can reject that kernel."""),
     Key("checks.kernel.drivers", map_of(DRIVER, VERSION, 16), "kernel_drivers", """
-        The same rules for machines with a NIC of that driver."""),
+        Like `newerThan`, for machines with a NIC that uses the driver."""),
 
-    Key("checks.nic", map_with(), None, "The network cards."),
+    Key("checks.nic", map_with(), None, "The NICs."),
     Key("checks.nic.broadcom", NIC_POLICY.default("require-healthy"), "broadcom", """
-        What follows from a Broadcom NIC that is not healthy: `require-healthy` refuses the machine, `warn`
-        reports it, `ignore` does not look."""),
+        The policy for an unhealthy Broadcom NIC: `require-healthy` holds the machine, `warn` reports the fault,
+        `ignore` skips the check."""),
     Key("checks.nic.boot", NIC_POLICY, "boot", """
-        The same for the link that the machine boots from, whatever its make. Default: as any NIC of its
-        make; NICs of other makes than Broadcom only cause warnings."""),
+        The policy for the boot NIC, from any vendor. Default: the `broadcom` policy for a Broadcom NIC, otherwise
+        `warn`."""),
     Key("checks.nic.firmware", map_of(DRIVER, FIRMWARE_RULE, 16), "nic_firmware", """
-        The least firmware, like {bnxt_en: ">= 218.0"}. It is compared number by number with the first dotted
-        number of what the driver tells ("5720-v1.39" is 1.39)."""),
-    Key("checks.nic.denyFirmware", list_of(DENIED_FIRMWARE, 64), "nic_deny_firmware", """
-        Firmware that is known to be bad."""),
+        Minimum firmware versions, such as {bnxt_en: ">= 218.0"}. Each is compared numerically with the first dotted
+        number that the driver reports ("5720-v1.39" is 1.39)."""),
+    Key("checks.nic.denyFirmware", list_of(DENIED_FIRMWARE, 64), "nic_deny_firmware", "Firmware versions to reject."),
     Key("checks.nic.selfTest", BOOL, "nic_self_test", """
-        Run the online self-test of every NIC but that of the boot link. It takes seconds."""),
+        Runs the online self-test of every NIC except the boot NIC. It takes seconds."""),
     Key("checks.memory", map_with(), None, "The main memory."),
-    Key("checks.memory.minMiB", number(0, 2**24).default(0), "memory_min_mib", "Least memory in MiB. 0: no minimum."),
+    Key("checks.memory.minMiB", number(0, 2**24).default(0), "memory_min_mib", "Minimum memory in MiB."),
     Key("checks.cpu", map_with(), None, "The processors."),
-    Key("checks.cpu.min", number(0, 8192).default(0), "cpu_min", "Least number of processors. 0: no minimum."),
+    Key("checks.cpu.min", number(0, 8192).default(0), "cpu_min", "Minimum number of CPUs."),
     Key("checks.cgroup", map_with(), None, "Control groups."),
-    Key("checks.cgroup.version", number(2, 2), "cgroup", "Version 2 must be available. Default: any version will do."),
+    Key("checks.cgroup.version", number(2, 2), "cgroup", "Requires cgroup v2. Default: any version."),
 
-    Key("os", map_with("role_os"), "os", "The installed OS. Not needed where the agent runs in that OS already."),
+    Key("os", map_with("role_os"), "os", "The installed OS. Not needed if the agent already runs in that OS."),
     Key("os.root", map_with("role_root"), "root", """
-        The root file system. Required without `install`. With it, the root is looked for on the installed disk alone,
-        and the default is the image's partition of the type "Linux root", else its ext4, xfs or btrfs with "root" in
-        the label, else its ext4 or xfs with /etc and /usr, else its last one that may have these.
+        The root file system. Required without `install`. With `install`, only the installed disk is searched, and the
+        default is the first of: the partition of type "Linux root"; an ext4, xfs or btrfs with "root" in its label; an
+        ext4 or xfs with /etc and /usr; the last partition that might contain them.
 
-        Exactly one of `label`, `uuid`, `partuuid`, `lv` and `disk`.
+        Set exactly one of `label`, `uuid`, `partuuid`, `lv` and `disk`.
 
-        The root is an ext4, xfs or btrfs on a partition, a whole disk, an md array or a linear or striped logical
-        volume. What is inside of something else (LUKS, ZFS, RAID by Intel's or another firmware, other kinds of
-        logical volumes) is opened by the OS's own initramfs, where `/boot` is a partition of its own: the role is
-        then applied in the running OS. Of a disk with two paths both are used where the OS runs multipathd for it,
-        else the first, or the one that `byPath` names.
+        The root can be ext4, xfs or btrfs on a partition, a whole disk, an md array, or a linear or striped logical
+        volume. Other roots (LUKS, ZFS, firmware RAID, other logical volume types) need a separate `/boot` partition.
+        The OS's own initramfs opens them, and the role is applied in the running OS. A multipath disk uses both paths
+        if the OS runs multipathd for it, otherwise the first path or `byPath`.
 
-        Each half of a mirror shows the partitions of the array. A disk that left its array may still carry
-        the array's superblock; it counts as a member unless its partition table reaches over that. Look with
-        `mdadm --examine DISK`; if that array is gone, `wipefs -a -f -t TYPE DISK` takes the superblock off
-        and leaves the partitions as they are."""),
+        Each member of a mirror shows the array's partitions. A disk with a stale md superblock counts as a member
+        unless its partition table covers the superblock. Check with `mdadm --examine DISK`. If the array no longer
+        exists, `wipefs -a -f -t TYPE DISK` removes the superblock and keeps the partitions."""),
     Key("os.root.label", TEXT, "label", "Label of the file system."),
-    Key("os.root.uuid", FS_ID, "uuid", "UUID of the file system, not of what it is in: `findmnt -no UUID /`."),
+    Key("os.root.uuid", FS_ID, "uuid", "UUID of the file system itself: `findmnt -no UUID /`."),
     Key("os.root.partuuid", FS_ID, "partuuid", "UUID of the partition."),
-    Key("os.root.lv", LV, "lv", "The logical volume, by the two names that `lvs` prints, like `ubuntu-vg/ubuntu-lv`."),
+    Key("os.root.lv", LV, "lv", "The volume group and logical volume, such as `ubuntu-vg/ubuntu-lv`."),
     Key("os.root.disk", map_with(), None, """
-        The disk, which holds the root on its `partition`. For machines where no label or UUID of a file
-        system is to be trusted.
+        The disk that holds the root `partition`. Use it if file system labels and UUIDs are unreliable.
 
-        Exactly one key."""),
-    Key("os.root.disk.wwn", DISK_ID, "disk_wwn", "World Wide Name of the disk, also as in /dev/disk/by-id."),
+        Set exactly one key."""),
+    Key("os.root.disk.wwn", DISK_ID, "disk_wwn", "The disk's World Wide Name, plain or as in /dev/disk/by-id."),
     Key("os.root.disk.serial", DISK_ID, "disk_serial", "Serial number of the disk, or its name in /dev/disk/by-id."),
     Key("os.root.disk.byPath", BY_PATH, "disk_by_path", "Where the disk is connected."),
     Key("os.root.partition", number(1, 128), "partition", """
-        Number of the partition on the disk. Required with `disk`, and not allowed without it."""),
+        The partition number. Required with `disk`, and invalid without it."""),
     Key("os.install", map_with("role_install", present=True), "install", """
-        An OS image that a netboot writes to a disk, once. Default: no disk is written but for the files of the OS."""),
+        An OS image that a netboot writes to a disk once. Default: no OS is installed."""),
     Key("os.install.image", map_with().required(), None, """
-        A whole disk with a GUID partition table: raw, or in gzip, xz, zstd or bzip2. `make image FROM=`*FILE* makes
-        one of a cloud image. Another image has no effect on a machine until `generation` is raised."""),
-    *source("os.install.image", "image", "Where the image is."),
+        A GPT disk image, raw or compressed with gzip, xz, zstd or bzip2. `make image FROM=`*FILE* converts a cloud
+        image. An installed machine ignores a new image until you raise `generation`."""),
+    *source("os.install.image", "image", "The image's URL."),
     Key("os.install.generation", number(1, 65535).default(1), "generation", """
-        The disk remembers this number. With a higher one the next netboot installs again, and all that is in the old
-        OS is lost."""),
+        Recorded on the disk. If you raise it, the next netboot reinstalls the OS, and all data in the old OS is lost."""),
     Key("os.install.disk", map_with(), None, """
-        Which disk is written. Default: the only blank one.
+        The target disk. Default: the only blank disk.
 
-        One of `wwn`, `serial` and `byPath`; or a rule of the other keys, which chooses among the blank disks that are
-        not on a SAN. A machine that has installed a disk keeps that one, whatever the rule says."""),
-    Key("os.install.disk.wwn", DISK_ID, "wwn", "World Wide Name of the disk, also as in /dev/disk/by-id."),
+        Set one of `wwn`, `serial` and `byPath`, or use the other keys as a rule that selects a blank disk not on a SAN.
+        An installed machine keeps its disk regardless of the rule."""),
+    Key("os.install.disk.wwn", DISK_ID, "wwn", "The disk's World Wide Name, plain or as in /dev/disk/by-id."),
     Key("os.install.disk.serial", DISK_ID, "serial", "Serial number of the disk, or its name in /dev/disk/by-id."),
     Key("os.install.disk.byPath", BY_PATH, "by_path", "Where the disk is connected."),
     Key("os.install.disk.pick", PICK.default("only"), "pick", """
-        Which of the disks that fit is taken. Disks that are too small for the image do not fit."""),
+        Which matching disk to use. Disks too small for the image never match."""),
     Key("os.install.disk.onTie", TIE.default("wait"), "on_tie", """
-        What happens when several blank disks of the same size fit. With `wait` the machine lists them and waits. With
-        `first` it takes the first one, ordered by `byPath` and then by serial number.""", since=3),
+        What to do if several blank disks of the same size match. `wait` lists them and waits. `first` uses the first,
+        ordered by `byPath` and then by serial number.""", since=3),
     Key("os.install.disk.model", TEXT, "model", """
         The model of the disk, as the machine lists it. Shell wildcards are allowed, and case is ignored. The kernel
         reports only the first 16 characters for SATA and SAS disks.""", since=3),
-    Key("os.install.disk.kind", DISK_KIND.default("any"), "kind", "`hdd` rotates; `ssd` does not, and includes `nvme`. A RAID controller may call all its volumes `hdd`."),
-    Key("os.install.disk.minGiB", GIB, "min_gib", "Least size in GiB. A disk that is sold as 480 GB has 447."),
-    Key("os.install.disk.maxGiB", GIB, "max_gib", "Largest size in GiB."),
+    Key("os.install.disk.kind", DISK_KIND.default("any"), "kind", """
+        The disk type. `ssd` includes `nvme`. A RAID controller may report all its volumes as `hdd`."""),
+    Key("os.install.disk.minGiB", GIB, "min_gib", "Minimum size in GiB. A 480 GB disk has 447 GiB."),
+    Key("os.install.disk.maxGiB", GIB, "max_gib", "Maximum size in GiB."),
     Key("os.install.destroy", DISK_HASH, "destroy", """
-        Gives up all that is on a disk that is not blank. The machine shows a list of it, and this hash of the list.
-        The hash counts for that machine alone, and only while the list is the same."""),
+        Allows a disk that is not blank to be erased. The machine lists the disk's contents and prints this hash. The
+        hash is valid only for that machine and that list."""),
     Member("os.install", "bool inherits", "the role is that of one control plane, whose disk may outlive its mainboard"),
     Key("os.install.growToGiB", GIB, "grow_to_gib", """
         The last partition grows to at most this size. Default: to the end of the disk."""),
     Key("os.install.sshKeys", list_of(SSH_KEY, 64), "ssh_keys", """
-        Who may log in as root. Each netboot brings these keys up to date, and keeps the others that root has."""),
+        SSH public keys for root. Each netboot updates these keys and keeps root's other keys."""),
     Key("os.install.userData", CONTENT, "user_data", """
-        User-data for the image's cloud-init, which reads it when the OS starts for the first time: users, packages,
-        commands. Default: cloud-init gets no data source from the agent."""),
+        User-data that the image's cloud-init reads on first boot. Default: the agent gives cloud-init no data source."""),
     Key("os.degraded", DEGRADED.default("refuse"), "degraded", """
-        What becomes of an md array when a disk is missing that may have newer data than those that are here. `allow` starts
-        it all the same. If the missing disk comes back, one side's changes are lost."""),
+        Whether to start an md array whose missing disk may have newer data. With `allow`, one side's changes are lost
+        if that disk returns."""),
     Key("os.pivot", PIVOT, "pivot", """
-        How the installed OS is entered: `switch-root` keeps the running kernel, `kexec` starts the installed
-        one, `reboot` leaves that to firmware and boot loader. A machine is rebooted once for a serial: when
-        it comes back from the network, prepared, it enters the OS from there, by kexec where `cmdline` is
-        given, else as by `switch-root`. Default: `kexec` if the OS has a newer kernel than the netboot image,
-        otherwise `switch-root`. Another `init`, or a `cmdline` without `root=`, also means `switch-root`."""),
+        How the installed OS is started. `switch-root` keeps the running kernel, `kexec` starts the installed kernel,
+        and `reboot` uses the firmware and boot loader. `reboot` happens once per serial: if the prepared machine
+        netboots again, it uses `kexec` if `cmdline` is set, otherwise `switch-root`. Default: `kexec` if the OS has a
+        newer kernel than the netboot image, otherwise `switch-root`. A custom `init`, or a `cmdline` without `root=`,
+        also implies `switch-root`."""),
     Key("os.cmdline", CMDLINE, "cmdline", """
-        Command line of the installed kernel, `root=` included, for kexec. `installed`, the default, takes
-        kernel, initramfs and words from the default entry of the OS's own boot loader, and adds the
-        consoles of the netboot. With `switch-root` the installed OS sees other words in `/proc/cmdline`
-        too, behind those of the netboot that it may see. Where the key is given, a machine whose netboot
-        kernel is too old for its NICs enters the installed OS's newer one by kexec."""),
-    Key("os.init", PATH.default("/sbin/init"), "init", "The program that switch-root starts."),
+        Kernel parameters for kexec, including `root=`. The default, `installed`, takes the kernel, initramfs and
+        parameters from the OS's default boot entry, and adds the netboot's consoles. With `switch-root`, custom
+        parameters follow the visible netboot parameters in `/proc/cmdline`. If this key is set and the netboot kernel
+        is too old for the NICs, the machine starts the OS's newer kernel with kexec."""),
+    Key("os.init", PATH.default("/sbin/init"), "init", "The binary that `switch-root` starts."),
     Key("os.modules", map_with(), None, """
-        An archive with the module tree of the running kernel, which `switch-root` needs where the installed
-        OS does not have that tree. Without it such an OS is entered by kexec of its own kernel."""),
-    *source("os.modules", "modules", "Where the archive is."),
-    Key("os.fsck", BOOL.default(True), "fsck", "Check the root file system before it is mounted."),
+        An archive of the netboot kernel's modules, for `switch-root` into an OS that lacks them. Default: such an OS
+        starts its own kernel with kexec."""),
+    *source("os.modules", "modules", "The archive's URL."),
+    Key("os.fsck", BOOL.default(True), "fsck", "Checks the root file system before mounting it."),
 
-    Key("node", map_with("role_node"), "node", "What is put onto the installed OS."),
+    Key("node", map_with("role_node"), "node", "Configuration of the installed OS."),
     Key("node.swap", SWAP.default("disabled"), "swap", """
-        `disabled`: no swap now and after any boot. `keep`: as it is; what an earlier role switched off stays
-        off."""),
+        `disabled` turns swap off permanently. `keep` changes nothing, so swap that an earlier role disabled stays off."""),
     Key("node.engine", map_with(), None, """
-        The container engine, whose configuration is merged into what is there. Default: no engine is
-        configured."""),
-    Key("node.engine.name", ENGINE.required(), "engine", "The engine to configure."),
+        The container runtime. These settings are merged into its configuration. Default: no runtime is configured."""),
+    Key("node.engine.name", ENGINE.required(), "engine", "The runtime to configure."),
     Key("node.engine.snapshotter", WORD, "snapshotter", """
-        Snapshotter of containerd. Default: the one that its configuration names, or `overlayfs`."""),
+        containerd's snapshotter. Default: the configured snapshotter, or `overlayfs`."""),
     Key("node.engine.storageDriver", WORD, "storage_driver", """
-        Storage driver of docker. Default: the one that docker uses, because it shows images and containers of
-        one driver alone; `overlay2` where it has not run yet."""),
+        Docker's storage driver. Changing it hides existing images and containers. Default: the current driver, or
+        `overlay2` if Docker has never run."""),
     Key("node.engine.cgroupDriver", flag("systemd", "cgroupfs").default("systemd"), "systemd_cgroup", """
-        Cgroup driver of the engine and of kubelet."""),
+        The cgroup driver of the runtime and kubelet."""),
     Key("node.engine.sandboxImage", IMAGE, "sandbox_image", """
-        The pause image. Default: `cluster.images.pause`. Without that it is the image of the cluster's version
-        if the role has `cluster.archives`, so that it need not be pulled, and else the engine's own."""),
+        The pause image. Default: `cluster.images.pause` if set; with `cluster.archives`, the Kubernetes version's
+        image, which avoids a pull; otherwise the runtime's default."""),
     Key("node.runtime", map_with("role_runtime", present=True), "runtime", """
-        Binaries that are installed in */opt/promenade* and linked from */usr/local/bin*, each only if the OS has none of
-        its own. `promenade serve` fills this in: see `serve.runtime` of the cluster file.""", since=3),
+        Binaries to install in */opt/promenade* and link from */usr/local/bin*, each only if the OS lacks it. `promenade
+        serve` sets this: see `serve.runtime` in the cluster file.""", since=3),
     *(row for name, text in (
         ("containerd", "The static release archive of containerd 2.1 or later, with the version in its file name. It also gets a unit."),
         ("runc", "The runc binary."), ("crictl", "The release archive of crictl."),
         ("kubectl", "The kubectl binary. On a control plane, root's kubeconfig becomes a link to *admin.conf*."))
-      for row in (Key(f"node.runtime.{name}", map_with(), None, text), *source(f"node.runtime.{name}", name, "Where the file is."))),
+      for row in (Key(f"node.runtime.{name}", map_with(), None, text), *source(f"node.runtime.{name}", name, "The file's URL."))),
     Key("node.pinAddress", BOOL.default(True), "pin_address", """
-        Have the installed OS ask for the address of the boot NIC as this boot did, so that the DHCP server
-        gives the same one. It concerns what the OS leaves to DHCP, and a NIC that its configuration does not
-        name. Addresses, routes, DNS servers and an MTU that the OS gives to the NIC itself stay, and so do
-        bonds, bridges and VLANs. Where the OS gives the NIC an address of its own, that is the node's, for
-        kubelet and for a control plane. Where its configuration leaves open which address the node will have,
-        kubelet finds it out; for a control plane see `cluster.advertiseAddress`."""),
-    Key("node.installAgent", BOOL.default(True), "install_agent", "Install the agent and its units in the OS."),
+        Makes the installed OS send the same DHCP request as the netboot, so that the boot NIC keeps its address. It
+        applies if the OS uses DHCP for the NIC or does not configure it. The OS's static addresses, routes, DNS
+        servers, MTU, bonds, bridges and VLANs are kept. A static address on the NIC becomes the address of kubelet and
+        the control plane. If the configuration does not determine the address, kubelet detects it; for a control plane,
+        see `cluster.advertiseAddress`."""),
+    Key("node.installAgent", BOOL.default(True), "install_agent", "Installs the agent and its units in the OS."),
     Key("node.sysctl", map_of(SYSCTL_KEY, LINE, 256, "integer"), "sysctl", """
-        Kernel parameters, beside those that pods need. Whole numbers need no quotes."""),
+        Sysctls in addition to those that pods need. Integers need no quotes."""),
     Key("node.modulesLoad", list_of(MODULE, 128), "modules_load", "Kernel modules that the OS loads at boot."),
     Key("node.files", maps("role_file", 256), "files", "Small files to write."),
-    Key("node.files[].path", PATH.required(), "path", "Where the file is."),
-    Key("node.files[].content", CONTENT.required(), "content", "What is in the file."),
+    Key("node.files[].path", PATH.required(), "path", "The file's path."),
+    Key("node.files[].content", CONTENT.required(), "content", "The file's content."),
     Key("node.files[].mode", MODE.default(None), "mode", """
-        Permissions of the file, which then belongs to root. Default: those of the file that is there,
-        with its owner, or `"0644"`."""),
+        The file's permissions. Setting them makes root the owner. Default: an existing file's mode and owner, or
+        `"0644"`."""),
     Key("node.units", maps("role_unit", 256), "units", """
-        systemd units, each name once.
+        systemd units, with unique names.
 
-        At least one of `content`, `enable` and `mask`."""),
+        Set at least one of `content`, `enable` and `mask`."""),
     Key("node.units[].name", UNIT.required(), "name", "Name of the unit, with its type."),
-    Key("node.units[].content", CONTENT, "content", "The unit file. Default: the OS has the unit."),
-    Key("node.units[].enable", BOOL, "enable", "Enable the unit, as `systemctl enable` does."),
-    Key("node.units[].mask", BOOL, "mask", """
-        Mask the unit, as `systemctl mask` does. Excludes `content` and `enable: true`."""),
+    Key("node.units[].content", CONTENT, "content", "The unit file. Default: the OS's own unit."),
+    Key("node.units[].enable", BOOL, "enable", "Enables the unit, like `systemctl enable`."),
+    Key("node.units[].mask", BOOL, "mask", "Masks the unit, like `systemctl mask`. Excludes `content` and `enable: true`."),
     Key("node.kubelet", map_with("role_kubelet", present=True), "kubelet", """
-        The unit and the configuration of kubelet. Default: neither is written."""),
-    Key("node.kubelet.binary", WORD_PATH.required(), "binary", "Where kubelet is."),
+        kubelet's unit and configuration. Default: neither is written."""),
+    Key("node.kubelet.binary", WORD_PATH.required(), "binary", "The path of kubelet."),
     Key("node.kubelet.image", IMAGE, "image", """
-        An image of `cluster.archives` whose program *kubelet* is put at `binary`, so that one archive brings all programs
-        of a version. It is a regular file in */* or in a folder *bin* of the image, and runs on the OS, not in a container.
-        `promenade serve` fetches the image unless the document has `archives`."""),
+        An image in `cluster.archives` from which kubelet is extracted to `binary`, so that one archive can supply a
+        whole version. *kubelet* must be a regular file in */* or a *bin* directory. It runs on the host, not in a
+        container. `promenade serve` fetches the image unless the cluster file sets `archives`."""),
     Key("node.kubelet.clusterDomain", DNS_NAME.default("cluster.local"), "cluster_domain", """
         DNS domain of the cluster."""),
     Key("node.kubelet.clusterDNS", list_of(ADDRESS, 3), "cluster_dns", "Addresses of the cluster's DNS."),
     Key("node.kubelet.extraArgs", map_of(FLAG, LINE, 128, "integer boolean"), "extra_args", """
-        Further options of kubelet. Whole numbers, true and false need no quotes. On a cloud VM, `node-ip` can be a subnet,
-        which stands for the VM's address in it."""),
+        Additional kubelet flags. Integers and booleans need no quotes. On a cloud VM, `node-ip` can be a subnet, which
+        selects the VM's address in that subnet."""),
     Key("node.kubelet.config", ANY_MAP, "config", """
         Fields of a KubeletConfiguration, which override those of the cluster. Needs Kubernetes 1.30 or later.""", since=3),
     Key("node.kubelet.labels", map_of(LABEL_KEY, LABEL_VALUE, 128), "labels", """
-        Labels of the Node. Of the kubernetes.io and k8s.io prefixes a kubelet may give its own Node only those
-        beneath node.kubernetes.io and kubelet.kubernetes.io, and kubernetes.io/hostname, /os, /arch,
-        topology.kubernetes.io/zone, /region and their older names. Others are refused, such as
-        node-role.kubernetes.io/... ."""),
+        Node labels. Under kubernetes.io and k8s.io, kubelet may set only the prefixes node.kubernetes.io and
+        kubelet.kubernetes.io, and kubernetes.io/hostname, /os, /arch, topology.kubernetes.io/zone, /region and their
+        older names. Others, such as node-role.kubernetes.io, are rejected."""),
     Key("node.kubelet.taints", list_of(TAINT, 32), "taints", """
-        Taints that the Node has from its registration on. The effect is NoSchedule, PreferNoSchedule or
-        NoExecute."""),
+        Taints that the Node registers with. The effect is NoSchedule, PreferNoSchedule or NoExecute."""),
     Key("node.kubeProxy", map_with(), None, "kube-proxy on this machine.", since=3),
     Key("node.kubeProxy.config", ANY_MAP, "kube_proxy_config", """
         Fields of a KubeProxyConfiguration. A bootstrap applies them to the whole cluster. `promenade serve` applies later
@@ -489,40 +479,40 @@ ROLE = [
     *NETWORK,
 
     Key("artifacts", maps("role_artifact", 256), "artifacts", """
-        Files and directories that are fetched. No two of `artifacts` and `node.files` may have the same path or
-        one beneath the other. Both may be in the directory of `cni.plugins`."""),
-    *source("artifacts[]", "source", "Where the file or the archive is."),
-    Key("artifacts[].path", PATH.required(), "path", "Path of the file, or with `unpack` of the directory."),
-    Key("artifacts[].mode", MODE, "mode", "Permissions of the file; a program needs \"0755\". Not with `unpack`."),
+        Files and directories to download. Paths in `artifacts` and `node.files` must not be equal or nested. They may
+        be in the `cni.plugins` directory."""),
+    *source("artifacts[]", "source", "The URL of the file or archive."),
+    Key("artifacts[].path", PATH.required(), "path", "The destination file, or directory with `unpack`."),
+    Key("artifacts[].mode", MODE, "mode", """
+        The file's permissions; a binary needs "0755". Excludes `unpack`."""),
     Key("artifacts[].unpack", BOOL, "unpack", """
-        The artifact is an archive (tar, plain or with gzip, bzip2, xz or zstd), and its tree becomes the
-        directory, which is exchanged as a whole. Files belong to root and keep their permissions, but for setuid,
-        setgid and writing by others. Links that lead out of the tree are left out, with a warning."""),
+        Extracts a tar archive (plain, gzip, bzip2, xz or zstd), replacing the whole directory. Files belong to root and
+        keep their permissions, except setuid, setgid and write access for others. Links that point outside the
+        directory are skipped with a warning."""),
 
-    Key("cni", map_with("role_cni"), "cni", "Network plugins of containers (CNI) and their configuration."),
+    Key("cni", map_with("role_cni"), "cni", "CNI plugins and their configuration."),
     Key("cni.plugins", maps("role_plugins", 16, alone=True), "plugins", """
-        Archives of plugins, as their projects pack them: those of the CNI project, and that of flannel or another
-        network beside them. No two should have a plugin of the same name."""),
-    *source("cni.plugins[]", "source", "Where the archive is."),
+        Release archives of plugins, such as the CNI project's and flannel's. Plugin names should be unique across
+        archives."""),
+    *source("cni.plugins[]", "source", "The archive's URL."),
     Key("cni.plugins[].dir", WORD_PATH.default("/opt/cni/bin"), "dir", """
-        The plugins' directory, the same for all archives. What else is in it stays."""),
-    Key("cni.config", map_with(), None, "A network configuration of the operator's own."),
+        The plugin directory, the same for all archives. Other files in it are kept."""),
+    Key("cni.config", map_with(), None, "A custom CNI configuration."),
     Key("cni.config.name", CNI_NAME.required(), "config_name", "Name of the file in /etc/cni/net.d."),
-    Key("cni.config.content", CONTENT.required(), "config_content", "What is in the file."),
+    Key("cni.config.content", CONTENT.required(), "config_content", "The file's content."),
 
-    Key("cluster", map_with("role_cluster"), "cluster", """
-        The cluster that the machine becomes a member of, before the installed OS has booted."""),
+    Key("cluster", map_with("role_cluster"), "cluster", "The cluster that the machine joins before the installed OS boots."),
     Key("cluster.action", CLUSTER_ACTION.required(), "action", """
-        `join`: become a member of a cluster. `bootstrap`: make a new cluster. `none`: neither."""),
+        `join` joins a cluster, `bootstrap` creates one, and `none` does neither."""),
     Key("cluster.role", NODE_ROLE.default("worker"), "role", """
-        `bootstrap` needs `control-plane`. A control plane that joins begins as a learner of etcd; after the
-        boot a unit of its own gives it the vote, so that `node.installAgent` must not be false. The role's
-        networks and minor version must be those of the cluster (ConfigMap kubeadm-config)."""),
+        `bootstrap` requires `control-plane`. A joining control plane starts as an etcd learner and is promoted after
+        the boot, which requires `node.installAgent`. Its networks and minor version must match the cluster's
+        kubeadm-config ConfigMap."""),
     Key("cluster.name", DNS_NAME.default("kubernetes"), "name", "Name of the cluster in kubeconfigs."),
     Key("cluster.version", KUBE_VERSION, "version", """
-        A control plane must have it. A worker's, that of its kubelet, must not be of a newer minor than the
-        API server. A member whose role names another version is upgraded at its next boot, where the rules allow
-        that; else it keeps what it has, kubelet included, and says why (steps version and upgrade in promenade(8))."""),
+        The Kubernetes version. Required for a control plane. A worker's minor version must not be newer than the API
+        server's. After a change, the next boot upgrades the node if the upgrade rules allow it. Otherwise the node
+        keeps its version, including kubelet, and reports why."""),
     # These are set only in an effective role (member/upgrade/member_version.h).
     Member("cluster", "bool keeps_version", "kubelet and the images are the installed ones, whatever their URLs say"),
     Member("cluster", "char kept_networks[512]", "which networks of the role the machine does not apply, for people"),
@@ -531,168 +521,161 @@ ROLE = [
     Member("cluster", "char next_address[48]", "likewise the virtual address, which is held beside the running one"),
     Member("cluster", "bool resolves_next", "control_planes are the addresses of next_host"),
     Member("cluster", "bool resolves_next_only", "and not those of endpoint"),
-    Key("cluster.endpoint", ENDPOINT, "endpoint", """
-        The API server, as the node will use it. Required to join or bootstrap."""),
+    Key("cluster.endpoint", ENDPOINT, "endpoint", "The API server URL that the node uses. Required to join or bootstrap."),
     Key("cluster.endpoints", list_of(ENDPOINT, 16), "endpoints", """
-        Further API servers, which are asked where `endpoint` does not answer."""),
+        Fallback API servers, tried if `endpoint` does not respond."""),
     Key("cluster.controlPlanes", list_of(ADDRESS, 16), "control_planes", """
-        The addresses of all control planes, for a cluster without a load balancer. The machine resolves the name of
-        `endpoint` to them by its */etc/hosts*, and its clients take the next one where one does not answer. `endpoint` must
-        have a name that is no machine's, and port 6443."""),
+        The addresses of all control planes, for a cluster without a load balancer. */etc/hosts* resolves the `endpoint`
+        name to these addresses, and clients fail over between them. `endpoint` must use port 6443 and a name that no
+        machine has."""),
     Key("cluster.virtualAddress", map_with("role_virtual_address"), "virtual_address", """
-        One address of the API for people and tools outside. A control plane whose API server is ready has it, by the
-        keepalived of the installed OS. Only for control planes with `advertiseAddress`, which are on one link, and speak
-        VRRP there by multicast."""),
+        A virtual API address for external clients. The installed OS's keepalived assigns it to a control plane whose
+        API server is ready. The control planes need `advertiseAddress` and a shared link that allows VRRP multicast."""),
     Key("cluster.virtualAddress.address", ADDRESS.required(), "address", """
-        A free address of that link, of the family of `advertiseAddress`. The API server's certificate gets it."""),
+        An unused address on that link, in the IP family of `advertiseAddress`. It is added to the API server's
+        certificate."""),
     Key("cluster.virtualAddress.routerId", number(1, 255).default(64), "router_id", """
-        The number of VRRP, which nothing else on the link may use."""),
+        The VRRP router ID. It must be unique on the link."""),
     Key("cluster.caCertHashes", list_of(CA_HASH, 8), "ca_cert_hashes", """
         Pins of the cluster's CA, as kubeadm prints them. At least one is required to join or bootstrap."""),
     Key("cluster.credential", map_with(), None, """
-        What this machine may be, as `promenade render` makes it. For a worker PEM: its client certificate,
-        the key of it and the cluster's CA; for a control plane a Secret in JSON with the keys of the cluster.
-        Excludes `token`. Without either, the secret is one that was injected: the file
-        */promenade/credential* or the systemd credential `promenade.credential`."""),
-    Key("cluster.credential.url", URL_HTTPS.required(), "credential_url", "Where the credential is."),
+        The machine's credential from `promenade render`. A worker's is a PEM file with its client certificate, its key
+        and the cluster's CA. A control plane's is a JSON Secret with the cluster's keys. Excludes `token`. If neither
+        is set, the agent reads */promenade/credential* or the systemd credential `promenade.credential`."""),
+    Key("cluster.credential.url", URL_HTTPS.required(), "credential_url", "The credential's URL."),
     Key("cluster.credential.group", HOST_NAME, "credential_group", """
         The worker enrolls at `url` with this group's token, which is in its user-data. `promenade serve` sets this.""", since=3),
-    Key("cluster.token", map_with(), None, "A bootstrap token, for clusters that kubeadm made."),
+    Key("cluster.token", map_with(), None, "A bootstrap token, for kubeadm clusters."),
     Key("cluster.token.url", URL_HTTPS.required(), "token_url", """
-        Delivers the token as text: *ID*`.`*SECRET*. Asked again when the API server no longer knows the one it
-        gave."""),
+        Returns the token as text: *ID*`.`*SECRET*. It is fetched again if the API server rejects the token."""),
     Key("cluster.certificateKey", map_with(), None, """
-        The key of kubeadm's upload-certs, with which the Secret kubeadm-certs is decrypted. A control plane
-        that joins by `token` must have it; a credential brings those keys itself and excludes it."""),
-    Key("cluster.certificateKey.url", URL_HTTPS.required(), "certificate_key_url", "Delivers the key as 64 hex digits."),
+        The key from kubeadm's upload-certs, which decrypts the kubeadm-certs Secret. Required for a control plane that
+        joins with `token`. Excludes `credential`."""),
+    Key("cluster.certificateKey.url", URL_HTTPS.required(), "certificate_key_url", "Returns the key as 64 hex digits."),
     Key("cluster.exposeCAKeys", BOOL, "expose_ca_keys", """
-        A control plane accepts a credential, token or certificateKey from a URL although it is not sealed to
-        this machine. Whoever reaches that server can then take the CA keys of the cluster. See promenade(8),
-        SEALED CREDENTIALS."""),
+        Lets a control plane accept an unsealed credential, token or certificateKey from a URL. Anyone who can reach
+        that server can then obtain the cluster's CA keys. See promenade(8), SEALED CREDENTIALS."""),
     Key("cluster.advertiseAddress", ADDRESS, "advertise_address", """
-        Where others reach the API server and etcd of this control plane. The installed OS must have this
-        address; kubelet gets it too, unless `node.kubelet.extraArgs` has `node-ip`. Default: that `node-ip`, else
-        the node's address (see `node.pinAddress`). Where nothing tells it, a new control plane needs this key. It
-        stays the same for the life of the control plane."""),
+        The address of this control plane's API server and etcd. The installed OS must have this address. kubelet also
+        uses it, unless `node.kubelet.extraArgs` sets `node-ip`. Default: that `node-ip`, otherwise the node's address
+        (see `node.pinAddress`). A new control plane requires this key if neither is known."""),
     Key("cluster.networking", map_with("role_networking"), "networking", "Networks of the cluster."),
     Key("cluster.networking.podCIDR", CIDRS.default("10.244.0.0/16"), "pod_cidr", """
-        Subnet of the pods. Each node gets a /24 of it, or with IPv6 a /64. It must be /24 or larger, or with IPv6 from
-        /48 to /64."""),
+        The pod subnet: /24 or larger, or /48 to /64 for IPv6. Each node gets a /24, or a /64 for IPv6."""),
     Key("cluster.networking.serviceCIDR", CIDRS.default("10.96.0.0/12"), "service_cidr", """
-        Subnet of the Services: /27 or larger, or with IPv6 from /64 to /123. Before Kubernetes 1.34 the largest is /12,
-        or with IPv6 /108. With dual stack, the first one has the family of the control planes' addresses."""),
+        The Service subnet: /27 or larger, or /64 to /123 for IPv6. Before Kubernetes 1.34 the largest is /12, or /108
+        for IPv6. With dual stack, list the control planes' IP family first."""),
     Key("cluster.networking.dnsDomain", DNS_NAME.default("cluster.local"), "dns_domain", "DNS domain of the Services."),
     Key("cluster.images", map_with("role_images"), "images", """
         Container images of the control plane and the add-ons.
 
-        Full names, but for `repository` and `mirror`. Defaults are those of the version."""),
+        Use full image references, except in `repository` and `mirror`. The defaults depend on the Kubernetes version."""),
     Key("cluster.images.repository", IMAGE.default("registry.k8s.io"), "repository", """
-        Where the images of Kubernetes are, unless they are named here. It does not apply to flannel."""),
+        The repository of the default Kubernetes images. It does not apply to flannel."""),
     Key("cluster.images.mirror", IMAGE, "mirror", """
         Replaces the registry host of every default image, including flannel's: *MIRROR*`/kube-proxy`,
         *MIRROR*`/flannel-io/flannel`. A `repository` other than the default takes precedence for its images.""", since=3),
-    Key("cluster.images.etcd", IMAGE, "etcd", "Image of etcd. Its tag must name the version. Another one upgrades the etcd of a member."),
+    Key("cluster.images.etcd", IMAGE, "etcd", "Image of etcd. The tag must contain the version. Changing it upgrades etcd."),
     Key("cluster.images.pause", IMAGE, "pause", "Image of the pod sandbox."),
     Key("cluster.images.coreDNS", IMAGE, "core_dns", "Image of CoreDNS."),
     Key("cluster.images.kubeProxy", IMAGE, "kube_proxy", "Image of kube-proxy."),
     Key("cluster.images.flannel", IMAGE, "flannel", "Image of flannel."),
     Key("cluster.images.flannelCNI", IMAGE, "flannel_cni", "Image of flannel's CNI plugin."),
     Key("cluster.archives", maps("role_archive", 64), "archives", """
-        Archives of container images (OCI, or by `docker save`; compressed ones too), which containerd imports
-        and pins before kubelet starts. Not with the engine docker."""),
-    *source("cluster.archives[]", "source", "Where the archive is."),
-    Key("cluster.manifests", maps("role_archive", 64), "manifests", """
-        Files with further objects, which a bootstrap puts into the cluster."""),
-    *source("cluster.manifests[]", "source", "Where the file is."),
-    Key("cluster.addons", map_with("role_addons"), "addons", "What a bootstrap puts into the cluster."),
-    Key("cluster.addons.coreDNS", BOOL.default(True), "core_dns", "CoreDNS, the DNS server of the cluster."),
+        Container image archives (OCI or `docker save`, optionally compressed) that containerd imports and pins before
+        kubelet starts. Not supported with Docker."""),
+    *source("cluster.archives[]", "source", "The archive's URL."),
+    Key("cluster.manifests", maps("role_archive", 64), "manifests", "Additional manifests that the bootstrap applies."),
+    *source("cluster.manifests[]", "source", "The manifest's URL."),
+    Key("cluster.addons", map_with("role_addons"), "addons", "Add-ons that the bootstrap installs."),
+    Key("cluster.addons.coreDNS", BOOL.default(True), "core_dns", "CoreDNS, the cluster's DNS server."),
     Key("cluster.addons.kubeProxy", BOOL.default(True), "kube_proxy", "kube-proxy, which forwards to Services."),
-    Key("cluster.addons.flannel", BOOL.default(True), "flannel", "flannel, the network of the pods."),
+    Key("cluster.addons.flannel", BOOL.default(True), "flannel", "flannel, the pod network."),
     *CONFIGURATION,
-    Key("cluster.keys", KEY_KIND.default("ecdsa-p256"), "keys", "Kind of the keys that are made."),
+    Key("cluster.keys", KEY_KIND.default("ecdsa-p256"), "keys", "The algorithm of generated keys."),
     Key("cluster.timeouts", map_with("role_timeouts"), "timeouts", "How long to wait for other machines."),
-    Key("cluster.timeouts.api", SECONDS.default(600), "api", "Until the API server answers."),
-    Key("cluster.timeouts.certificate", SECONDS.default(300), "certificate", "Until the certificate is issued."),
-    Key("cluster.timeouts.etcd", SECONDS.default(600), "etcd", "Until etcd answers, or has taken this member."),
+    Key("cluster.timeouts.api", SECONDS.default(600), "api", "For the API server to respond."),
+    Key("cluster.timeouts.certificate", SECONDS.default(300), "certificate", "For the certificate to be issued."),
+    Key("cluster.timeouts.etcd", SECONDS.default(600), "etcd", "For etcd to respond, or to add this member."),
     Key("cluster.timeouts.ready", SECONDS.default(900), "ready", """
-        Until the node works after an upgrade; then it goes back. Time in which the cluster is away does not count."""),
+        For the node to become healthy after an upgrade, before it rolls back. Time while the cluster is unreachable
+        does not count."""),
     Key("cluster.update", map_with("role_update", present=True), "update", """
-        The machine asks for its role from time to time. Where that has another version or a higher `generation`, it
-        waits for its turn, drains its node and reboots. `{}` is enough. See `update` in promenade(8)."""),
-    Key("cluster.update.everyMinutes", number(1, 10080).default(30), "every_minutes", "How often it asks, on average."),
+        Enables automatic updates; `{}` is enough. The machine polls for its role. If the version differs or
+        `generation` is higher, the machine takes the reboot lock, drains its node and reboots."""),
+    Key("cluster.update.everyMinutes", number(1, 10080).default(30), "every_minutes", "The average polling interval."),
     Key("cluster.update.generation", number(0, 2**31 - 1).default(0), "generation", """
-        Raise it to have any other change of the role applied, or to try again what has failed."""),
+        Raise it to reboot with the current role, or to retry a failed update. Some changes are never applied;
+        `promenade plan` says which."""),
     Key("cluster.update.onChange", BOOL, "on_change", """
         The machine also reboots for every other change that needs a reboot, without a higher `generation`.""", since=3),
     Key("cluster.update.atOnce", number(1, 1000).default(1), "at_once", """
-        How many workers may have a turn at the same time. A control plane always has it alone."""),
+        How many workers may hold the reboot lock at once. A control plane always holds it alone."""),
     Key("cluster.update.drainSeconds", number(0, 86400).default(300), "drain_seconds", """
-        How long the pods may take to leave; then the machine stays as it runs. Before it evicts any pod, it waits up to
-        the same time for PodDisruptionBudgets to allow all evictions. With 0 it reboots without a drain,
-        whatever PodDisruptionBudgets say."""),
+        The drain timeout, after which the machine keeps running without a reboot. Before evicting any pod, it waits up
+        to the same time for PodDisruptionBudgets to allow all evictions. 0 reboots without a drain and ignores
+        PodDisruptionBudgets."""),
     Key("cluster.update.fleetLock", URL, "fleet_lock", """
-        A FleetLock server that gives the turns, in the place of `atOnce`. Default: a ConfigMap of the cluster."""),
-    Key("cluster.update.group", DNS_NAME, "group", "The machine's group at that server. Default: `default`."),
+        A FleetLock server that grants the reboot lock, instead of `atOnce`. Default: a ConfigMap in the cluster."""),
+    Key("cluster.update.group", DNS_NAME, "group", "The machine's FleetLock group. Default: `default`."),
     Key("cluster.update.kured", BOOL, "kured", """
-        In its turn the machine makes /run/reboot-required, and leaves drain and reboot to kured."""),
+        Once it holds the lock, the machine creates /run/reboot-required, and kured drains and reboots it."""),
     Key("cluster.backup", map_with("role_backup"), "backup", """
-        Snapshots of etcd. Each control plane makes its own, checks it by restoring it, and keeps it in
-        */var/lib/promenade/etcd/backups*, also where the role does not have this key."""),
+        etcd snapshots. Even without this key, each control plane takes snapshots, verifies them with a test restore,
+        and keeps them in */var/lib/promenade/etcd/backups*."""),
     Key("cluster.backup.url", URL_HTTPS, "url", """
-        A folder on a server, into which each snapshot is uploaded by PUT as *CLUSTER*`-`*MACHINE*`-`*TIME*`.db`.
-        A query is kept. A snapshot has every Secret of the cluster. Default: no upload."""),
+        A directory URL to which each snapshot is uploaded with PUT, as *CLUSTER*`-`*MACHINE*`-`*TIME*`.db`. The query
+        string is kept. A snapshot contains all Secrets. Default: no upload."""),
     Key("cluster.backup.encrypt", BOOL, "encrypt", """
         Encrypts each snapshot with the site's *pki/backup.key* before the upload, and appends `.enc` to its name.""", since=3),
-    Key("cluster.backup.everyHours", number(0, 8760).default(6), "every_hours", "Time between two snapshots; 0: none is made by itself."),
-    Key("cluster.backup.keep", number(1, 1000).default(4), "keep", "How many snapshots stay on the machine."),
+    Key("cluster.backup.everyHours", number(0, 8760).default(6), "every_hours", """
+        The snapshot interval. 0 disables scheduled snapshots."""),
+    Key("cluster.backup.keep", number(1, 1000).default(4), "keep", "How many snapshots the machine keeps."),
     Key("cluster.recover", map_with("role_recover"), "recover", """
-        Makes etcd anew after it has lost its quorum or its data. All control planes get the same values, and are
-        booted in any order. Without `url` and `file` the data are those that the machine `on` has."""),
-    Key("cluster.recover.id", number(1, 1000000).required(), "id", """
-        Each number works once: give the next recovery a higher one."""),
+        Restores etcd after a loss of quorum or data. Give all control planes the same values, and boot them in any
+        order. Without `url` or `file`, the data of the `on` machine is used."""),
+    Key("cluster.recover.id", number(1, 1000000).required(), "id", "Each ID is used once. Raise it for the next recovery."),
     Key("cluster.recover.on", HOST_NAME.required(), "on", """
-        The control plane that becomes etcd's only member. All others set their data aside and join it."""),
-    Key("cluster.recover.url", URL_HTTPS, "url", "Where a snapshot is. Needs `sha256`, and excludes `file`."),
+        The control plane that becomes etcd's only member. The others move their data to a backup directory and join it."""),
+    Key("cluster.recover.url", URL_HTTPS, "url", "A snapshot's URL. Requires `sha256`, and excludes `file`."),
     Key("cluster.recover.sha256", SHA256, "sha256", "The digest of that snapshot."),
-    Key("cluster.recover.file", PATH, "file", "A snapshot on the machine `on`, or a copy of etcd's folder *member* there."),
+    Key("cluster.recover.file", PATH, "file", "A snapshot, or a copy of etcd's *member* directory, on the `on` machine."),
     Key("cluster.recover.force", BOOL, "force", """
-        Skips two checks of the restored data: that their CA matches `caCertHashes`, and, on a new disk, that
-        their networks match the role's."""),
+        Skips two checks of the restored data: that the CA matches `caCertHashes`, and, on a new disk, that the networks
+        match the role."""),
     Key("cluster.schedulableControlPlanes", BOOL, "schedulable", """
         A control plane registers without its NoSchedule taint, so ordinary pods run on it. For a Node that exists already, use
         `kubectl taint`. `promenade serve` defaults to `true` for a new cluster of one machine.""", since=3),
     Key("cluster.selfHosted", BOOL, "self_hosted", """
-        API server, controller manager and scheduler of a control plane run as DaemonSets, which `kubectl` changes. The
-        static pods run from each start of kubelet until those serve, and whenever they do not. For Kubernetes 1.22 and later."""),
+        Runs the API server, controller manager and scheduler as DaemonSets that you can edit with `kubectl`. Static
+        pods stand in after kubelet starts and whenever the DaemonSets are not serving. Needs Kubernetes 1.22 or later."""),
     Key("cluster.leave", map_with("role_leave", present=True), "leave", """
-        Takes the machine out of the cluster that it is in: its member of etcd, its Node, and all keys and data of that
-        cluster on its disk. With the action `join` or `bootstrap` it goes on to the role's cluster in the same boot. A
-        machine that may not leave boots as the member that it was."""),
+        Removes the machine from its cluster: deletes its etcd member, its Node, and the cluster's keys and data on its
+        disk. A `join` or `bootstrap` action then runs in the same boot. A machine that cannot leave remains a member."""),
     Key("cluster.leave.caCertHash", CA_HASH.required(), "ca_cert_hash", """
-        The pin of the cluster that is given up. A machine of any other cluster refuses the role."""),
+        The CA pin of the cluster to leave. A member of any other cluster rejects the role."""),
     Key("cluster.leave.force", BOOL, "force", """
-        The machine leaves also where its cluster does not answer, loses its quorum or its endpoint, or ends with it."""),
+        Leaves even if the cluster is unreachable, would lose its quorum or endpoint, or would cease to exist."""),
     Key("cluster.probes", map_with(), None, "Probes of the static pods."),
     Key("cluster.probes.factor", number(1, 100).default(1), "probe_factor", """
-        How many times slower the probes are, for slow machines."""),
+        Multiplies the probes' timings, for slow machines."""),
     Key("cluster.leases", map_with("role_leases"), "leases", """
-        Leader election of kube-controller-manager and kube-scheduler, for slow machines. The duration must
-        exceed the renew deadline, and that 1.2 times the retry period."""),
-    Key("cluster.leases.durationSeconds", SECONDS.default(15), "duration", """
-        How long others wait for a leader that does not renew its lease."""),
+        Leader election of kube-controller-manager and kube-scheduler, for slow machines. The duration must exceed the
+        renew deadline, which must exceed 1.2 times the retry period."""),
+    Key("cluster.leases.durationSeconds", SECONDS.default(15), "duration", "How long a lease lasts without renewal."),
     Key("cluster.leases.renewDeadlineSeconds", SECONDS.default(10), "renew_deadline", """
         How long the leader tries to renew its lease before it gives up."""),
-    Key("cluster.leases.retryPeriodSeconds", SECONDS.default(2), "retry_period", "The pause between two tries."),
+    Key("cluster.leases.retryPeriodSeconds", SECONDS.default(2), "retry_period", "The interval between attempts."),
 
-    Key("report", map_with("role_report"), "report", "Where events go."),
-    Key("report.url", URL, "url", "Takes cloud-init's webhook events by POST."),
-    Key("report.syslog", SYSLOG, "syslog", "Syslog server that gets the log of the agent (RFC 5424)."),
+    Key("report", map_with("role_report"), "report", "Where events are sent."),
+    Key("report.url", URL, "url", "Receives events by POST, in cloud-init's webhook format."),
+    Key("report.syslog", SYSLOG, "syslog", "A syslog server for the agent's log (RFC 5424)."),
     Key("report.phoneHome", URL, "phone_home", """
-        Gets the form that cloud-init's phone_home posts, once, when the node is prepared or, on a cloud
-        instance, when that has failed: with promenade_result (SUCCESS, FAIL) and promenade_reason in it."""),
+        Receives cloud-init's phone_home form once, when the node is prepared or a cloud VM has failed. The form
+        includes promenade_result (SUCCESS or FAIL) and promenade_reason."""),
     Key("ntp", list_of(ADDRESS_OR_NAME, 8), "ntp", """
-        Time servers, which are asked after those of the kernel command line and of DHCP. The time client of the
-        installed OS gets them beside its own."""),
+        NTP servers, tried after those from kernel parameters and DHCP. They are also added to the installed OS's NTP
+        client."""),
 ]
 
 
@@ -707,44 +690,47 @@ def part_of_role(path, name):
 PORT = number(1, 65535)
 SERVE = [
     Key("serve", map_with("cluster_serve"), "serve", """
-        Settings of `promenade serve`. A relative *file* is beside the document."""),
+        Settings of `promenade serve`. Each *file* is relative to the cluster file."""),
     Key("serve.link", LINK_NAME, "link", """
-        The link of this host that leads to the machines. Default: the one in whose subnet `address`, `dhcp.range` or a
-        control plane is; else the only one that has an IPv4 address and a carrier; else that of the default route."""),
-    Key("serve.address", IPV4, "address", "Where the machines reach this host. Default: the link's address."),
-    Key("serve.listen", IPV4, "listen", "Where nginx listens, on a host behind address translation. Default: `address`."),
+        The boot server's interface to the machines. Default: the interface whose subnet contains `address`,
+        `dhcp.range` or a control plane; otherwise the only one with an IPv4 address and a carrier; otherwise the
+        default route's interface."""),
+    Key("serve.address", IPV4, "address", "The boot server's address as the machines see it. Default: the address of `link`."),
+    Key("serve.listen", IPV4, "listen", """
+        The address that nginx listens on, for a boot server behind NAT. Default: `address`."""),
     Key("serve.httpPort", PORT.default(8480), "http_port", "For kernel, initramfs, boot scripts and artifacts."),
     Key("serve.httpsPort", PORT.default(8443), "https_port", "For roles, sealed credentials and events."),
     Key("serve.netboot", BOOL.default(True), "netboot", "With `false`, there is no DHCP, TFTP or netboot image, and only cloud VMs can be provisioned."),
     Key("serve.dhcp", map_with(), None, """
-        DHCP. Default: the site's server gives the addresses, and this host adds where to boot from (proxy DHCP)."""),
+        DHCP settings. Default: proxy DHCP, where your DHCP server assigns addresses and the boot server adds the boot
+        options."""),
     Key("serve.dhcp.range", IPV4_RANGE, "range", """
-        Addresses that this host gives, for a network without a DHCP server. A machine keeps its address for good."""),
-    Key("serve.dhcp.router", IPV4, "router", "The router that goes with `range`. Default: this host."),
-    Key("serve.dhcp.dns", list_of(IPV4, 3), "dns", "The name servers that go with `range`. Default: none."),
+        Addresses to assign on a network without a DHCP server. A machine keeps its address permanently."""),
+    Key("serve.dhcp.router", IPV4, "router", "The gateway for `range`. Default: the boot server."),
+    Key("serve.dhcp.dns", list_of(IPV4, 3), "dns", "The DNS servers for `range`. Default: none."),
     Key("serve.dhcp.relayed", list_of(CIDR, 64), "relayed", """
-        Further IPv4 subnets, whose routers relay DHCP both to the site's server and to this host."""),
+        Additional IPv4 subnets whose routers relay DHCP to both your DHCP server and the boot server."""),
     Key("serve.cmdline", BOOT_WORDS.default("console=tty0 console=ttyS0,115200"), "cmdline", """
-        Further words for the netboot kernel."""),
+        Additional netboot kernel parameters."""),
     Key("serve.secureBoot", BOOL, "secure_boot", """
-        UEFI machines get Debian's signed shim and GRUB in the place of iPXE, so that they boot with Secure Boot on."""),
+        UEFI machines get Debian's signed shim and GRUB instead of iPXE, so that they can use Secure Boot."""),
     Key("serve.ipxeDrivers", BOOL, "ipxe_drivers", """
         UEFI machines get `ipxe.efi`, which has iPXE's own NIC drivers, instead of `snponly.efi`, which uses the
         firmware's. Try it if a machine hangs or is slow in iPXE."""),
-    Key("serve.kernel", TEXT, "kernel", "The *file* of the netboot kernel. Default: the one that came with the program."),
-    Key("serve.initramfs", TEXT, "initramfs", "The *file* of its initramfs, from `make initramfs`. Default: likewise."),
+    Key("serve.kernel", TEXT, "kernel", "The netboot kernel *file*. Default: the bundled kernel."),
+    Key("serve.initramfs", TEXT, "initramfs", "A *file* from `make initramfs`. Default: the bundled initramfs."),
     Key("serve.image", TEXT, "image", """
-        The image of an OS for blank disks: a *file* or an https URL, in any format that `make image` takes. It becomes
-        `os.install.image` of each machine that names neither that nor `os.root` alone. Default: such a machine has
-        its OS on a file system with the label `root`."""),
+        The OS image for blank disks: a *file* or an https URL, in any format that `make image` accepts. It is the
+        default `os.install.image`, except for machines that set `os.root` without `os.install`. Default: machines boot
+        an existing OS from the file system labelled `root`."""),
     Key("serve.nodeOS", BOOL, "node_os", "Installs the OS of the package `promenade-node-os`. Excludes `image`."),
     Key("serve.runtime", BOOL.default(None), "runtime", """
-        Fetches containerd, runc, crictl and kubectl for the machines that lack them, and kubectl for this host. Default: `true`
-        from the time that the site has cloud VMs, uses `nodeOS` or converts an `image` that has no container runtime."""),
+        Fetches containerd, runc, crictl and kubectl for machines that lack them, and kubectl for the boot server.
+        Default: `true` once the site has cloud VMs, uses `nodeOS` or converts an `image` without a container runtime."""),
     Key("serve.sources", map_with(), None, """
-        Where binaries are fetched. Each file has its digest beside it, as *NAME*`.sha256` unless noted."""),
+        Download URLs of binaries. Each file's digest must be next to it, in *NAME*`.sha256` unless noted."""),
     Key("serve.sources.kubernetes", URL_HTTPS.default("https://dl.k8s.io/release"), "kubernetes_url", f"""
-        Has `v`*VERSION*`/bin/linux/{ARCH.go}/kubelet` and `kubectl`."""),
+        The base URL of `v`*VERSION*`/bin/linux/{ARCH.go}/kubelet` and `kubectl`."""),
     Key("serve.sources.helm", URL_HTTPS.default(f"https://get.helm.sh/helm-v{VERSIONS['HELM']}-linux-{ARCH.go}.tar.gz"), "helm_url",
         "Helm's release archive, which is fetched for the first chart. Its digest is in *NAME*`.sha256sum`."),
     Key("serve.sources.cni", URL_HTTPS.default(
@@ -794,16 +780,15 @@ ADDONS = [
 
 CLUSTER = [
     Key("apiVersion", one_of("promenade/v1"), None, "Version of this format."),
-    Key("kind", one_of("Cluster"), None, "What the document is."),
+    Key("kind", one_of("Cluster"), None, "The file type."),
     Key("name", DNS_NAME.default("kubernetes"), "name", "Name of the cluster."),
     Key("version", KUBE_VERSION, "version", """
-        Flags, files and objects are those of that version. Default: the machines are prepared, and there is no
-        cluster."""),
+        The Kubernetes version. Default: the machines are prepared, but no cluster is created."""),
     Key("endpoint", ENDPOINT, "endpoint", """
-        Where everybody reaches the API. `promenade render` needs it. Default of `promenade serve`: port 6443 of the
-        machine that makes the cluster."""),
+        The cluster's API URL. Required for `promenade render`. `promenade serve` defaults to port 6443 of the bootstrap
+        machine."""),
     Key("endpoints", list_of(ENDPOINT, 16), "endpoints", """
-        Further API servers, which are tried in turn. Default, for control planes: the others that have an
+        Fallback API servers, tried in order. Default for a control plane: the other control planes with an
         `advertiseAddress`."""),
     Member("", "struct role_cluster shared", "what all machines have in section cluster of their roles"),
     # site/render/render_role.c copies these keys to each role.
@@ -818,8 +803,8 @@ CLUSTER = [
     *ADDONS,
     *(LikeRole(key, f"shared.{key}", f"cluster.{key}") for key in ("backup", "recover")),
     Key("resolveEndpoint", BOOL, "resolve_endpoint", """
-        All machines resolve the name of `endpoint` to the `advertiseAddress` of all control planes, so that the cluster needs
-        no load balancer: `cluster.controlPlanes` of their roles."""),
+        Machines resolve the `endpoint` name to every control plane's `advertiseAddress`, so no load balancer is needed.
+        Sets `cluster.controlPlanes` in the roles."""),
     LikeRole("virtualAddress", "shared.virtual_address", "cluster.virtualAddress"),
     LikeRole("selfHosted", "shared.self_hosted", "cluster.selfHosted"),
     LikeRole("schedulableControlPlanes", "shared.schedulable", "cluster.schedulableControlPlanes"),
@@ -827,21 +812,20 @@ CLUSTER = [
     LikeRole("leases", "shared.leases", "cluster.leases"),
     LikeRole("exposeCAKeys", "shared.expose_ca_keys", "cluster.exposeCAKeys"),
     Key("credentials", map_with(), None, """
-        Where machines get their credentials. Default of `promenade serve`: from there. With `promenade render` they
-        are injected without it: as a systemd credential, or as a file by iPXE."""),
+        Where machines fetch their credentials. Default: the boot server. With `promenade render`, set this key, or
+        inject each credential as a systemd credential or an iPXE file."""),
     Key("credentials.url", URL_HTTPS.required(), "credentials_url", """
-        Where the files that `promenade seal` makes are served. Each role then names its machine's file there."""),
-    Key("validity", map_with(), None, "How long what is made stays valid."),
+        The URL that serves the output of `promenade seal`. Each role points to its machine's file there."""),
+    Key("validity", map_with(), None, "Lifetimes of credentials and roles."),
     Key("validity.credentialHours", number(1, 8760).default(24), "credential_hours", """
-        How long a worker's credential is valid. The worker must have joined by then; afterwards kubelet
-        renews its certificate."""),
+        How long a worker's credential is valid. The worker must join within this time; kubelet then renews its own
+        certificate."""),
     Key("validity.roleDays", number(1, 3650).default(30), "role_days", "How long a signed role is valid."),
     Key("serial", SERIAL, "serial", """
-        Serial of all roles. Default: of signed roles the time of rendering, of others none."""),
+        The serial of all roles. Default: the time of rendering for signed roles, otherwise none."""),
     *SERVE,
     Key("defaults", map_with(), None, """
-        Keys of a role for all machines: `checks`, `os`, `node`, `network`, `artifacts`, `cni`, `report` and
-        `ntp`."""),
+        Role keys for all machines: `checks`, `os`, `node`, `network`, `artifacts`, `cni`, `report` and `ntp`."""),
     Member("", "struct role defaults", "only those keys"),
     *part_of_role("defaults", "defaults"),
     Key("groups", named(WORD, 256, struct="cluster_group"), "groups", """
@@ -866,21 +850,22 @@ CLUSTER = [
         its own keys. Maps are merged key by key. A list replaces the inherited list, and *KEY*`+` appends to it.
         `null` removes an inherited key. A `disk` is replaced as a whole. `os.root` without `os.install` removes the inherited
         `os.install`, so that the machine keeps its OS."""),
-    Key("machines[].name", HOST_NAME.required(), "name", "Host name and Node name; each only once."),
-    Key("machines[].role", NODE_ROLE.default("worker"), "role", "What the machine is in the cluster."),
+    Key("machines[].name", HOST_NAME.required(), "name", "A unique host name and Node name."),
+    Key("machines[].role", NODE_ROLE.default("worker"), "role", "The node type."),
     Key("machines[].groups", list_of(WORD, 16), "groups", "The groups whose settings the machine inherits. A later group wins."),
     Key("machines[].bootstrap", BOOL, "bootstrap", """
-        This control plane makes the cluster; the others join it. `promenade render` needs one such machine. Where there
-        is none, `promenade serve` takes the first control plane, else the first machine without `role`, and
-        remembers it."""),
-    LikeRole("machines[].match", "match", "match", "Which machine this is.", required=True),
+        This control plane creates the cluster; the others join it. `promenade render` requires one such machine.
+        `promenade serve` defaults to the first control plane, or else the first machine without `role`, and remembers
+        the choice."""),
+    LikeRole("machines[].match", "match", "match", "Identifies the machine.", required=True),
     Key("machines[].advertiseAddress", ADDRESS, "advertise_address", """
-        Where the others reach this control plane. Default: the node's own address."""),
+        The address of this control plane. Default: the node's address."""),
     Member("machines[]", "struct role own", "with what it inherits"),
     LikeRole("machines[].archives", "own.cluster.archives", "cluster.archives", """
-        The container images of this machine, instead of those of the whole document."""),
+        Replaces the top-level `archives` for this machine."""),
     LikeRole("machines[].leave", "own.cluster.leave", "cluster.leave", """
-        With `{}` the machine leaves this cluster. With the `caCertHash` of another one it leaves that, and joins this one.""",
+        With `{}`, the machine leaves this cluster. With another cluster's `caCertHash`, it moves from that cluster to
+        this one.""",
              partial=True),
     *part_of_role("machines[]", "own"),
     Member("", "struct tree tree", "of the whole file; each machine has its merged settings"),
