@@ -422,7 +422,7 @@ static const char *take_last_words(
 	else if (strcmp(step, "kubelet-up") == 0)
 		set_state(machine, RACK_PREPARED, "%s, and kubelet is up", outcome);
 	else if (strcmp(step, "network") == 0 && *result)
-		set_state(machine, RACK_PREPARED, "%s, and its OS runs", outcome);
+		set_state(machine, RACK_PREPARED, "%s, and its OS is running", outcome);
 	else
 		return NULL;
 	if (!waits || !machine->kubelet_since)
@@ -435,7 +435,7 @@ static const char *take_last_words(
 static void take_running(struct rack_machine *machine)
 {
 	if (machine->state != RACK_PREPARED)
-		set_state(machine, RACK_PREPARED, "%s, and its OS runs",
+		set_state(machine, RACK_PREPARED, "%s, and its OS is running",
 			name_outcome(machine));
 }
 
@@ -490,7 +490,7 @@ static const char *take_event(struct rack_machine *machine, const json_t *event)
 	} else if (strcmp(result, "FAIL") == 0 || strcmp(state, "held") == 0) {
 		take_failure(machine, step, event);
 	} else if (strcmp(step, "prepare") == 0) {
-		set_state(machine, RACK_PREPARED, "%s, and starts %s",
+		set_state(machine, RACK_PREPARED, "%s, and is starting %s",
 			name_outcome(machine),
 			machine->user_data[0] ? "kubelet" : "its OS");
 		return "installed OS";
@@ -537,14 +537,14 @@ static const char *take_fetch(struct rack_machine *machine, const struct sender 
 		if (!machine->timeline.count && sender->firmware_s > 0)
 			timeline_enter(
 				&machine->timeline, "firmware", sender->firmware_s);
-		set_state(machine, RACK_WORKING, "iPXE runs");
+		set_state(machine, RACK_WORKING, "running iPXE");
 		return "iPXE";
 	}
 	if (strcmp(sender->uri, "/initramfs.cpio.zst") == 0) {
 		if (!is_in(machine, "iPXE") &&
 			(machine->timeline.count > 1 || has_ended_in(machine, "kernel")))
 			begin_boot(machine);
-		set_state(machine, RACK_WORKING, "has loaded kernel and initramfs");
+		set_state(machine, RACK_WORKING, "downloaded the kernel and initramfs");
 		return "kernel";
 	}
 	if (!machine->lacks_code)
@@ -562,7 +562,7 @@ static const char *take_fetch(struct rack_machine *machine, const struct sender 
 	/* One that waits for its role asks more often than it says so. */
 	if (is_there || machine->state == RACK_WORKING)
 		set_state(machine, RACK_WORKING,
-			is_there ? "has its role" : "asks for its role");
+			is_there ? "received its role" : "requesting its role");
 	return "role";
 }
 
@@ -620,7 +620,7 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 			(void)str_copy(machine->ids[key], RACK_ID_SIZE, sender.ids[key]);
 	machine->heard = time > 0 && time < TIME_MAX_S ? (int64_t)time : 0;
 	if (machine->state == RACK_UNSEEN) /* its boot began in an earlier log */
-		set_state(machine, RACK_WORKING, "runs");
+		set_state(machine, RACK_WORKING, "running");
 	if (*product)
 		(void)str_show(machine->product, sizeof(machine->product), product);
 	if (json_object_get(event, "inventory"))

@@ -17,8 +17,8 @@ static void describe_stranger(const struct rack_machine *machine, char *text, si
 	char line[4 * RACK_ID_SIZE];
 
 	(void)snprintf(line, sizeof(line),
-		"is in no document: match: {mac: \"%s\"}%s%s%s%s", machine->ids[RACK_MAC],
-		machine->ids[RACK_SERIAL][0] ? ", serial " : "",
+		"is not in the cluster file: match: {mac: \"%s\"}%s%s%s%s",
+		machine->ids[RACK_MAC], machine->ids[RACK_SERIAL][0] ? ", serial " : "",
 		machine->ids[RACK_SERIAL], machine->ids[RACK_UUID][0] ? ", uuid " : "",
 		machine->ids[RACK_UUID]);
 	(void)str_show(text, size, line);
@@ -42,12 +42,12 @@ static void judge_silent(const struct rack_machine *machine, struct verdict *ret
 
 	*ret = (struct verdict){"silent", "SILENT",
 		strcmp(stage, "kernel") == 0
-			? "Look at its console: the netboot image may lack the driver of its network card, or the switch port may need a VLAN or LACP."
-			: "Look at its console, its power and its cable.",
+			? "Check the machine's console. The netboot image may lack the NIC's driver, or the switch port may need a VLAN or LACP."
+			: "Check the machine's console, power and network cable.",
 		.since = machine->heard};
 	(void)snprintf(ret->text, sizeof(ret->text),
-		"Nothing was heard after the stage '%s'", stage);
-	SET_LINE(ret, "silent for more than %d minutes; before that: %s",
+		"No contact since the boot stage '%s'", stage);
+	SET_LINE(ret, "silent for more than %d minutes; last message: %s",
 		RACK_SILENT_S / 60, machine->text);
 }
 
@@ -66,8 +66,8 @@ static void judge_by_cluster(
 		ret->code = is_unknown ? "NO-API" : "NOT-READY";
 		ret->remedy =
 			is_unknown
-				? "Look at the control planes, and at the way to them from the boot server."
-				: "'kubectl describe node NAME' says why.";
+				? "Check that the control planes are running and that the boot server can reach them."
+				: "Run 'kubectl describe node NAME' to see the reason.";
 	}
 }
 
@@ -90,30 +90,30 @@ static void judge_by_log(const struct rack_machine *machine,
 			.line = "never seen: launch it with the output of 'promenade user-data'"};
 	} else if (machine->state == RACK_UNSEEN) {
 		*ret = (struct verdict){"unseen", "UNSEEN",
-			"Switch it on, with the network first in its boot order. If it is on, run 'promenade serve --ask', and compare its match.",
+			"Power on the machine, with network boot first in its boot order. If it is already on, run 'promenade serve --ask' and check the machine's 'match' in the cluster file.",
 			"Never seen", .line = "never seen"};
 	} else if (machine->state == RACK_PREPARED && !scene->version) {
 		ret->state = "ready";
 	} else if (is_silent && machine->state == RACK_PREPARED) {
 		*ret = (struct verdict){"silent", "NO-NODE",
-			"In the site's folder run 'kubectl --kubeconfig admin.conf get nodes' as root. If that works and lacks the machine, read 'journalctl -u kubelet' on the machine.",
-			"Prepared, but the cluster has not named it as a node",
+			"In the site directory, run 'kubectl --kubeconfig admin.conf get nodes' as root. If the command works but does not list the machine, read 'journalctl -u kubelet' on the machine.",
+			"Prepared, but the cluster does not list it as a node",
 			machine->heard,
-			.line = "prepared, but the cluster has not named it as a node"};
+			.line = "prepared, but the cluster does not list it as a node"};
 	} else if (is_silent) {
 		judge_silent(machine, ret);
 	} else if (machine->lacks_code) {
 		*ret = (struct verdict){"held", "RELEASE",
-			"Read the code on its own console, and type it here. Never type one that you read on this page.",
+			"Read the code on the machine's console and type it here. Never type a code that you read on this page.",
 			"Asks for the cluster's keys", machine->code_since,
 			.line = "asks for the cluster's keys: type the code that its console shows"};
 	} else if (machine->lacks_role && scene->awaited &&
 		   strcmp(scene->awaited, machine->name) != 0) {
-		*ret = (struct verdict){"waiting", "FIRST", "Switch that machine on.",
-			.since = machine->since};
+		*ret = (struct verdict){"waiting", "FIRST",
+			"Power on that control plane.", .since = machine->since};
 		(void)snprintf(ret->text, sizeof(ret->text),
-			"Waits for %s, which makes the cluster", scene->awaited);
-		SET_LINE(ret, "waits for %s, which makes the cluster: switch that on",
+			"Waiting for %s to bootstrap the cluster", scene->awaited);
+		SET_LINE(ret, "waiting for %s to bootstrap the cluster: power it on",
 			scene->awaited);
 	} else if (machine->state == RACK_HELD || machine->state == RACK_WAITING) {
 		ret->state = machine->state == RACK_HELD ? "held" : "waiting";
@@ -138,7 +138,7 @@ static void judge(const struct rack_machine *machine, const struct rack_scene *s
 	/* The cluster may well call it Ready. */
 	if (machine->state == RACK_PREPARED && machine->has_fallen_back) {
 		*ret = (struct verdict){"held", machine->failure,
-			"Its OS runs, but not as its role says. Correct the cause, and boot it from the network again.",
+			"The OS is running, but without the requested configuration. Fix the cause, then netboot the machine again.",
 			.since = machine->since};
 		(void)str_copy(ret->text, sizeof(ret->text), machine->warning);
 		SET_LINE(ret, REPORT_FALLBACK ": %s", ret->text);
@@ -150,7 +150,7 @@ static void judge(const struct rack_machine *machine, const struct rack_scene *s
 			str_has_prefix(machine->node, "Ready"))) {
 		*ret = (struct verdict){machine->update == RACK_HELD ? "held" : "waiting",
 			"UPDATE",
-			"Its OS runs. See 'journalctl -u promenade-update -u promenade-settle' on the machine.",
+			"The OS is running. See 'journalctl -u promenade-update -u promenade-settle' on the machine.",
 			.since = machine->since};
 		(void)str_copy(ret->text, sizeof(ret->text), machine->update_text);
 		SET_LINE(ret, "%s%s", machine->update == RACK_HELD ? "HELD: " : "",
@@ -159,8 +159,8 @@ static void judge(const struct rack_machine *machine, const struct rack_scene *s
 	}
 	if (scene->version && !is_silent && lacks_kubelet(machine, scene->now)) {
 		*ret = (struct verdict){"waiting", "KUBELET",
-			"If that lasts, read 'journalctl -u kubelet' on the machine.",
-			"Its OS runs, and waits for kubelet",
+			"If this continues, read 'journalctl -u kubelet' on the machine.",
+			"The OS is running, but kubelet is not up yet",
 			.since = machine->kubelet_since};
 		SET_LINE(ret, "%s", *machine->node ? machine->node : machine->text);
 		return;

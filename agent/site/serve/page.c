@@ -37,8 +37,8 @@ static int write_password(const struct site *site, struct err *err)
 	password = text.len ? str_trim(text.bytes) : "";
 	if (strlen(password) < PASSWORD_LEN_MIN) {
 		screen_say_once(site->screen,
-			"warning: the page lets nobody in, because '%s/" RECORD_SITE_PASSWORD
-			"' has fewer than %u characters: rename it, and save the document",
+			"warning: the status page is disabled because '%s/" RECORD_SITE_PASSWORD
+			"' has fewer than %u characters. To generate a new password, rename that file and save the cluster file again",
 			site->folder, PASSWORD_LEN_MIN);
 	} else {
 		buf_add_str(&line, PAGE_USER ":");

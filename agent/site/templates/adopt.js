@@ -62,7 +62,7 @@ async function sendBatch(choices, count) {
   const answer = await fetch(urlOf("adopt"), { method: "POST", headers: { "X-Promenade-Request": request }, body: JSON.stringify(batch) })
     .catch(() => null);
   if (!answer?.ok)
-    finish(`The request failed: ${answer ? `HTTP status ${answer.status}` : "the boot server does not answer"}.`);
+    finish(`The request failed: ${answer ? `HTTP status ${answer.status}` : "the boot server is not responding"}.`);
 }
 
 function takeAnswer({ answer, file }) {
@@ -73,8 +73,8 @@ function takeAnswer({ answer, file }) {
     finish(count ? `Stopped after ${counted(count, "machine")}: ` : "Nothing was adopted: ", answer.error);
   else if (choices.length <= BATCH)
     finish(`Added ${counted(count + batch.length, "machine")} to ${file}.`, batch.some(one => one.role !== "worker") &&
-      " A control plane keeps its present address: if you have a DHCP server of your own, reserve the address there." +
-      " Machines that run already learn of it at their next netboot.");
+      " A control plane keeps its current address. If you run your own DHCP server, reserve the address there." +
+      " Running machines learn about the new control plane at their next netboot.");
   else if (!candidates.has(batch[0].mac)) // the server has read the file again
     sendBatch(choices.slice(BATCH), count + BATCH);
 }

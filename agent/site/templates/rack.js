@@ -7,7 +7,7 @@ const PAUSE_MS = 2000, STALE_MS = 15000;
 const NAMES_SHOWN = 8;
 const FEW = 12; // so many machines get a line each
 const WORDS = {
-  ready: "ready", working: "working", waiting: "waiting", held: "held for a person", silent: "silent", unseen: "never seen",
+  ready: "ready", working: "working", waiting: "waiting", held: "held", silent: "silent", unseen: "never seen",
 };
 
 const byId = id => document.getElementById(id);
@@ -110,7 +110,7 @@ function racks(chosen) {
 function timeline(machine) {
   const stages = machine.timeline.filter(([, from, to]) => to > from || machine.state !== "ready");
   const all = stages.at(-1)?.[2];
-  return stages.length > 0 && make("table", { class: "stages" }, make("caption", {}, `Its last boot: ${duration(all)}`),
+  return stages.length > 0 && make("table", { class: "stages" }, make("caption", {}, `Last boot: ${duration(all)}`),
     make("tbody", {}, stages.map(([name, from, to], i) => make("tr", {}, make("th", { scope: "row" }, name),
       make("td", { class: "span", "aria-hidden": true }, make("i", {
         class: i === stages.length - 1 ? machine.state : name === "failed tries" ? "held" : "ready",
@@ -121,10 +121,10 @@ function timeline(machine) {
 function detail(machine) {
   const rows = [
     ["state", WORDS[machine.state] + (machine.since ? `, for ${duration(rack.now - machine.since)}` : "")],
-    ["now", saying(machine) + (codeOf(machine) ? ` (${machine.code})` : "")], ["evidence", machine.evidence],
-    ["what to do", machine.remedy], ["next try", machine.retry > rack.now && `in ${duration(machine.retry - rack.now)}`],
-    ["last words", machine.last], ["warning", machine.warning],
-    ["heard", machine.heard && `${duration(rack.now - machine.heard)} ago`], ["product", machine.product],
+    ["status", saying(machine) + (codeOf(machine) ? ` (${machine.code})` : "")], ["evidence", machine.evidence],
+    ["what to do", machine.remedy], ["next attempt", machine.retry > rack.now && `in ${duration(machine.retry - rack.now)}`],
+    ["last message", machine.last], ["warning", machine.warning],
+    ["last contact", machine.heard && `${duration(rack.now - machine.heard)} ago`], ["product", machine.product],
     ["serial", machine.serial], ["UUID", machine.uuid], ["address", [machine.address, machine.mac].filter(Boolean).join(", ")],
     ...machine.nics.map(([name, ...rest]) => [name, rest.filter(Boolean).join(", ")]),
   ];
@@ -134,7 +134,7 @@ function detail(machine) {
 }
 
 function nics() {
-  const head = ["driver and PCI ID", "firmware", "cards", "not healthy"].map(name => make("th", { scope: "col" }, name));
+  const head = ["driver and PCI ID", "firmware", "cards", "unhealthy"].map(name => make("th", { scope: "col" }, name));
   const rows = [...rack.nics].sort((a, b) => b.unhealthy / b.count - a.unhealthy / a.count || b.count - a.count);
   return rows.length > 0 && make("table", {}, make("thead", {}, make("tr", {}, head)), make("tbody", {}, rows.map(row =>
     make("tr", {}, make("td", {}, row.model), make("td", {}, make("code", {}, row.firmware || "unknown")), make("td", {}, row.count),
@@ -184,8 +184,8 @@ function draw() {
   show("next", "The cluster is up. On the boot server, type: ", make("code", {}, rack.next));
   byId("next").hidden = !rack.next;
   const strangers = rack.strangers.filter(line => !candidates.has(line.match(/"(.*?)"/)[1]));
-  show("strangers", strangers.length ? [make("p", {}, "Copy these lines below ", make("code", {}, "machines:"),
-    ", and choose the names. Anybody on the network can appear here."), make("pre", { tabindex: 0 }, strangers.join("\n"))] : []);
+  show("strangers", strangers.length ? [make("p", {}, "Copy these lines into the cluster file under ", make("code", {}, "machines:"),
+    " and edit the names. Any device on the network can appear here."), make("pre", { tabindex: 0 }, strangers.join("\n"))] : []);
   if (asked && rack.answer?.request === asked)
     show("answer", rack.answer.text);
   byId("release").hidden = !asked && !rack.causes.some(cause => cause.code === "RELEASE");
@@ -195,11 +195,11 @@ function draw() {
 const urlOf = name => location.origin + location.pathname.replace(/[^/]*$/, name);
 
 async function refresh() {
-  let problem = "'promenade serve' does not run, or is busy with a download";
+  let problem = "'promenade serve' is not running, or is busy with a download";
   try {
     const answer = await fetch(urlOf("rack.json"), { signal: AbortSignal.timeout(STALE_MS) });
     if (answer.status === 401)
-      problem = "The password has changed: load the page again";
+      problem = "The password has changed: reload the page";
     else if (answer.status !== 404 && !answer.ok)
       throw new Error(`HTTP status ${answer.status}`);
     const fresh = answer.ok ? await answer.json() : rack;
@@ -207,7 +207,7 @@ async function refresh() {
       renewedAt = Date.now() - Math.max(0, Date.parse(answer.headers.get("Date")) - 1000 * fresh.now);
     rack = fresh;
   } catch (error) {
-    problem = `The boot server does not answer (${error.message})`;
+    problem = `The boot server is not responding (${error.message})`;
   }
   setTimeout(refresh, PAUSE_MS);
   if (rack)
@@ -227,7 +227,7 @@ byId("release").addEventListener("submit", async event => {
   if (answer?.ok)
     byId("code").value = "";
   else
-    show("answer", `The code was not taken: ${answer ? `HTTP status ${answer.status}` : "the boot server does not answer"}.`);
+    show("answer", `The code could not be submitted: ${answer ? `HTTP status ${answer.status}` : "the boot server is not responding"}.`);
 });
 
 byId("racks").addEventListener("keydown", event => {
