@@ -5,7 +5,7 @@
 .DEFAULT_GOAL := agent
 .DELETE_ON_ERROR:
 .SUFFIXES:
-help: ## list these goals
+help: ## list these targets
 	@sed ':join; /\\$$/ { N; s/\\\n//; b join }' $(filter Makefile %.mk,$(MAKEFILE_LIST)) | \
 		sed -n 's/^\([a-z-]*\):.*## /\1\t/p' | sort | \
 		awk -F'\t' '{ printf "  make %-20s %s\n", $$1, $$2 }'
@@ -111,7 +111,7 @@ $(BUILD)/host/promenade: $(OBJECTS_host)
 # 7 to 11: cloud-init, initramfs and iPXE, packages, the rig, tests and lint live in their folders.
 -include cloud-init/cloud-init.mk initramfs/initramfs.mk agent/package/package.mk qemu/qemu.mk tests/tests.mk
 
-clean: ## remove build/; the caches in ~/.cache/promenade stay
+clean: ## remove build/, but keep the caches in ~/.cache/promenade
 	rm -rf $(BUILD)
 always:
 .PHONY: help agent host clean always

@@ -10,9 +10,9 @@ ifneq ($(filter user-data,$(MAKECMDGOALS)),)
 override AGENT := $(BUILD)/promenade
 endif
 
-user-data: $(BUILD)/promenade ## make build/user-data for cloud VMs: ROLE=role.yaml|https://... AGENT=https://...|inline|none
+user-data: $(BUILD)/promenade ## generate build/user-data for cloud VMs: ROLE=role.yaml|https://... AGENT=https://...|inline|none
 	@BUILD=$(BUILD) $(PYTHON) cloud-init/user_data.py $(USER_DATA_WORDS)
-seed: ## make a NoCloud seed of build/user-data, build/seed and build/seed.img: HOST=name INSTANCE=id
+seed: ## create a NoCloud seed (build/seed, build/seed.img) from build/user-data: HOST=name INSTANCE=id
 	@agent/deps/need.sh seed
 	@cloud-init/seed.sh $(SEED_WORDS)
 .PHONY: user-data seed

@@ -31,7 +31,7 @@ $(BUILD)/kernel: always
 kernel-update: ## download Debian's newest kernel and firmware into the cache
 	initramfs/debian-kernel.sh --update
 
-vmlinuz: $(BUILD)/vmlinuz ## copy the kernel that the netboot image is for to build/vmlinuz
+vmlinuz: $(BUILD)/vmlinuz ## copy the netboot kernel to build/vmlinuz
 $(BUILD)/vmlinuz: always $(INITRAMFS_DEBIAN)
 	@test -f $(INITRAMFS_KERNEL) || { echo "KERNEL='$(INITRAMFS_KERNEL)' is no file" >&2; exit 1; }
 	@cmp -s $(INITRAMFS_KERNEL) $@ || { cp $(INITRAMFS_KERNEL) $@.new && mv $@.new $@; }
@@ -40,17 +40,17 @@ $(BUILD)/vmlinuz: always $(INITRAMFS_DEBIAN)
 initramfs: agent $(BUILD)/initramfs.cpio.zst ## build the netboot image, build/initramfs.cpio.zst and build/vmlinuz: POLICY=dir
 $(BUILD)/initramfs.cpio.zst: always $(AGENT) $(BUILD)/vmlinuz
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --out $@
-initramfs-report: $(AGENT) $(INITRAMFS_DEBIAN) ## list what the netboot image holds, with sizes
+initramfs-report: $(AGENT) $(INITRAMFS_DEBIAN) ## list the contents of the netboot image, with sizes
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --report
-rescue: $(BUILD)/rescue.cpio.zst ## make build/rescue.cpio.zst, a shell that iPXE can load beside the netboot image
+rescue: $(BUILD)/rescue.cpio.zst ## build a rescue shell that iPXE can load with the netboot image, build/rescue.cpio.zst
 $(BUILD)/rescue.cpio.zst: always $(BUILD)/kernel
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --rescue --out $@
-modules-artifact: $(BUILD)/modules.tar.zst ## pack the netboot kernel's modules for os.modules of a role, build/modules.tar.zst
+modules-artifact: $(BUILD)/modules.tar.zst ## archive the netboot kernel's modules for os.modules, build/modules.tar.zst
 $(BUILD)/modules.tar.zst: always $(INITRAMFS_DEBIAN)
 	$(Q)$(INITRAMFS_PYTHON) initramfs/modules_artifact.py --kernel $(INITRAMFS_KERNEL) \
 		--modules $(INITRAMFS_MODULES) $@
 # NAME counts on the command line only: some systems have the host's name in that variable.
-image: ## convert a cloud image for os.install of a role, build/NAME.raw.zst: FROM=file
+image: ## convert a cloud image to build/NAME.raw.zst for os.install: FROM=file
 	@test -n "$(FROM)" || { echo "image: name the image to convert: make image FROM=debian.qcow2" >&2; exit 2; }
 	@agent/deps/need.sh image
 	$(Q)$(INITRAMFS_PYTHON) initramfs/os_image.py --out $(BUILD) $(if $(MBR),--mbr $(MBR)) \
@@ -58,11 +58,11 @@ image: ## convert a cloud image for os.install of a role, build/NAME.raw.zst: FR
 # $(call option,--key,KEY): the option, if the command line has the variable. An environment has a KEY of its own.
 option = $(if $(filter command,$(origin $(2))),'$(1)=$(subst ','\'',$(patsubst ~/%,$(HOME)/%,$($(2))))')
 # A site's folder has its own kernel and initramfs. Else the policy goes behind the stock one, which is compressed once.
-uki: ## make one .efi for HTTP Boot, USB and virtual media: SITE=lab, or POLICY=dir CMDLINE=words; KEY= CERT=
+uki: ## build a unified kernel image for HTTP Boot, USB and virtual media: SITE=lab, or POLICY=dir CMDLINE=parameters; KEY= CERT=
 	@agent/deps/need.sh uki
 	+@$(if $(call option,--site,SITE),,$(MAKE) --no-print-directory $(BUILD)/initramfs.cpio.zst POLICY=)
 	$(Q)$(INITRAMFS_PYTHON) initramfs/uki.py $(or $(call option,--site,SITE),--stock $(BUILD) --out $(BUILD)/promenade.efi) \
 		$(call option,--policy,POLICY) $(call option,--cmdline,CMDLINE) $(call option,--key,KEY) $(call option,--cert,CERT)
-test-initramfs: $(BUILD)/kernel $(BUILD)/init ## test the builder of the netboot image
+test-initramfs: $(BUILD)/kernel $(BUILD)/init ## test the netboot image builder
 	tests/rig/confine.sh env $(INITRAMFS_PYTHON) tests/initramfs/run.py --kernel $(BUILD)/kernel --build $(BUILD)
 .PHONY: image uki initramfs initramfs-report rescue modules-artifact vmlinuz kernel-update test-initramfs

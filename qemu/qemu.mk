@@ -9,12 +9,12 @@ LIMIT ?= 900
 # Prepares rows of tests/inputs, then runs a test without a route out.
 confined = $(PYTHON) tests/run.py --inputs $(1) && tests/rig/confine.sh $(PYTHON)
 
-demo: need-qemu initramfs guest ## netboot a VM until its OS runs as a prepared node, shown live (3 minutes): FIRMWARE=uefi DISK=blank
+demo: need-qemu initramfs guest ## netboot a VM into a prepared node and show its progress: FIRMWARE=uefi DISK=blank
 	$(Q)$(PYTHON) qemu/$(if $(BLANK),install,scenario).py --limit $(LIMIT) $(FIRMWARE)$(BLANK:%=-%)-first
-guest: need-qemu ## build the disk of the demo's VM, in the cache
+guest: need-qemu ## build and cache the demo VM's disk
 	@echo "guest: the VM's disk. The first time this installs its OS, for up to 10 minutes"
 	$(Q)dir=$$(qemu/guest/build.sh $(if $(BLANK),cloud=trixie image=yes)) && echo "guest: $$dir/disk.raw"
-test-qemu: need-qemu initramfs guest ## netboot VMs by BIOS and UEFI, a second time, and without a server (10 minutes)
+test-qemu: need-qemu initramfs guest ## test netboots in VMs: BIOS, UEFI, a repeated boot and a boot without a server
 	@agent/deps/need.sh volumes
 	$(Q)$(PYTHON) tests/rig/fetch.py guests $(SCENARIO)
 	$(Q)$(call confined,artifacts) qemu/scenario.py --quiet --limit $(LIMIT) $(SCENARIO)
@@ -22,7 +22,7 @@ test-join: need-qemu need-cluster initramfs ## netboot a VM that joins a control
 	$(Q)$(call confined,images artifacts guest-kubelet) qemu/join.py --quiet
 test-cloud: need-qemu need-cluster agent initramfs ## boot cloud images that become nodes by user-data: CLOUD="server disk join"
 	$(Q)$(call confined,images artifacts cloud-13 cloud-12) qemu/cloud.py --quiet $(CLOUD)
-demo-cluster: need-qemu need-cluster deb ## run README's quick start on a VM, from the built packages to a pod, shown live; needs root or sudo
+demo-cluster: need-qemu need-cluster deb ## run the quick start on a VM, from the built packages to a running pod; needs root or sudo
 	@agent/deps/need.sh quickstart
 	$(Q)$(PYTHON) tests/qemu/quickstart.py
 need-qemu:

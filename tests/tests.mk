@@ -57,27 +57,27 @@ $(FUZZERS): $(BUILD)/fuzz/%: tests/fuzz/%.c tests/fuzz/entered.c $(FUZZ_LIB)
 	$(Q)$(DEPS_CC_fuzz) $(CPPFLAGS_all) $(DEPS_CPPFLAGS_fuzz) $(CFLAGS_all) $(CFLAGS_fuzz) -fsanitize=fuzzer \
 		-no-pie -Wl,--wrap=LLVMFuzzerTestOneInput,--wrap=getaddrinfo,-z,muldefs -o $@ $^ $(DEPS_LIBS_host)
 
-test-programs: $(TEST_PROGRAMS) $(TEST_TOOLS) $(BUILD)/host/promenade $(FAULT_AGENT) $(BOOT_AGENT) $(NEXT_AGENT) ## build all programs that the tests run
+test-programs: $(TEST_PROGRAMS) $(TEST_TOOLS) $(BUILD)/host/promenade $(FAULT_AGENT) $(BOOT_AGENT) $(NEXT_AGENT) ## build all test binaries
 # What the suites run is built first; what they download is in tests/inputs.
 JOBS_MAKE = $(MAKE) --no-print-directory -j$(shell nproc)
 test-build:
 	@agent/deps/need.sh build test qemu
 	+@$(JOBS_MAKE) agent host test-programs initramfs $(BUILD)/musl/sources modules-artifact
-test: test-build ## set up, build, and run the quick suites and one boot of a VM (15 minutes): SUITES="unit role"
+test: test-build ## install dependencies, build, and run the quick suites and one VM boot: SUITES="unit role"
 	$(if $(SUITES),@agent/deps/need.sh lint)
 	@$(PYTHON) tests/run.py $(SUITES)
-test-ci: test-build ## run what CI adds to make test: faults, fuzzing, lint, more boots and test-cluster
+test-ci: test-build ## run the additional CI suites: fault injection, fuzzing, lint, more boots and test-cluster
 	@agent/deps/need.sh lint cluster
 	+@$(JOBS_MAKE) long-programs
 	@$(PYTHON) tests/run.py --ci --cluster $(if $(RESUME),--resume) $(SUITES)
-test-long: test-build ## run the boots and tests that CI leaves out (hours); RESUME=1 continues the last run
+test-long: test-build ## run the long suites that CI skips; RESUME=1 continues the last run
 	@agent/deps/need.sh lint cluster
 	+@$(JOBS_MAKE) deb long-programs
 	@$(PYTHON) tests/run.py --long $(if $(RESUME),--resume) $(SUITES)
-check: test-programs ## run the unit tests, or the suites that are named: SUITES="unit role"
+check: test-programs ## run the unit tests, or the given suites: SUITES="unit role"
 	@$(PYTHON) tests/run.py $(or $(SUITES),unit)
 CLUSTER_INPUTS = $(if $(KUBE_BIN)$(filter older,$(KUBE)),,patch) images runtime cloud-root $(if $(filter minor,$(UPGRADE)),previous)
-test-cluster: ## run the tests on real Kubernetes (20 minutes): CLUSTER="part of a name" KUBE=older KUBE_BIN=dir
+test-cluster: ## run the tests against real Kubernetes: CLUSTER="part of a name" KUBE=older KUBE_BIN=dir
 	@agent/deps/need.sh build test cluster
 	+@$(JOBS_MAKE) agent host test-programs
 	@$(if $(CLUSTER),$(call confined,$(CLUSTER_INPUTS) keepalived) tests/cluster/run.py $(CLUSTER),$(PYTHON) tests/run.py --cluster $(SUITES))
@@ -87,17 +87,19 @@ need-kube cloud-tree:
 	@agent/deps/need.sh build test cluster
 	@$(PYTHON) tests/rig/fetch.py $(if $(filter need-kube,$@),kube,cloud_root)
 .PHONY: test-programs test-build test test-ci test-long long-programs check test-cluster need-kube cloud-tree
-lint: $(GENERATED) $(DEPS_STAMP_host) ## check format, warnings, layers, sizes and texts, and lint new files
+lint: $(GENERATED) $(DEPS_STAMP_host) ## check formatting, warnings, layers, sizes and documentation, and lint new files
 	@agent/deps/need.sh lint
 	@$(PYTHON) tests/lint/run.py
-format: ## format all C with clang-format
+format: ## format all C sources with clang-format
 	clang-format -i $$(git ls-files 'agent/*.[ch]' 'tests/*.[ch]' | grep -v ^agent/deps/)
-records: ## write the list of stored files in the manual from agent/record/table.py
+records: ## regenerate the tables in agent/doc/files.md from agent/record/table.py
 	@$(PYTHON) agent/record/generate.py --manual
-.PHONY: records
-role-keys: ## write C tables, schemas and lists of keys in the manuals from agent/role/keys.py
+reference: ## regenerate commands.md, errors.md and metrics.md in agent/doc
+	@$(PYTHON) agent/man/pages.py
+.PHONY: records reference
+role-keys: ## regenerate the C tables, schemas and key references from agent/role/keys.py
 	@$(PYTHON) agent/role/generate.py
-readme: role-keys ## the earlier name of role-keys
+readme: role-keys ## alias for role-keys
 .PHONY: lint format role-keys readme
 
 # The release's PID 1 with a scripted worker, for tests/ns.

@@ -41,12 +41,12 @@ $(DEPS_STAMP_musl) $(DEPS_STAMP_host): $(DEPS_OUT)/%/deps.stamp: deps-always
 		DEPS_DIR=$(DEPS_DIR) CACHE=$(DEPS_CACHE) CC='$(DEPS_CC_$*)' OUT=$(@D)
 DEPS_DRY = $(if $(findstring n,$(firstword -$(MAKEFLAGS))),:)
 
-setup: ## install the packages for building and testing in advance; each goal also installs its own
+setup: ## install all build and test dependencies now; otherwise each target installs what it needs
 	@$(DEPS_DIR)/need.sh build test lint qemu
 
-deps: $(DEPS_STAMP_musl) $(DEPS_STAMP_host) ## build the third-party libraries for agent and tests
+deps: $(DEPS_STAMP_musl) $(DEPS_STAMP_host) ## build the third-party libraries for the agent and the tests
 
-pins-refresh: ## pin the newest library sources that Debian serves
+pins-refresh: ## pin the newest library sources available from Debian
 	$(DEPS_DIR)/pins-refresh.sh $(DEPS_DIR)/pins
 
 deps-clean: ## remove the third-party libraries from the cache

@@ -104,28 +104,43 @@ def render(lines, sections):
     return "\n".join(page.lines).strip("\n").split("\n")
 
 
-def remedies(text):
-    """Behind each code one line says what happened and one what to do."""
-    section = re.search(r"^\.SH ERROR CODES\n(.*?)^\.SH", text, re.M | re.S).group(1)
-    entries = section.split(".TP\n")[1:]
-    for entry in entries:
-        found = re.fullmatch(r"\.B (E_\w+)\n[^.\n].*\n([^.\n].*)\n", entry)
+def section(text, name):
+    return re.search(rf"^\.SH {name}\n(.*?)^\.SH", text, re.M | re.S)[1]
+
+
+def errors(text):
+    """Each code with its meaning and its remedy."""
+    for entry in section(text, "ERROR CODES").split(".TP\n")[1:]:
+        found = re.fullmatch(r"\.B (E_\w+)\n([^.\n].*)\n([^.\n].*)\n", entry)
         if not found:
-            sys.exit(f"help.py: an error code has a line of what happened and one of what to do: {entry}")
-        yield found.group(1), plain(found.group(2))
+            sys.exit(f"help.py: an error code needs one line for its meaning and one for its remedy: {entry}")
+        yield found[1], plain(found[2]), plain(found[3])
+
+
+def rendered(source):
+    return render([".SH X", *source.splitlines()], ("X",))[1:]
+
+
+def option_for(command, entry):
+    """If the lines of an option begin with "For COMMAND:", keeps only the text for this command."""
+    own = re.search(rf"^For {command}: (.*?)(?=^\.br|\Z)", entry.replace("\\-", "-"), re.M | re.S)
+    return entry.partition("\n")[0] + "\n" + own[1] if own else entry
+
+
+def command_entries(text):
+    """Each command's name and synopsis lines, and the .TP entries of its description and its options."""
+    paragraphs, options = ({plain(entry.split()[1]): entry for entry in section(text, name).split(".TP\n")[1:]}
+                           for name in ("COMMANDS", "OPTIONS"))
+    for synopsis in map(rendered, section(text, "SYNOPSIS").split(".br\n")):
+        name, taken = synopsis[0].split()[1], re.findall(r"--[a-z]+", " ".join(synopsis))
+        yield name, synopsis, paragraphs[name], [option_for(name, options[option]) for option in taken]
 
 
 def commands(text):
     """Each command with its synopsis, its paragraph and the options that it takes."""
-    def entries(section, separator):
-        body = re.search(rf"^\.SH {section}\n(.*?)^\.SH", text, re.M | re.S)[1]
-        return [render([".SH X", *(separator + entry).splitlines()], ("X",))[1:] for entry in body.split(separator) if entry]
-
-    paragraphs, options = ({lines[0].split()[0]: lines for lines in entries(section, ".TP\n")} for section in ("COMMANDS", "OPTIONS"))
-    for synopsis in entries("SYNOPSIS", ".br\n"):
-        name, taken = synopsis[0].split()[1], re.findall(r"--[a-z]+", " ".join(synopsis))
-        yield name, ["Usage:", *synopsis, "", *paragraphs[name], *["", "Options:"] * bool(taken),
-                     *(line for option in taken for line in options[option])]
+    for name, synopsis, paragraph, options in command_entries(text):
+        yield name, ["Usage:", *synopsis, "", *rendered(".TP\n" + paragraph), *["", "Options:"] * bool(options),
+                     *(line for option in options for line in rendered(".TP\n" + option))]
 
 
 def quoted(text):
@@ -148,7 +163,7 @@ def main():
               "role": render(pages[1].splitlines(), ROLE), **dict(commands(pages[0]))}
     define("HELP_TOPICS", (f"{{{quoted(name)}, (const char *const[]){{{', '.join(map(quoted, lines))}, NULL}}}}"
                            for name, lines in topics.items()))
-    define("HELP_REMEDIES", (f"{{{quoted(code)}, {quoted(text)}}}" for code, text in remedies(pages[0])))
+    define("HELP_REMEDIES", (f"{{{quoted(code)}, {quoted(text)}}}" for code, _, text in errors(pages[0])))
 
 
 if __name__ == "__main__":

@@ -4,14 +4,14 @@ PACKAGE = PYTHONDONTWRITEBYTECODE=1 $(PYTHON) agent/package/package.py --build $
 
 PREFIX ?= /usr/local
 
-deb: node-os initramfs $(BUILD)/musl/sources ## set up and build both Debian packages, promenade and promenade-node-os, in build/
+deb: node-os initramfs $(BUILD)/musl/sources ## build the Debian packages promenade and promenade-node-os in build/
 	$(Q)$(PACKAGE) deb
 	$(Q)$(PACKAGE) node-os
 node-os: agent $(BUILD)/kernel ## build the node OS, build/node-os.raw.zst
 	$(Q)image=$$(initramfs/node-os/cached.sh) && ln -sfn "$$image" $(BUILD)/node-os.raw.zst
 install: initramfs $(BUILD)/musl/sources ## install without a package: PREFIX=/usr/local DESTDIR=
 	$(Q)$(PACKAGE) install --prefix '$(DESTDIR)$(PREFIX)'
-release: initramfs $(BUILD)/musl/sources ## make build/release: package, archive, sources, SHA256SUMS and its signature: KEY=file
+release: initramfs $(BUILD)/musl/sources ## build the package, archive, sources and signed SHA256SUMS in build/release: KEY=file
 	@agent/deps/need.sh release
 	$(Q)$(PACKAGE) release $(call option,--key,KEY)
 	+@if [ "$$(id -u)" = 0 ] || sudo true 2>/dev/null; then $(MAKE) --no-print-directory release-corpus; else \

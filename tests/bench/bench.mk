@@ -25,7 +25,7 @@ $(BENCH_SETS): $(BUILD)/bench/%.cpio.zst: always $(AGENT) $(BUILD)/vmlinuz
 
 BENCH_INPUTS = artifacts $(if $(filter image,$(or $(ROWS),image)),image-cloud) \
 	$(if $(filter cluster upgrade,$(or $(ROWS),cluster)),$(CLUSTER_INPUTS))
-bench: need-qemu initramfs guest $(BENCH_SETS) $(BENCH_TOOLS) ## compare speed and size with other tools, in build/bench.txt
+bench: need-qemu initramfs guest $(BENCH_SETS) $(BENCH_TOOLS) ## compare speed and size with other tools, and write build/bench.txt
 	@agent/deps/need.sh build test cluster
 	@$(call confined,$(BENCH_INPUTS)) tests/bench/run.py --build $(BUILD) --runs $(RUNS) --pairs $(PAIRS) $(ROWS)
 .PHONY: bench

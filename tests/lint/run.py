@@ -105,6 +105,7 @@ CHECKS = {
     "sizes": lambda: run([sys.executable, "tests/lint/sizes.py"]),
     "role-keys": lambda: run([sys.executable, "agent/role/generate.py", "--check"]),
     "records": lambda: run([sys.executable, "agent/record/generate.py", "--check"]),
+    "reference": lambda: run([sys.executable, "agent/man/pages.py", "--check"]),
     "units": lambda: run([sys.executable, "tests/lint/units.py"]),
     "texts": lambda: run([sys.executable, "tests/lint/texts.py"]),
     "python": lambda: run([sys.executable, "-m", "py_compile", *[

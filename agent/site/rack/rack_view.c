@@ -275,7 +275,7 @@ static void add_expiry_metrics(const json_t *certificates, struct buf *ret)
 	if (!certificates)
 		return;
 	add_family(ret, "certificate_expiry_timestamp_seconds",
-		"When a certificate of the site, or the earliest one of a control plane, expires.");
+		"Expiry time of each certificate in the site directory, and of the first certificate to expire on each control plane.");
 	for (size_t i = 0; i < json_array_size(certificates); i++) {
 		const json_t *one = json_array_get(certificates, i);
 
@@ -287,7 +287,7 @@ static void add_expiry_metrics(const json_t *certificates, struct buf *ret)
 		warnings += json_is_true(json_object_get(one, "warning"));
 	}
 	add_family(ret, "certificate_warnings",
-		"Certificates with less than 90 days left, and CAs with less than a year.");
+		"Number of certificates that expire within 90 days and CAs that expire within a year.");
 	buf_printf(ret, "promenade_certificate_warnings %zu\n", warnings);
 }
 
@@ -297,20 +297,20 @@ int rack_add_metrics(const json_t *view, struct buf *ret)
 	const json_t *machines = json_object_get(view, "machines");
 
 	add_family(ret, "updated_timestamp_seconds",
-		"When promenade serve has written this file.");
+		"Time when promenade serve last wrote the metrics.");
 	buf_printf(ret, "promenade_updated_timestamp_seconds %lld\n",
 		json_integer_value(json_object_get(view, "now")));
-	add_family(ret, "machines", "Machines of the document in each state.");
+	add_family(ret, "machines", "Number of machines in the cluster file, by state.");
 	for (size_t i = 0; i < ARRAY_LEN(states); i++)
 		buf_printf(ret, "promenade_machines{state=\"%s\"} %lld\n", states[i],
 			json_integer_value(json_object_get(
 				json_object_get(view, "counts"), states[i])));
-	add_family(
-		ret, "strangers", "Machines that ask for a role and are in no document.");
+	add_family(ret, "strangers",
+		"Number of machines that request a role but are not in the cluster file.");
 	buf_printf(ret, "promenade_strangers %zu\n",
 		json_array_size(json_object_get(view, "strangers")));
 	add_family(ret, "held",
-		"1 for a machine that needs a person, with the code of its cause.");
+		"1 for each held or silent machine, with the code of the cause.");
 	for (size_t i = 0; i < json_array_size(machines); i++) {
 		const json_t *machine = json_array_get(machines, i);
 		const char *code = json_text_at(machine, "alert");
@@ -319,7 +319,8 @@ int rack_add_metrics(const json_t *view, struct buf *ret)
 			buf_printf(ret, "promenade_held{machine=\"%s\",code=\"%s\"} 1\n",
 				json_text_at(machine, "name"), code);
 	}
-	add_family(ret, "heard_timestamp_seconds", "When a machine was last heard.");
+	add_family(ret, "heard_timestamp_seconds",
+		"Time of the last contact with each machine.");
 	for (size_t i = 0; i < json_array_size(machines); i++) {
 		const json_t *machine = json_array_get(machines, i),
 			     *heard = json_object_get(machine, "heard");
