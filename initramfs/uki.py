@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """Makes a unified kernel image: one .efi with kernel, initramfs, policy and command line, which UEFI starts by HTTP
-Boot, from USB or from virtual media. The same parts give the same bytes, but for a signature. packages.md is the
+Boot, from USB or from virtual media. The same parts give the same bytes, but for a signature. how-to/secure-boot.md is the
 manual."""
 
 import argparse

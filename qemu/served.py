@@ -68,7 +68,7 @@ class Served(rig.Site):
         self.arguments = arguments
 
     def set_netboot(self, is_on):
-        """Off, the machine has a script of its own that starts its disk (operating.md)."""
+        """Off, the machine has a script of its own that starts its disk (troubleshooting.md)."""
         script = self.folder / f"serve/www/host/{machine.DEFAULT_MAC.replace(':', '-')}.ipxe"
         if is_on:
             script.unlink(missing_ok=True)

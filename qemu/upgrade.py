@@ -137,8 +137,8 @@ class Worker(Upgrade):
 
         self.give_role(new, ready=30, **{"no-such-flag": "1"})
         self.reboot()
-        yield self.reports("a bad role fails", "settle", "reboots into the version that it had: kubelet has not reported")
-        yield self.reports("it reboots by itself", "version", f"this machine keeps {old.version}, kubelet included: it went back")
+        yield self.reports("a bad role fails", "settle", "reboots into its previous version: kubelet has not reported")
+        yield self.reports("it reboots by itself", "version", f"this machine keeps {old.version}, kubelet included: it rolled back")
         yield self.until("the pod runs again", lambda: self.containers("default"), "busybox:1#1")
         yield self.is_ready("the node is back", old)
 

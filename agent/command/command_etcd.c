@@ -214,7 +214,7 @@ static int run_watch(
 	if (percent(&local, &status) >= SPACE_WARN_PERCENT ||
 		strstr(status.trouble, "NOSPACE"))
 		service_tell(service, REPORT_WARN,
-			"etcd's database has %u %% of its quota, and a full one takes no writes: run 'promenade etcd defragment'%s%s",
+			"etcd's database has %u %% of its quota, and etcd refuses writes when it is full: run 'promenade etcd defragment'%s%s",
 			percent(&local, &status), *status.trouble ? "; it says: " : "",
 			status.trouble);
 	tend(service);

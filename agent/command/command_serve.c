@@ -153,7 +153,7 @@ int command_validate_cluster(const struct options *options, struct err *err)
 	TRY(site_check_roles(&work.site, err));
 	check_boot_file(&work.site, "kernel", work.site.document.serve.kernel);
 	check_boot_file(&work.site, "initramfs", work.site.document.serve.initramfs);
-	screen_say(&work.screen, "%s: the document of %zu machine(s) is good%s",
+	screen_say(&work.screen, "%s: the cluster file with %zu machine(s) is good%s",
 		options->role, work.site.document.machine_count,
 		work.site.document.version
 			? ""
@@ -372,7 +372,7 @@ static int serve(struct work *work, const struct options *options, struct err *e
 	}
 	site->must_restart = false;
 	name_page(site);
-	screen_say(site->screen, "%s: %s. Ctrl-C ends this",
+	screen_say(site->screen, "%s: %s. Press Ctrl-C to stop",
 		options->watch ? "watching what your servers serve" : "serving",
 		site->document.serve.netboot ? "switch the machines on"
 					     : "launch the VMs");

@@ -18,7 +18,7 @@ static int go_back(struct service *service, const struct upgrade_record *record,
 	if (rc == 0)
 		rc = upgrade_forget_policies(env, err);
 	if (!reboots)
-		return rc < 0 ? err_wrap(err, "boot from the network to go back") : 0;
+		return rc < 0 ? err_wrap(err, "netboot the machine to roll back") : 0;
 	if (rc < 0)
 		service_tell(
 			service, REPORT_WARN, "%s; a netboot does the rest", err->text);
@@ -28,7 +28,7 @@ static int go_back(struct service *service, const struct upgrade_record *record,
 			record->reason);
 	else
 		service_tell(service, REPORT_FAIL,
-			"the upgrade to %s has failed, and the machine reboots into the version that it had: %s; a role that is changed is tried again",
+			"the upgrade to %s has failed, and the machine reboots into its previous version: %s; it tries again when its configuration changes",
 			record->to.kubernetes, record->reason);
 	return service_reboot(service, err);
 }
@@ -82,7 +82,7 @@ static int settle(
 	if (next.action == NEXT_ROLL_BACK)
 		return go_back(service, record, next.reboots, err);
 	if (next.state == UPGRADE_FAILED) {
-		(void)err_set(err, E_VERIFY, "this machine went back from %s: %s",
+		(void)err_set(err, E_VERIFY, "this machine rolled back from %s: %s",
 			upgrade_is_of_settings(record)
 				? "its new settings"
 				: PATH("Kubernetes %s", record->to.kubernetes),

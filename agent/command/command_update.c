@@ -144,7 +144,7 @@ static int use_turn(struct service *service, struct turn *turn, const struct rol
 	}
 	TRY(turn_write(turn, TURN_REBOOTS, err));
 	service_tell(service, REPORT_SUCCESS,
-		"it is this machine's turn: %s %s%s, generation %u",
+		"this machine has the reboot lock: %s %s%s, generation %u",
 		update->kured ? "kured is to reboot it" : "it reboots",
 		leaves ? "to leave its cluster" : "for Kubernetes ",
 		leaves                  ? ""
@@ -318,7 +318,8 @@ int update_settle(struct service *service, struct survey *survey, struct err *er
 
 	if (survey->records.upgrade.state != UPGRADE_PROVEN &&
 		settle_await_node(&node->env, &node->role, NULL, err) < 0)
-		return err_wrap(err, "this machine keeps its turn until its node works");
+		return err_wrap(
+			err, "this machine keeps the reboot lock until its node works");
 	TRY(open_turn(node, &turn, &lock, err));
 	survey->records.lock = turn.note;
 	next = upgrade_next(&survey->records, &survey->facts, &node->role);
@@ -331,9 +332,9 @@ int update_settle(struct service *service, struct survey *survey, struct err *er
 		service_tell(service, REPORT_FAIL, "%s", next.why.text);
 	else if (next.lock == TURN_KEPT)
 		service_tell(service, REPORT_WARN,
-			"this machine keeps its turn until its role changes, so that no other one follows");
+			"this machine keeps the reboot lock until its role changes, so that no other machine follows");
 	else
-		service_tell(
-			service, REPORT_SUCCESS, "the node works, and its turn is over");
+		service_tell(service, REPORT_SUCCESS,
+			"the node works, and has released the reboot lock");
 	return 0;
 }

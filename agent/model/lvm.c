@@ -278,7 +278,7 @@ int lvm_check_group(const struct lvm_copy *group, struct err *err)
 			group->name, owner, group->name);
 	if (is_shared(group))
 		return err_set(err, E_ROOT,
-			"VG '%s' is shared with other machines, which is not mapped here",
+			"VG '%s' is shared with other machines, which is not supported at netboot",
 			group->name);
 	return 0;
 }
@@ -331,7 +331,7 @@ static int add_stripe(const struct lvm_copy *group, uint64_t extent, uint64_t le
 	pv = find(group, find(group, top, "physical_volumes"), name);
 	if (!pv)
 		return err_set(err, E_ROOT,
-			"on another LV (%s), which is not mapped here; if `pvmove` was cut short, let it end",
+			"on another LV (%s), which is not supported at netboot; if `pvmove` was cut short, let it end",
 			name);
 	get_string(group, pv, "id", id, sizeof(id));
 	if (!get_number(group, pv, "pe_start", &start))
@@ -362,7 +362,7 @@ static int add_segment(const struct lvm_copy *group, const struct lvm_node *segm
 
 	get_string(group, segment, "type", type, sizeof(type));
 	if (strcmp(type, "striped") != 0)
-		return err_set(err, E_ROOT, "type '%.*s' is not mapped here",
+		return err_set(err, E_ROOT, "type '%.*s' is not supported at netboot",
 			(int)strcspn(type, "+"), type); /* its flags */
 	if (!get_number(group, find_group(group), "extent_size", &extent) || !extent ||
 		!get_number(group, segment, "start_extent", &first) ||

@@ -162,7 +162,7 @@ static int check_members(const struct members *members, struct err *err)
 				memcmp(other->device, member->device,
 					sizeof(member->device)) == 0)
 				return err_set(err, E_ROOT,
-					"%s and %s are copies of one disk: take the wrong one out",
+					"%s and %s are copies of one disk: disconnect the wrong one",
 					other->part->path, member->part->path);
 		if (went_on_alone(members, member))
 			return err_set(err, E_ROOT,

@@ -436,7 +436,7 @@ int storage_check_devices(const struct facts *facts,
 		for (b = a; (b = storage_next_device(facts, partition, b));)
 			if (!is_one_btrfs(a, b))
 				return err_set(err, E_ROOT,
-					"a btrfs on several devices, of which %s and %s are copies of one: take the wrong one out, or the two would be mixed",
+					"a btrfs on several devices, of which %s and %s are copies of one device: disconnect the wrong one, or the two would be mixed",
 					a->path, b->path);
 		if (a->why[0])
 			return err_set(err, E_ROOT,

@@ -39,6 +39,8 @@ COPIED = {
     "README.md": DOC,
     "agent/package/NOTES.md": DOC,
     "agent/doc/*.md": f"{DOC}/agent/doc",
+    "agent/doc/how-to/*.md": f"{DOC}/agent/doc/how-to",
+    "tests/README.md": f"{DOC}/tests",
     "agent/doc/*.png": f"{DOC}/agent/doc",
     "cloud-init/README.md": f"{DOC}/cloud-init",
 }

@@ -27,7 +27,7 @@ def header() -> str:
 
 
 def markdown(place: str) -> str:
-    lines = ["| path | format | content |", "|---|---|---|"]
+    lines = ["| Path | Format | Content |", "|---|---|---|"]
     for row in PLACES[place]:
         scopes = f" Scope: {', '.join(row.scopes.lower().split())}." if row.scopes else ""
         lines.append(f"| `{row.path}` | {row.format} | {row.text}{scopes} |")

@@ -91,9 +91,9 @@ URL = _text("url", "a *url*", rf"^https?://{_HOST}{_BEHIND_HOST}$", maxLength=20
             "fragment; bytes that are not ASCII are written as %XX.")
 URLS = Value("FIELD_TEXT", "char *%s", "*urls*", {"anyOf": [
     URL.schema, {"type": "array", "minItems": 1, "maxItems": 8, "items": URL.schema}]}, URL.field + ", .max = 8", "urls",
-             "A *url*, or a list of at most 8, of servers that have the same file: a machine asks the next one where one "
-             "fails. The file is bound by its *sha256*. So plain HTTP, redirects, and HTTPS with a certificate by "
-             "any CA will do; whoever is on the way can read the URL, which must hold no secret.")
+             "A *url*, or a list of at most 8, of servers that have the same file: a machine tries the next URL if one "
+             "fails. The *sha256* verifies the file, so plain HTTP, redirects, and HTTPS with a certificate by "
+             "any CA will do; anyone on the network can read the URL, which must hold no secret.")
 URL_HTTPS = _text("url_https", "a *url* with https",
                   rf"^https://{_HOST}{_BEHIND_HOST}$", maxLength=2048, field=_HIDDEN)
 ENDPOINT = _text("endpoint", "`https://`*HOST*`:`*PORT* of an API server", rf"^https://{_HOST}:{_PORT}$")
@@ -123,7 +123,7 @@ VERSION = _text("version", 'a kernel version in quotes, like "4.8", "6.8-rc3", "
                 r"^(?:>= )?[0-9]{1,5}\.[0-9]{1,5}(?:\.[0-9]{1,5})?"
                 r"(?:(?!-rc(?![0-9]{1,5}(?![0-9])))[-+][0-9A-Za-z._+~-]{1,64})?$")
 DRIVER = _text("driver", "a driver of Broadcom NICs (tg3, bnx2, bnx2x, bnxt_en, bnge, b44)", f"^{_DRIVER}$")
-FIRMWARE_RULE = _text("firmware_rule", 'a least version like ">= 218.0"', f"^>= {_DOTTED}$")
+FIRMWARE_RULE = _text("firmware_rule", 'a minimum version like ">= 218.0"', f"^>= {_DOTTED}$")
 DENIED_FIRMWARE = _text("denied_firmware", 'a driver and a version, like "bnxt_en 214.0.194.0" or "bnxt_en 214.0.*"',
                         rf"^{_DRIVER} {_DOTTED}(?:\.\*)?$")
 PATH = _text("path", "a *path*",
@@ -131,7 +131,7 @@ PATH = _text("path", "a *path*",
              r"(?:/(?!\.{1,2}(?:/|$))[^/\u0000-\u001f\u007f-\u009f]{1,255})+$", maxLength=1023,
              help="An absolute path in the installed OS, at most 1023 bytes, without //, `.`, `..` and a / at the "
              "end; not in /proc, /sys, /dev, /run or /var/run.")
-WORD_PATH = _text("word_path", "a *path* without blanks, quotes, backslashes, `$` and `%`",
+WORD_PATH = _text("word_path", "a *path* without spaces, quotes, backslashes, `$` and `%`",
                   PATH.schema["pattern"].replace("[^/", r"""[^/ "'\\$%"""), maxLength=1023)
 UNIT = _text("unit", "a name that ends in .service, .socket, .timer, .path, .mount, .automount, .swap, "
              ".target or .slice",
@@ -141,13 +141,13 @@ SYSCTL_KEY = _text("sysctl_key", "a sysctl like `net.ipv4.ip_forward`", "^[A-Za-
                    maxLength=255)
 MODULE = _text("module", "the name of a kernel module", "^[A-Za-z0-9_-]{1,55}$")
 CMDLINE = _text("cmdline", "1 to 2047 printable ASCII characters", "^[ -~]{1,2047}$", field=_OTHER_SYNTAX)
-BOOT_WORDS = _text("boot_words", "1 to 1023 letters, digits, blanks and `_-.,:=/@%+[]`",
+BOOT_WORDS = _text("boot_words", "1 to 1023 letters, digits, spaces and `_-.,:=/@%+[]`",
                    r"^[A-Za-z0-9 _.,:=/@%+\[\]-]{1,1023}$")
 
 # Of Kubernetes and the engines
 WORD = _text("word", "a name of a-z, 0-9 and hyphens", "^[a-z0-9][a-z0-9-]{0,62}$")
 IMAGE = _text("image", "the reference of a container image", "^[A-Za-z0-9][A-Za-z0-9._:/@-]{0,254}$")
-FLAG = _text("flag", "an option without its dashes", "^[a-z][a-z0-9-]{0,62}$")
+FLAG = _text("flag", "a flag without its dashes", "^[a-z][a-z0-9-]{0,62}$")
 LABEL_KEY = _text("label_key", "a label", f"^{_LABEL_KEY}$", anyOf=[
     {"enum": ["kubernetes.io/hostname", "kubernetes.io/os", "kubernetes.io/arch", "topology.kubernetes.io/zone",
               "topology.kubernetes.io/region", "beta.kubernetes.io/os", "beta.kubernetes.io/arch",
@@ -167,10 +167,10 @@ CNI_NAME = _text("cni_name", "a file name that ends in .conflist, .conf or .json
                  r"^[A-Za-z0-9][A-Za-z0-9._-]*\.(?:conf|conflist|json)$", maxLength=255)
 
 # Other texts
-TEXT = _text("text", "a text of 1 to 255 bytes", _NO_CONTROL, minLength=1, maxLength=255)
+TEXT = _text("text", "a string of 1 to 255 bytes", _NO_CONTROL, minLength=1, maxLength=255)
 SERIAL_NUMBER = dataclasses.replace(TEXT, name="", schema={**TEXT.schema, "type": ["string", "number"]})
 LINE = _text("line", "its value", _NO_CONTROL, maxLength=4095, field=_OTHER_SYNTAX)
-ARGUMENT = _text("argument", "a text, a number, `true` or `false`", _NO_CONTROL, maxLength=4095,
+ARGUMENT = _text("argument", "a string, a number, `true` or `false`", _NO_CONTROL, maxLength=4095,
                  type=["string", "number", "boolean"], field=_OTHER_SYNTAX)
 ARGUMENTS = Value("FIELD_PAIRS", "struct role_map %s", "a map of at most 128 flags without their dashes, or a list of `name` and `value`", {
     "type": ["object", "array"], "maxProperties": 128, "maxItems": 128, "propertyNames": FLAG.schema, "additionalProperties": ARGUMENT.schema,
@@ -180,7 +180,7 @@ ARGUMENTS = Value("FIELD_PAIRS", "struct role_map %s", "a map of at most 128 fla
 ANY_MAP = Value("FIELD_JSON", "char *%s", "a map", {"type": "object"}, ".lines = true")
 CONTENT = _text("content", "a *content*", r"^[^\u0000-\u0008\u000b-\u001f\u007f-\u009f]*$",
                 field=_HIDDEN + ", .lines = true, .scope = ROLE_SLIP_FILE",
-                help="A text that may have several lines, usually as a block after `|`. Private keys are "
+                help="Text that may have several lines, usually as a block after `|`. Private keys are "
                 "refused: a role is no place for secrets.",
                 **{"not": {"type": "string", "pattern": "-----BEGIN [A-Za-z0-9 ]*PRIVATE KEY-----"}})
 SHA256 = dataclasses.replace(

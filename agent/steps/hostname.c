@@ -271,7 +271,7 @@ static void put_endpoint(
 		if (count && line_has_name(line, name))
 			strlist_printf(&edits->warnings,
 				"'" HOSTS
-				"' has a line of its own for '%s', which comes before the control planes: comment it out",
+				"' already has an entry for '%s', which comes before the control planes: comment it out",
 				name);
 	}
 	if (count && out->len && out->bytes[out->len - 1] != '\n')

@@ -8,7 +8,7 @@ import rows
 
 LAB = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "net", "lab.py")
 RUNS = 3
-LACP_S = 2  # operating.md#what-the-switch-port-does
+LACP_S = 2  # how-to/switch-ports.md
 # Max Age and twice Forward Delay, by the defaults of 802.1D. The bridge here spends all of it as Forward Delay.
 SPANNING_TREE_S = 50
 

@@ -10,7 +10,7 @@ import subprocess
 import rig
 from test_user_data import ROLE, URLS, Folder, generate
 
-MANUAL = pathlib.Path(rig.TOP, "cloud-init/README.md").read_text()
+MANUAL = "".join(pathlib.Path(rig.TOP, page).read_text() for page in ("agent/doc/how-to/cloud-vms.md", "cloud-init/README.md"))
 LAB = re.sub("(?m)^   ", "", re.search("(?s)```yaml\n(.*?) *```", MANUAL)[1]).replace("serve:\n", "serve:\n  address: 127.0.0.1\n")
 
 

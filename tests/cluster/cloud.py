@@ -123,7 +123,7 @@ class Story:
         cloud.file["update"] = {"generation": 1}
         cloud.file["defaults"]["node"]["files"] = [{"path": "/etc/motd", "content": "updated\n"}]
         cloud.save()
-        cloud.says("the document has changed")
+        cloud.says("the cluster file has changed")
         for name, one in (("cp-01", cloud.instances[0]), ("workers-i-22", self.workers["workers-i-22"])):
             assert "it reboots" in (said := one.call("promenade", "update")), said
             one.os.process.wait(300)

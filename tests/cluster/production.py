@@ -263,7 +263,7 @@ class Story:
         assert "asks for no reboot" in self.nodes["w1"].call("promenade", "update")
         assert "until they reboot: w1." in run(AGENT, "plan", self.work / "lab.yaml")
         self.file["update"]["onChange"] = True
-        self.change("the document has changed")
+        self.change("the cluster file has changed")
         assert "asks for no reboot" in self.nodes["cp"].call("promenade", "update")
         self.follow("w1")
         assert (self.kubelet("w1")["maxPods"], self.kubelet("w1")["podsPerCore"]) == (50, 30) and not mask.is_symlink()
@@ -291,7 +291,7 @@ class Story:
     def long_a_corrected_file_continues(self):
         os_tree.write(self.work, {"tokens.csv": "sesame,tester,1\n"})
         self.file["apiServer"] = {"extraArgs": {"token-auth-file": "/etc/kubernetes/tokens.csv"}, "files": [{"path": "/etc/kubernetes/tokens.csv", "file": "tokens.csv"}]}
-        self.change("the document has changed")
+        self.change("the cluster file has changed")
         self.follow("cp")
         assert "tester" in self.cloud.kubectl("--kubeconfig=/dev/null", f"--server=https://{CONTROL_PLANE}:6443", "--insecure-skip-tls-verify", "--token=sesame", "auth", "whoami")
 

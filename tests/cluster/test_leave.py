@@ -68,12 +68,12 @@ class Leave(LeaveCase):
     def test_1_refusals(self):
         cp1, cp2, cp3, w2 = self.cp1, self.cp2, self.cp3, self.w2
         wrong = "sha256:" + "0" * 64
-        self.stays(w2, "names another one", caCertHash=wrong)
+        self.stays(w2, "names another cluster", caCertHash=wrong)
         with w2.other_role():
             self.hand_over(w2, "join")
             self.assertIn("until the next one can take it", w2.apply(status=1))
             w2.role["cluster"]["leave"]["caCertHash"] = wrong
-            self.assertIn("names another one", w2.apply(status=2))
+            self.assertIn("names another cluster", w2.apply(status=2))
         w2.boot()
         self.assertTrue(self.has_node("w2"))
         pem = w2.root / (w2.root / "var/lib/kubelet/pki/kubelet-client-current.pem").readlink().relative_to("/")

@@ -36,7 +36,7 @@ class Mixed(test_update.UpdateCase):
         w1.stop()
         w1.run("apply", self.site / "roles/w1.yaml", agent=NEXT)
         w1.start()
-        self.assertIn("its turn is over", w1.run("settle", agent=NEXT))
+        self.assertIn("has released the reboot lock", w1.run("settle", agent=NEXT))
         self.is_free(w1)
         self.assertIn("future: 1", w1.read("etc/promenade/role.yaml"))
         self.assertIn("the role asks for no reboot", w1.run("update", agent=NEXT))

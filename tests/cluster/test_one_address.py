@@ -74,7 +74,7 @@ class Hosts(fleet.FleetCase):
         (w1.root / "etc/hosts").write_text(w1.read("etc/hosts") + f"192.0.2.99 {NAME}\n10.0.0.1 other")
         with w1.other_role() as role:
             role["cluster"]["controlPlanes"] = ["192.0.2.12"]
-            self.assertIn(f"a line of its own for '{NAME}'", w1.apply())
+            self.assertIn(f"already has an entry for '{NAME}'", w1.apply())
             self.assertEqual(servers_of(w1), ["192.0.2.12"])
             self.assertIn("done: 0 step", w1.apply())
             del role["cluster"]["controlPlanes"]
@@ -114,7 +114,7 @@ class Hosts(fleet.FleetCase):
         self.assertIn("step=upgrade state=done", w1.apply())
         self.assertEqual(w1.read(fleet.KUBELET), f"v{new.version}")
         w1.role = roles[0]
-        self.assertIn("go back from the upgrade", w1.apply())
+        self.assertIn("roll back the upgrade", w1.apply())
         self.assertEqual(w1.read(fleet.KUBELET), f"v{old.version}")
         self.assertIn("done: 0 step", w1.apply())
 

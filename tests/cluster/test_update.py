@@ -146,7 +146,7 @@ class Turns(UpdateCase):
         self.assertIn("OnUnitInactiveSec=1350\nRandomizedDelaySec=900\n", w1.read("etc/systemd/system/promenade-update.timer"))
         self.assertEqual({p.stat().st_mode & 0o777 for p in w1.root.glob("etc/promenade/source/[!.]*")}, {0o600})
         with self.rolled(w1):
-            update = self.waits(w1, "'promenade update' on a control plane makes it")
+            update = self.waits(w1, "'promenade update' on a control plane creates it")
             self.assertIn("the role asks for no reboot", self.cp1.run("update"))
             self.assertIn(REBOOTS, w1.finish(update))
             self.assertEqual(self.turns(), {"w1": "worker"})
@@ -338,8 +338,8 @@ class Turns(UpdateCase):
     def test_3_change_during_the_drain(self):
         w1, api = self.w1, self.fleet.api
         self.cp1.run("update")
-        for path, change, reason in ((LOCK, {"data": {"pause": "now"}}, "it is the turn of pause;"),
-                                     (LOCK, {"data": {"w1": None, "w2": "worker"}}, "it is the turn of w2;"),
+        for path, change, reason in ((LOCK, {"data": {"pause": "now"}}, "the reboot lock is held by pause;"),
+                                     (LOCK, {"data": {"w1": None, "w2": "worker"}}, "the reboot lock is held by w2;"),
                                      ("/api/v1/nodes/w1", {"spec": {"unschedulable": False}}, "has uncordoned the node")):
             with self.subTest(reason), self.rolled(w1):
                 self.pod("slow", grace=600)
@@ -370,13 +370,13 @@ class Turns(UpdateCase):
         self.assertIn(REBOOTS, w1.run("update"))
         w1.stop()
         with self.rolled(cp1, atOnce=5):
-            self.waits(cp1, "it is the turn of w1").kill()
+            self.waits(cp1, "the reboot lock is held by w1").kill()
         self.roll(w2)
-        update = self.waits(w2, "it is the turn of w1")
+        update = self.waits(w2, "the reboot lock is held by w1")
         w1.boot()
-        self.assertIn("its last turn is not over", w1.run("update", status=3))
+        self.assertIn("it still holds the reboot lock from its last update", w1.run("update", status=3))
         self.assertIsNone(update.poll())
-        self.assertIn("its turn is over", w1.run("settle"))
+        self.assertIn("has released the reboot lock", w1.run("settle"))
         self.is_free(w1)
         self.assertIn("the role asks for no reboot", w1.run("update"))
         self.assertIn(REBOOTS, w2.finish(update))
@@ -421,7 +421,7 @@ class Turns(UpdateCase):
         with self.rolled(w2, **keys):
             update = self.waits(w2, "another machine in the group 'rack-1'")
             w1.boot()
-            self.assertIn("its turn is over", w1.run("settle"))
+            self.assertIn("has released the reboot lock", w1.run("settle"))
             self.assertIn(REBOOTS, w2.finish(update))
         self.assertEqual(server.holders, {})
 
@@ -441,7 +441,7 @@ class Turns(UpdateCase):
         cp1.publish()
         self.assertIn(REBOOTS, cp1.run("update"))
         cp1.boot()
-        self.assertRegex(cp1.run("settle"), "(?s)its turn is over.*workers may follow")
+        self.assertRegex(cp1.run("settle"), "(?s)has released the reboot lock.*workers may follow")
         for machine in (w1, w2):
             machine.ask_for(self.fleet.new, kubelet="crashes")
             machine.role["cluster"]["timeouts"]["ready"] = 3
@@ -450,11 +450,11 @@ class Turns(UpdateCase):
         w1.boot()
         self.assertIn("has failed", w1.run("settle"))
         w1.boot()
-        self.assertIn("keeps its turn", w1.run("settle"))
-        self.assertEqual([event["code"] for event in self.events(w1, "went back from Kubernetes")], ["FALLBACK"])
-        self.assertIn("keeps its turn", w1.run("update", status=1))
+        self.assertIn("keeps the reboot lock", w1.run("settle"))
+        self.assertEqual([event["code"] for event in self.events(w1, "rolled back from Kubernetes")], ["FALLBACK"])
+        self.assertIn("keeps the reboot lock", w1.run("update", status=1))
         self.assertFalse(self.is_cordoned(w1))
-        self.waits(w2, "it is the turn of w1").kill()
+        self.waits(w2, "the reboot lock is held by w1").kill()
         w1.ask_for(self.fleet.new)
         w1.publish()
         self.assertIn(REBOOTS, w1.run("update"))

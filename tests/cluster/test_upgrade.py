@@ -66,7 +66,7 @@ class One(UpgradeCase):
         old, cp1, before = self.fleet.old, self.cp1, files_of(self.cp1)
         minor, etcd = int(old.version.split(".")[1]), int(old.etcd.split(".")[-2])
         cp1.stop()
-        for change, reason in (({"version": f"1.{minor - 1}.0"}, "goes back only to a minor that another one still has"),
+        for change, reason in (({"version": f"1.{minor - 1}.0"}, "can be downgraded only"),
                                ({"images": {"etcd": f"example.com/etcd:3.{etcd + 2}.0"}}, "at once: first give all"),
                                ({"images": {"etcd": f"example.com/etcd:3.{etcd - 1}.30"}}, "cannot open the data"),
                                ({"images": {"etcd": "example.com/etcd:latest"}}, "has no tag with etcd's version")):
@@ -114,7 +114,7 @@ class One(UpgradeCase):
             for serial in (1, 2):
                 role["serial"] = serial
                 cp1.stop()
-                self.keeps(cp1, cp1.apply(), "it went back from there, .*: kube-apiserver: ")
+                self.keeps(cp1, cp1.apply(), "it rolled back that change, .*: kube-apiserver: ")
             self.assertFalse(cp1.exists("etc/new.conf"))
             self.assertTrue(cp1.exists(COPY + "/member/snap/db"))
         cp1.role["serial"] = 2
@@ -161,7 +161,7 @@ class One(UpgradeCase):
             self.assertRegex(w1.finish(settle), "has failed, .*: kubelet has not reported")
             self.assertEqual(files_of(w1), before)
             cp1.await_api()
-            self.keeps(w1, w1.boot(), "it went back from there")
+            self.keeps(w1, w1.boot(), "it rolled back that change")
         self.upgrade(w1)
 
     def late_patch(self):
@@ -202,7 +202,7 @@ class One(UpgradeCase):
                     w1.ask_for(self.fleet.new, kubelet="later")
                     later["artifacts"][-1]["path"], later["cluster"]["version"] = "/opt/bin/kubelet", self.late_patch()
                     self.assertIn("no unit judges this upgrade", w1.boot())
-                self.assertIn("go back from the upgrade", w1.boot())
+                self.assertIn("roll back the upgrade", w1.boot())
             finally:
                 subprocess.run(w1.inside("umount", usr), check=True)
         w1.boot()
@@ -383,7 +383,7 @@ class Killed(UpgradeCase):
 
         def has_gone_back():
             if "state=trial" not in cp1.read(RECORD):
-                self.keeps(cp1, cp1.apply(), "it went back from there")
+                self.keeps(cp1, cp1.apply(), "it rolled back that change")
                 self.assertEqual(files_of(cp1), old_files)
 
         def reboots():

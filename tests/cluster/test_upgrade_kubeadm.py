@@ -124,7 +124,7 @@ class Kubeadm(UpgradeCase):
         with cp1.other_role():
             cp1.ask_for(self.fleet.new)
             said = cp1.apply()
-        self.keeps(cp1, said, "boot it once with such a role first")
+        self.keeps(cp1, said, "a rollback needs a role")
         self.assertIn("take over the control plane that kubeadm has made", said)
         cp1.apply()
         for name in lab.COMPONENTS:

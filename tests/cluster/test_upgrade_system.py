@@ -141,7 +141,7 @@ class Timers(unittest.TestCase):
 
         self.publish(cp1)
         self.follows(cp1)
-        self.assertRegex(self.told(cp1), f"(?s){BACKUP}.*it reboots.*its turn is over.*workers may follow")
+        self.assertRegex(self.told(cp1), f"(?s){BACKUP}.*it reboots.*has released the reboot lock.*workers may follow")
         self.follows(w1)
         self.assertFalse(self.fleet.api("GET", LOCK).get("data"))
 

@@ -99,14 +99,10 @@ def parser_says(program, paths):
 
 
 def check_examples(program, validator, manual):
-    """Problems of the documents in the manual's unfilled blocks, and of the README's role."""
+    """Problems of the documents in the manual's unfilled blocks."""
     examples = re.findall(r"^\.nf\n\.RS 4\n(apiVersion.*?)^\.RE$", manual, re.M | re.S)
     if not examples:
         yield "the manual has no example"
-    if not CLUSTER:
-        with open(os.path.join(AGENT, "../README.md"), encoding="utf-8") as readme:
-            found = re.search(r"^```yaml\n(apiVersion.*?)^```$", readme.read(), re.M | re.S)
-        examples.append(found.group(1).replace('sha256: "..."', f'sha256: "{"0" * 64}"'))
     for text in examples:
         with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
             file.write(text.replace(r"\(dq", '"').replace(r"\-", "-"))

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""The default versions, and the version in the README, are the ones that the cluster tests build."""
+"""The default versions, and the version in the manual, are the ones that the cluster tests build."""
 import pathlib
 import re
 
@@ -12,7 +12,7 @@ def read(path):
 
 
 def main():
-    kubernetes = re.search(r'^version: "(.*)"', read("README.md"), re.M)[1]
+    kubernetes = re.search(r'^ +version: "(.*)"', read("agent/doc/how-to/upgrade-kubernetes.md"), re.M)[1]
     for path, wanted in (
             ("kube/cni/go.mod", f"containernetworking/plugins {versions.CNI_PLUGINS}"),
             ("kube/containerd/go.mod", f"containerd/v2 {versions.CONTAINERD}"), ("kube/runc/go.mod", f"runc {versions.RUNC}"),

@@ -15,8 +15,8 @@ from layers import MAY
 # At the end of something quoted, or an indented line of its own: prose makes things too.
 GOAL = re.compile(r"\bmake ([a-z][a-z-]+)(?=[`'\")]|$)|^ {4,7}make ([a-z][a-z-]+)")
 PATH = re.compile(r"`((?:agent|initramfs|ipxe|cloud-init|qemu|tests)/[\w./-]+)`")
-# A page of agent/doc, in a comment or a link. Pages of other projects are cited with a folder or have longer names.
-CITATION = re.compile(r"(?:(?<![\w/.-])|(?<=agent/doc/))([a-z]+\.md)(?:#([\w-]+))?|\]\(#([\w-]+)\)")
+# A page of agent/doc, in a comment or a message; tests/manual checks links. Pages of other projects are cited with a folder.
+CITATION = re.compile(r"(?:(?<![\w/.-])|(?<=agent/doc/))((?:how-to/)?(?!image-layout)[a-z][a-z-]*\.md)(?:#([\w-]+))?")
 
 
 def tracked(*patterns):
@@ -35,9 +35,9 @@ def check_goals():
     goals = set(re.findall(r"^  make (\S+)", text, re.M))
     if not goals:
         yield "make help lists nothing"
-    for path in tracked("README.md", "Makefile", "*.mk", "*.sh", "*.py", "agent/man/*.[1-9]"):
+    for path in tracked("*.md", "Makefile", "*.mk", "*.sh", "*.py", "agent/man/*.[1-9]"):
         for number, line in lines(path):
-            for goal in map("".join, GOAL.findall(line)):
+            for goal in re.findall(r"`make ([a-z][a-z-]+)", line) if path.endswith(".md") else map("".join, GOAL.findall(line)):
                 if goal not in goals:
                     yield f"{path}:{number}: 'make {goal}' is not in make help"
 
@@ -58,12 +58,10 @@ def sections(page):
 
 
 def check_citations():
-    pages = {os.path.basename(page): sections(page) for page in tracked("agent/doc/*.md", "README.md")}
-    for path in tracked("*.md", "*.[ch]", "*.py", "*.sh", "*.mk", "agent/*.yaml", "*.ipxe", "Makefile", "agent/deps/pins"):
+    pages = {os.path.relpath(page, "agent/doc"): sections(page) for page in tracked("agent/doc/*.md")}
+    for path in tracked("agent/man/*.[1-9]", "*.[ch]", "*.py", "*.sh", "*.mk", "agent/*.yaml", "*.ipxe", "Makefile", "agent/deps/pins"):
         for number, line in lines(path):
-            for page, section, own in CITATION.findall(line):
-                page = page or os.path.basename(path)
-                section = section or own
+            for page, section in CITATION.findall(line.replace("\\-", "-")):
                 if page not in pages:
                     yield f"{path}:{number}: '{page}' is no page of agent/doc"
                 elif section and section not in pages[page]:
@@ -85,10 +83,6 @@ def check_codes():
     documented = re.findall(r"^\.B (E_\w+)$", section, re.M)
     if not codes or codes != documented:
         yield f"agent/man/promenade.8: ERROR CODES differ from err.h: {sorted(set(codes) ^ set(documented))}"
-    with open("agent/doc/operating.md", encoding="utf-8") as page:
-        section = page.read().partition("## Error codes")[2].partition("\n## ")[0]
-    if sorted(codes) != sorted(re.findall(r"`(E_\w+)`", section)):
-        yield "agent/doc/operating.md: Error codes has not each code of err.h once"
 
 
 def check_names():

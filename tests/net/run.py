@@ -173,7 +173,7 @@ def switch_that_speaks_every_half_minute(lab):
 def silent_port(lab):
     lab.link("eth0")
     client = lab.tool("up")
-    client.await_text("The wire says silence: is the port on and in a VLAN?")
+    client.await_text("The link is silent: is the port enabled and in a VLAN?")
 
 
 def port_channel(lab, options, *words):

@@ -209,14 +209,14 @@ def judge(machine, texts, back):
 def judge_next(machine, role, before):
     """The next netboot says what has happened and leaves the earlier configuration; another one is tried."""
     said = machine.apply(role)
-    if "serial 7" not in said or "was taken back" not in said:
+    if "serial 7" not in said or "was rolled back" not in said:
         return "the same role again: " + said
     if judge(machine, before, False) or machine.state("trial"):
         return "the same role is tried again: " + said
     other = {path: content.replace("198.51.100.", "203.0.113.") for path, content in role.items()} \
         if isinstance(role, dict) else role.replace("198.51.100.", "203.0.113.")
     said = machine.apply(other)
-    if "was taken back" in said or not machine.state("trial"):
+    if "was rolled back" in said or not machine.state("trial"):
         return "another configuration is not tried: " + said
     return None
 

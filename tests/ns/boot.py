@@ -236,7 +236,7 @@ class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.
         boot = self.refuse(r"what happened: .*role.yaml: role: 2 mistakes; .* \(E_ROLE\)")
         self.assertRegex(boot.console, r"evidence: line 3, column 1: .*nmae")
         self.assertRegex(boot.console, r"this machine: uuid .* on eth0 \(52:54:00:12:34:56\)")
-        self.assertRegex(boot.console, r"what to do: Correct the role where the message says.* in \d+ s, nobody")
+        self.assertRegex(boot.console, r"what to do: Correct the role where the message indicates.* in \d+ s, nobody")
         if LOOP:  # three minutes in real time until it asks again; the folder kind sees it heal
             boot.cut()
             return

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""A machine boots by the commands and files of agent/doc/{matchbox,tinkerbell,nocloud,own-servers}.md, with the real
+"""A machine boots by the commands and files of agent/doc/how-to/own-servers.md, with the real
 servers. Needs root, loop devices, and the programs that tests/cluster/kube/build.sh builds."""
 import os
 import re
@@ -10,30 +10,20 @@ import tempfile
 import unittest
 import urllib.request
 
-from testrig import netboot, tally, wait, web, x509
+from testrig import manual, netboot, tally, wait, web, x509
 from testrig.commands import run
 
 UUID, SERIAL, MAC = "4c4c4544-0042-3510-8052-b4c04f4a3132", "CZ3101", "52:54:00:12:34:56"
 BUILD = os.path.join(netboot.TOP, "tests/cluster/kube/build.sh")
 WRITTEN = ["/etc/ssl", "/var/lib", "/var/www"]  # by the commands of the pages
-
-
-def page(name):
-    with open(os.path.join(netboot.TOP, name), encoding="utf-8") as text:
-        return text.read()
-
-
-def commands(text):
-    """The indented blocks, as a person copies them."""
-    blocks = re.findall(r"(?:^\n)((?:^ {4,}.*\n|^\n(?= {4}))+)", text, re.M)
-    return "".join(re.sub(r"^" + re.match(r" *", block).group(), "", block, flags=re.M) for block in blocks)
+PAGE = "how-to/own-servers.md"
 
 
 class Site(netboot.Servers):
-    """The host of the README: both names are its own, and DNS knows them."""
+    """The host of the manual: both names are its own, and DNS knows them."""
 
     def make_certificates(self):
-        step = re.search(r"^ +(openssl req(?:.*\\\n)*.*\n)", page("README.md"), re.M).group(1)
+        step = manual.blocks(PAGE, "Without `serve`")[0]
         run("sh", "-ec", step)
         for source, name in (("/etc/ssl/private/prov.key", "server.key"), ("/etc/ssl/prov.pem", "server.crt")):
             shutil.copy(source, os.path.join(self.folder, name))
@@ -95,7 +85,7 @@ class Pages(unittest.TestCase):
         x509.new_signer(self.folder + "/role.key", self.machine.path("keys/a.pem"))
 
     def boots_by_matchbox(self, *options):
-        steps = commands(page("agent/doc/matchbox.md").split("4. Look")[0])
+        steps = manual.blocks(PAGE, "Roles from Matchbox")[0]
         self.start("sh", "-ec", steps.replace("matchbox -address", " ".join(["matchbox", *options, "-address"])) + "wait\n")
         script = self.get("boot.ipxe", 8080)
         for name, value in (("uuid", UUID), ("mac:hexhyp", MAC.replace(":", "-"))):
@@ -118,25 +108,25 @@ class Pages(unittest.TestCase):
         self.assertRegex(boot.console, "/generic.sig.* the role counts as unsigned")
 
     def test_matchbox_before_the_folder_of_serve(self):
-        steps = re.search(r"^## Matchbox\n.*?^```sh\n(.*?)^```", page("agent/doc/own-servers.md"), re.M | re.S).group(1)
+        steps = manual.blocks(PAGE, "Matchbox")[0]
         self.addCleanup(shutil.rmtree, "/var/lib/matchbox/groups")
         self.start("sh", "-ec", steps + "matchbox -address 0.0.0.0:8081\n")
         self.assertRegex(self.get("ipxe?mac=" + MAC.replace(":", "-"), 8081),
                          r"^#!ipxe\nkernel http://10.0.0.1:8480/boot.ipxe\nboot\n$")
 
     def test_tinkerbell(self):
-        text = page("agent/doc/tinkerbell.md")
+        parameters, hardware = manual.blocks(PAGE, "Roles from Tinkerbell")
         with open(self.machine.path("hardware.yaml"), "w", encoding="utf-8") as out:
-            out.write(re.search(r"^```yaml\n(.*?)^```", text, re.M | re.S).group(1))
+            out.write(hardware)
         self.start("tinkerbell", self.machine.path("hardware.yaml"), "/etc/ssl/prov.pem", "/etc/ssl/private/prov.key",
-                   *commands(text).split())
+                   *parameters.split())
         script = self.get(f"ipxe/script/{MAC}/auto.ipxe", 7080)
         self.assertIn("set download-url http://boot.example/promenade\n", script)
         self.boots(*re.search(r"^kernel \S+ (.*?) && ", script.replace("\\\n", ""), re.M).group(1).split())
 
     def test_nocloud(self):
-        text = page("agent/doc/nocloud.md")
-        run("sh", "-ec", commands(text))
+        text = manual.read(PAGE, "Roles from NoCloud")
+        run("sh", "-ec", manual.blocks(PAGE, "Roles from NoCloud")[0])
         shutil.copytree("/var/www/html/seed", self.site.files + "/seed")
         self.site.start("nginx")
         # This server has a page for whatever is asked.

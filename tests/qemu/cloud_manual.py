@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""The steps of cloud-init/README.md, from the package on a clean Debian 13: a VM without containerd becomes a Ready control plane.
+"""The steps of agent/doc/how-to/cloud-vms.md, from the package on a clean Debian 13: a VM without containerd becomes a Ready control plane.
 
 The cluster file gets the version of the Kubernetes that the tests build, and without KVM longer timeouts.
 usage: cloud_manual.py [--prepare]"""
@@ -29,7 +29,7 @@ def prepare():
 
 
 def follow_manual(inputs, work):
-    file, setup, check = map(textwrap.dedent, re.findall("(?s)```[a-z]+\n(.*?) *```", (TOP / "cloud-init/README.md").read_text())[:3])
+    file, setup, check = map(textwrap.dedent, re.findall("(?s)```[a-z]+\n(.*?) *```", (TOP / "agent/doc/how-to/cloud-vms.md").read_text())[:3])
     *generate, serve = setup.splitlines()
     logs = laptop.reset(TOP / "build/qemu/cloud-manual")
     laptop.start_network(logs)

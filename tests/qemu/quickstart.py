@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""README's quick start, from the built packages: three commands, a VM with an old OS, and a pod behind a Service.
+"""The tutorial, from the built packages: three commands, a VM with an old OS, and a pod behind a Service.
 
 The commands run on a clean Debian 13 in a private network, which needs root or sudo. Kubernetes' releases are downloaded
 beforehand if they can be reached. Otherwise they are built from source, and a stand-in serves them under their usual URLs."""
 import argparse
+import base64
 import json
 import os
 import re
@@ -15,7 +16,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from testrig import TOP, namespace, tally, upstream, wait
+from testrig import TOP, manual, namespace, tally, upstream, wait
 from testrig.commands import run
 
 sys.path += [str(TOP / name) for name in ("qemu", "tests/cluster/images")]
@@ -32,6 +33,7 @@ sys.path.append(str(TOP / "tests/serve"))
 from browser import Browser  # noqa: E402
 
 CACHE = images.CACHE / "quickstart"
+SET_UP, ADOPT, (GET_NODES, *DEPLOY, REQUEST) = manual.tutorial()
 # An emulated CPU needs longer timeouts and less housekeeping; qemu/cluster.yaml.in and qemu/rig.py give the reasons.
 EMULATION = {
     "^serve:$": "timeouts: {api: 3600, certificate: 1200, etcd: 1200}\nprobes: {factor: 12}\n"
@@ -70,12 +72,18 @@ def build_releases(kubernetes="previous"):
             "images": {one["image"]: str(one["path"]) for one in images.make(kube, compress="none")}}
 
 
+def build_busybox():
+    image, path = images.busybox_image(), CACHE / "busybox.tar"
+    images.archive(path, "docker.io/library/" + re.search(r"--image=(\S+)", DEPLOY[0])[1], image, images.layer(image, None), "gzip")
+    return str(path)
+
+
 def prepare(options):
     """Everything that needs a network, as the calling user."""
     CACHE.mkdir(parents=True, exist_ok=True)
     released = None if options.built else fetch_releases()
     print("Using Kubernetes' releases." if released else "Using Kubernetes built from source.", flush=True)
-    return {**({"released": released} if released else build_releases()),
+    return {**({"released": released} if released else build_releases()), "busybox": build_busybox(),
             "old": f"{rig.guest_disk('cloud=trixie', 'image=yes')}/disk.raw",
             "accel": accel.choose(f"{artifacts.kernel_folder()}/vmlinuz", CACHE)}
 
@@ -107,7 +115,8 @@ def adopt_in_terminal(host, terminal, console, decisions):
     def decide(line):
         host.answer(line)
         decisions.append(line)
-    decide(terminal.says("for example: (.*)")[1])
+    terminal.says(f"for example: {ADOPT}")
+    decide(ADOPT)
     terminal.says("ERASES.*ext4")
     decide("erase")
     decide(read_code(terminal, console))
@@ -118,25 +127,14 @@ def read_code(terminal, console):
     return console.says(CODE.pattern)[1]
 
 
-def check_service(host, kubectl):
-    """The pod is a CoreDNS that only answers health checks, so it needs no further image. It tolerates no taint."""
-    def get(path):
-        return host.run(f"{kubectl} get --raw {path}", status=None)
-    image = re.search(r'image: "?([^"\s]*coredns[^"\s]*)', (host.home / "lab/review/objects.yaml").read_text())[1]
-    objects = {
-        "ConfigMap": {"data": {"Corefile": ".:1053 {\nhealth :8080\nwhoami\n}\n"}},
-        "Service": {"spec": {"selector": {"app": "web"}, "ports": [{"port": 80, "targetPort": 8080}]}},
-        "Pod": {"spec": {"volumes": [{"name": "web", "configMap": {"name": "web"}}], "containers": [{
-            "name": "web", "image": image, "args": ["-conf", "/web/Corefile"], "volumeMounts": [{"name": "web", "mountPath": "/web"}]}]}}}
-    base = "/api/v1/namespaces/default"
-    wait.until("CoreDNS is ready", lambda: '"readyReplicas"' in get("/apis/apps/v1/namespaces/kube-system/deployments/coredns"), 3600, pause=20)
-    for kind, body in objects.items():
-        host.run(f"{kubectl} create --raw {base}/{kind.lower()}s -f -",
-                 input=json.dumps({"apiVersion": "v1", "kind": kind, "metadata": {"name": "web", "labels": {"app": "web"}}, **body}))
-    wait.until(lambda: "the pod answers: " + get(f"{base}/pods/web"), lambda: get(f"{base}/services/web:80/proxy/health") == "OK", 1800, pause=10)
-    address = json.loads(get(f"{base}/services/web"))["spec"]["clusterIP"]
-    request = f"exec 3<>/dev/tcp/{address}/80 && printf 'GET /health HTTP/1.0\\r\\n\\r\\n' >&3 && cat <&3"
-    wait.until("the Service's address answers", lambda: "200 OK" in host.ssh(request, status=None), 600, pause=10)
+def check_service(host, inputs):
+    """The VM has no internet access, so the tutorial's image is imported for it."""
+    host.ssh("base64 -d | $(dirname $(readlink /proc/$(pidof containerd)/exe))/ctr -n k8s.io images import -", input=base64.b64encode(Path(inputs["busybox"]).read_bytes()).decode())
+    wait.until("CoreDNS is ready", lambda: '"readyReplicas"' in host.run(
+        GET_NODES.replace("nodes", "--raw /apis/apps/v1/namespaces/kube-system/deployments/coredns"), status=None), 3600, pause=20)
+    for command in DEPLOY:
+        host.type(command)
+    wait.until("the Service answers", lambda: host.type(REQUEST, status=None).startswith("hello-"), 600, pause=10)
 
 
 def check_tools(host):
@@ -145,8 +143,7 @@ def check_tools(host):
 
 
 def start_serving(options, inputs, host, work):
-    install, new, serve = re.search(r"^(sudo apt install .*)\n(promenade new \S+).*\n(sudo promenade serve \S+)",
-                                    (TOP / "README.md").read_text(), re.M).groups()
+    install, new, serve = SET_UP
     host.type(install, input="y\n")
     host.type(new)
     if options.stock:
@@ -161,7 +158,7 @@ def start_serving(options, inputs, host, work):
     return host.serve(serve)
 
 
-def follow_readme(options, inputs, work):
+def follow_tutorial(options, inputs, work):
     screen, began, decisions = Terminal(False), time.monotonic(), []
     logs = laptop.reset(TOP / "build/qemu" / ("quickstart-stock" if options.stock else "quickstart"))
     laptop.start_network(logs)
@@ -176,8 +173,9 @@ def follow_readme(options, inputs, work):
         (adopt_in_terminal if options.stock else adopt_on_page)(host, terminal, console, decisions)
         command = terminal.says("The cluster is up.*type: (.*)", unless="HELD")[1]
         figures = f"{len(host.typed)} commands, {len(decisions)} decisions ({'; '.join(decisions)}), {time.monotonic() - began:.0f} s to Ready"
+        tally.add("the printed command is the tutorial's", command != GET_NODES and command)
         tally.add("the printed command lists the node", not re.search(r"node-01 +Ready +control-plane", host.type(command)) and "it does not")
-        tally.call("a pod answers behind a Service", check_service, host, command.removesuffix(" get nodes"))
+        tally.call("a pod answers behind a Service", check_service, host, inputs)
         tally.call("crictl and kubectl work on the node", check_tools, host)
         host.type(command.replace("nodes", "pods --all-namespaces"))
     print(f"{figures}, {time.monotonic() - began:.0f} s in all")
@@ -192,7 +190,7 @@ def main():
     options = parser.parse_args()
     os.environ["PATH"] += ":/usr/sbin:/sbin"
     if namespace.is_entered():
-        follow_readme(options, options.inputs, Path(options.inputs["work"]))
+        follow_tutorial(options, options.inputs, Path(options.inputs["work"]))
         tally.finish()
     again = [sys.executable, "-B", __file__, *["--stock"] * options.stock, "--inputs"]
     inputs = options.inputs or prepare(options)

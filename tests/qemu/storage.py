@@ -128,7 +128,7 @@ UUID=$(uuid /dev/vda1)          /boot/efi               vfat    umask=0077,short
 /dev/mapper/rhel_node--1-home /home                   xfs     defaults        0 0
 /dev/mapper/rhel_node--1-swap none                    swap    defaults        0 0
 END"""
-ALIKE = "may only look like the root: the /boot beside a LUKS volume ./dev/vda2"
+ALIKE = "may not be the real root: the /boot beside a LUKS volume ./dev/vda2"
 KINDS = {"lvm": Kind("dm-mod dm-snapshot dm-mirror raid1 dm-raid dm-thin-pool dm-cache dm-cache-smq xfs", """
 for vg in $(lvm vgs --noheadings -o vg_uuid); do lvm vgchange -qq -an --select vg_uuid=$vg; done
 dmsetup remove_all; mdadm -q --stop --scan
@@ -168,7 +168,7 @@ for disk in a b c; do dd if=/dev/zero of=/dev/vd$disk bs=1M count=2 2>/dev/null;
          "lvm vgchange -qq -ay vg0 && md5sum /dev/vg0/root >/sum && lvm lvremove -qq -y vg0/snap && md5sum -c /sum && "
          "lvm vgchange -qq -an vg0 && volumes find root"),
     Case("raid1", "vg vg0 /dev/vda /dev/vdb; lv root --type raid1 -m1 --nosync -L 24M vg0; fs vg0/root",
-         "vg0/root: type 'raid1' is not mapped here"),
+         "vg0/root: type 'raid1' is not supported at netboot"),
     Case("thin", "vg vg0 /dev/vda; lv root -T -L 24M -V 20M vg0/pool; fs vg0/root", "vg0/root: type 'thin' is not"),
     Case("split_half", "vg vg0 /dev/vda /dev/vdb; lv root --type raid1 -m1 -L 4M vg0; alike /dev/vg0/root; "
          "until dmsetup status vg0-root | grep -q ' AA '; do sleep 0.2; done; "
@@ -191,7 +191,7 @@ for disk in a b c; do dd if=/dev/zero of=/dev/vd$disk bs=1M count=2 2>/dev/null;
     Case("one_name", "vg vg0 /dev/vda; lv root -L 24M vg0; fs vg0/root; lvm pvcreate -qq /dev/vdb; "
          "lvm vgcreate -qq --devices /dev/vdb vg0 /dev/vdb", "another VG is called 'vg0', too ./dev/vdb.; `vgrename`"),
     Case("copied_disk", "vg vg0 /dev/vda; lv root -L 24M vg0; fs vg0/root; dd if=/dev/vda of=/dev/vdb bs=1M",
-         "/dev/vda and /dev/vdb are copies of one: take the wrong one out"),
+         "/dev/vda and /dev/vdb are copies of one device: disconnect the wrong one"),
     Case("late_namesake", "vg vg0 /dev/vdb; hide /dev/vdb; vg vg0 /dev/vda; lv root -L 24M vg0; fs vg0/root; "
          "volumes find root; show /dev/vdb", "another VG is called 'vg0', too"),
     Case("late_original", "vg vg0 /dev/vda; lv root -L 24M vg0; fs vg0/root; volumes find root; "
@@ -209,9 +209,9 @@ for disk in a b c; do dd if=/dev/zero of=/dev/vd$disk bs=1M count=2 2>/dev/null;
     Case("look_alike_lv_beside", "hidden UUID=$U; vg vg0 /dev/vda3; lv pod -L 8M vg0; alike /dev/vg0/pod; lvm vgchange -qq -an", ALIKE),
     Case("look_alike_path", "hidden /dev/mapper/vg0-root; vg vg0 /dev/vdb; lv root -L 8M vg0; fs vg0/root", ALIKE),
     Case("look_alike_of_luks_in_lv", "parts /dev/vda 8M +; boot /dev/vda1 /dev/mapper/crypt; vg vg0 /dev/vda2; lv root -L 8M vg0; "
-         "luks /dev/vg0/root; lv pod -L 8M vg0; alike /dev/vg0/pod; lvm vgchange -qq -an", "pod may only look like the root"),
+         "luks /dev/vg0/root; lv pod -L 8M vg0; alike /dev/vg0/pod; lvm vgchange -qq -an", "pod may not be the real root"),
     Case("look_alike_of_lv", "parts /dev/vda 8M +; boot /dev/vda1 /dev/mapper/vg0-root; vg vg0 /dev/vda2; lv root -L 8M vg0; "
-         "fs vg0/root; alike /dev/vdb", "vdb may only look like the root: .*{lv: 'vg0/root'}"),
+         "fs vg0/root; alike /dev/vdb", "vdb may not be the real root: .*{lv: 'vg0/root'}"),
     Case("empty_pv_beside_boot", "parts /dev/vda 8M +; boot /dev/vda1 UUID=$U; lvm pvcreate -qq -ff -y /dev/vda2; alike /dev/vdb",
          "found /dev/vdb"),
     Case("guest_beside_root", "parts /dev/vda 8M 8M +; boot /dev/vda1 UUID=$U; alike /dev/vda2; vg vg0 /dev/vda3; lv a -L 8M vg0; "
@@ -272,10 +272,10 @@ for disk in a b c; do mdadm -q --zero-superblock /dev/vd$disk; dd if=/dev/zero o
          "for disk in a b; do hide /dev/vd$disk; mv /hidden /$disk; done; stop; "
          "for disk in a b; do mv /$disk /hidden; show /dev/vd$disk; done; writes >/writes", "--assemble --force", "unchanged"),
     Case("wiped_old_half", "md 1.2 1 /dev/vda /dev/vdb; fs md0; hide /dev/vdb; /sbin/mke2fs -qF -t ext4 -L root /dev/vdc",
-         "vdc may only look like the root: an array .*vda: .*os.degraded"),
+         "vdc may not be the real root: an array .*vda: .*os.degraded"),
     Case("wiped_half_under_lvm", "md 1.0 1 /dev/vda /dev/vdb; lvm vgcreate -qq -y vg0 /dev/md0; lvm lvcreate -qq -y -Wn -n root -L 8M vg0; "
          "/sbin/mke2fs -qF -t ext4 -L root /dev/vg0/root; lvm vgchange -qq -an; stop; mdadm --zero-superblock /dev/vdb",
-         "vg0-root may only look like the root: an array .*vda"),
+         "vg0-root may not be the real root: an array .*vda"),
     Case("used_disk", "md 1.2 1 /dev/vda /dev/vdb; fs md0; hide /dev/vdb; /sbin/mke2fs -qF -t ext4 -L root /dev/vdc; "
          "mount -t ext4 /dev/vdc /mnt; (cd /mnt; mkdir -p dev proc sys run etc/promenade; touch etc/os-release etc/promenade/role.yaml); "
          "umount /mnt", "found /dev/vdc"),

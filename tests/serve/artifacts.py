@@ -10,7 +10,7 @@ import sys
 import yaml
 
 from stage import DOCUMENT, LAB, TOP, WORK, Machine, Serve, has, pair, processes, promenade, sh, tree, until, write
-from testrig import commands, nginx, web, x509
+from testrig import commands, manual, nginx, web, x509
 
 sys.path.append(str(TOP / "tests/golden"))
 import image_import  # noqa: E402
@@ -178,10 +178,10 @@ def case_signal_ends_the_download_of_a_reload():
 
 
 def case_folder_on_a_disk():
-    """With the document that serve.md has for the host with internet."""
+    """With the document that how-to/offline.md has for the host with internet."""
     server = upstream()
-    block = (TOP / "agent/doc/serve.md").read_text().split("## A site without internet")[1].split("```")[1]
-    write(*yaml.safe_load(block.removeprefix("yaml"))["machines"], defaults=None, serve={"sources": SOURCES})
+    block = manual.blocks("how-to/offline.md")[0]
+    write(*yaml.safe_load(block)["machines"], defaults=None, serve={"sources": SOURCES})
     fetch()
     server.kill()
     sh("mkdir disk; mount -t tmpfs none disk; cp -r lab/artifacts disk; rm -r lab; mkdir lab; ln -s $PWD/disk/artifacts lab\n"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The site's side of configuration.md and add-ons.md: secrets, defaults, refusals and the commands for people."""
+"""The site's side of how-to/api-server.md and how-to/add-ons.md: secrets, defaults, refusals and the commands for people."""
 import base64
 import json
 import re

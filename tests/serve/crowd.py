@@ -71,7 +71,7 @@ def crowd(count):
         lines = [(WORK / machine.name / "said").read_text() for machine in machines]
         failed = [line for line in lines if not line.endswith("ok\n")]
         assert not failed, f"{len(failed)} have failed: {failed[:5]}"
-        stage.until(lambda: serve.said().count("prepared, and starts") >= count)
+        stage.until(lambda: serve.said().count("prepared, and is starting") >= count)
         print(f"all are prepared {time.monotonic() - began:.0f} s after the start of serve, which has taken {before_s:.1f} s "
               f"of CPU until then and {cpu_s(serve.process.pid) - before_s:.1f} s for them")
     requests = [json.loads(line) for line in (LAB / "serve/machines.jsonl").read_text().splitlines() if '"dhcp":' not in line]

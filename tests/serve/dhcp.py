@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """The DHCP of `promenade serve`, what `--ask` says of good and of broken networks, and the blocks of
-agent/doc/own-servers.md: real servers, each host a network namespace. Needs root.
+agent/doc/how-to/own-servers.md: real servers, each host a network namespace. Needs root.
 
     dhcp.py PROGRAM [CASE...]"""
 import json
@@ -10,7 +10,7 @@ import re
 import shutil
 import sys
 
-from testrig import dnsmasq, netboot
+from testrig import dnsmasq, manual, netboot
 from testrig.wait import until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -118,9 +118,7 @@ class Network(lab.Lab):
 
     def block(self, title):
         """The first one of a section of the page."""
-        with open(os.path.join(TOP, "agent/doc/own-servers.md"), encoding="utf-8") as page:
-            text = re.search(rf"^## {title}\n.*?^```\w*\n(.*?)^```", page.read(), re.M | re.S).group(1)
-        return text.replace("/srv/", self.folder + "/")
+        return manual.blocks("how-to/own-servers.md", title)[0].replace("/srv/", self.folder + "/")
 
     def written(self):
         """A host with the folder, which nginx serves."""
@@ -371,7 +369,7 @@ def page_nginx_with_two_sites():
             until("an event", lambda name=name: "event of " + name in
                   lab.run("cat", f"{net.folder}/{name}/serve/machines.jsonl"))
         # The daemon keeps its output open.
-        inside(host, "sh", "-ec", "exec >/dev/null 2>&1\n" + net.block("A DHCP server that stays as it is"))
+        inside(host, "sh", "-ec", "exec >/dev/null 2>&1\n" + net.block("Proxy DHCP"))
         net.boots(host)
 
 

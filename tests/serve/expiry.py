@@ -113,7 +113,7 @@ def case_a_ca_that_ends():
     promenade("serve", "--write", DOCUMENT)
     assert tree() == before
     role = (LAB / "roles/w1.yaml").read_text()
-    sh(re.search("`(cp ca.crt .*?)`", (TOP / "agent/doc/serve.md").read_text())[1], cwd=LAB / "pki")
+    sh(re.search("`(cp ca.crt .*?)`", (TOP / "agent/doc/certificates.md").read_text())[1], cwd=LAB / "pki")
     assert "expires on" not in render()
     assert "warning: the C" not in promenade("serve", "--write", DOCUMENT)
     assert x509.days_left(pem_of(ADMIN)) == 365 and (LAB / "roles/w1.yaml").read_text() == role

@@ -132,7 +132,7 @@ def case_roles_are_where_machines_ask():
     with Serve() as serve:
         for machine in (by_uuid, by_mac, *odd):
             assert machine.role()["name"] == machine.name
-            serve.says(rf"(?m)^{machine.name} +{machine.address} +has its role")
+            serve.says(rf"(?m)^{machine.name} +{machine.address} +received its role")
         for serial in ("../../www/x", "/x", "a//b", "a/./b"):
             write(Machine("bad", 40, "serial", serial), version=None, archives=None)
             serve.says("error: .*no file can be named after its serial")
@@ -140,7 +140,7 @@ def case_roles_are_where_machines_ask():
         assert [path.name for path in (LAB / "serve/https/roles").rglob("*")] == ["serial", "CZ21.yaml"]
         serve.takes(version=None, archives=None)
         assert by_uuid.role() is None
-        serve.says(f'is in no document: match: {{mac: "{by_uuid.mac}"}}, serial CZ21')
+        serve.says(f'is not in the cluster file: match: {{mac: "{by_uuid.mac}"}}, serial CZ21')
 
 
 def case_write_without_root():
@@ -165,7 +165,7 @@ def case_folders_that_the_servers_cannot_take():
             has(sh(f"curl -s tftp://{HOST}/autoexec.ipxe"), "^#!ipxe")
         assert "promenade-serve" not in sh("cat /proc/mounts")
     assert sh("stat -c %a closed") == "700\n"
-    has(promenade("serve", "--write", "my lab/lab.yaml", status=2), "move the document")
+    has(promenade("serve", "--write", "my lab/lab.yaml", status=2), "move the cluster file")
     has(promenade("serve", "--write", "closed/lab.yaml"), "warning: .* may not enter")
 
 

@@ -34,7 +34,7 @@ def case_address_is_learned():
     write(first, worker)
     with Serve() as serve:
         assert worker.role() is None
-        serve.says("w1 .* waits for cp, which makes the cluster")
+        serve.says("w1 .* waiting for cp to bootstrap the cluster")
         assert endpoint_of(impostor) == "https://10.9.0.66:6443"
         assert first.role() is None, "a role for another address"
         assert endpoint_of(first) == endpoint_of(worker) == "https://10.9.0.11:6443"
@@ -76,7 +76,7 @@ def case_no_second_cluster():
         for machines, keys in (([worker], {}), ([first, worker], {"version": None, "archives": None}),
                                ([first, Machine("w1", 21, role="control-plane", bootstrap=True)], {})):
             write(*machines, **keys)
-            serve.says("error: cp has made the cluster .* What was served before stays")
+            serve.says("error: cp has made the cluster .* The previous version is still served")
         assert tree(LAB / "serve/https/roles") == roles
     write(worker)
     has(promenade("serve", DOCUMENT, status=2), "cp has made the cluster")
@@ -185,14 +185,14 @@ def case_document_changes_while_it_runs():
     write(first)
     with Serve() as serve:
         assert worker.role() is None
-        serve.says("is in no document")
+        serve.says("is not in the cluster file")
         pids = sh(f"cat {LAB}/serve/*.pid")
         serve.takes(first, worker)
         assert worker.role()["name"] == "w1"
         served = tree(LAB / "serve/https/roles")
         for text, words in (("", "error: "), ("machines: [{name: cp", "error: .*line 1, column 12"), ("machnes: []", "error: .*did you mean")):
             save(text)
-            serve.says(words + ".* What was served before stays")
+            serve.says(words + ".* The previous version is still served")
         write(first, worker, version="1.99.0")
         serve.says("error: .*1.99")
         write(first, worker, serve={"link": "none"})

@@ -218,7 +218,7 @@ def boots_from_firmware(serve, machine):
     firmware.kill()
     time.sleep(1)
     machine.request(script, port=8480)
-    serve.says("iPXE runs")
+    serve.says("running iPXE")
     stages = until(lambda: view_of(machine.name)["timeline"])
     assert [stage[0] for stage in stages] == ["firmware", "iPXE"] and stages[0][2] >= 1, stages
 
@@ -334,7 +334,7 @@ def case_a_short_password_closes_the_page_alone():
     old = password()
     (LAB / "page-password").write_text("short\n")
     with Serve() as serve:
-        has(serve.said(), "warning: the page lets nobody in")
+        has(serve.said(), "warning: the status page is disabled")
         assert worker.role() and [worker.request("/rack/", headers=one)[0] for one in (old, password())] == [401, 401]
         (LAB / "page-password").unlink()
         serve.takes(first, worker)
@@ -368,4 +368,4 @@ def case_beside_an_nginx_that_is_there():
             browser.shows("was cut", "#needs")
             browser.call("Page.navigate", url=browser.value("location.origin") + "/")
             until(lambda: browser.value("location.pathname") == "/rack/")
-        browser.shows("'promenade serve' does not run")
+        browser.shows("'promenade serve' is not running")

@@ -44,7 +44,7 @@ def case_signal_during_a_reload():
         until(lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK)
         serve.process.terminate()
     serve.ends(0)
-    assert "the document has changed" in serve.said(), serve.said()
+    assert "the cluster file has changed" in serve.said(), serve.said()
 
 
 def case_killed_by_name():

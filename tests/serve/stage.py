@@ -155,11 +155,11 @@ class Serve:
         """Returns when all requests so far have had their effect: a stranger's comes behind them."""
         stranger = Machine("stranger", 250, serial=f"mark{next(self.numbers)}.")
         stranger.role()
-        self.says(f"is in no document: .*{re.escape(stranger.serial)}")
+        self.says(f"is not in the cluster file: .*{re.escape(stranger.serial)}")
 
     def takes(self, *machines, **keys):
         write(*machines, **keys)
-        self.says("the document has changed")
+        self.says("the cluster file has changed")
 
 
 class Machine:

@@ -81,23 +81,24 @@ static void texts(void **state UNUSED)
 			2},
 		{"snapshot", "", "",
 			"vg0/root vg0-root: it has a snapshot, which would be lost: back it up, then `lvremove vg0/snap`\n"
-			"vg0/snapshot0 vg0-snapshot0: type 'snapshot' is not mapped here\n",
+			"vg0/snapshot0 vg0-snapshot0: type 'snapshot' is not supported at netboot\n",
 			2},
 		{"snapshot", "cow_store", "merging_store",
 			"vg0/root vg0-root: a snapshot is being merged into it: start the OS without promenade until `lvs` shows that no more\n"
-			"vg0/snapshot0 vg0-snapshot0: type 'snapshot' is not mapped here\n",
+			"vg0/snapshot0 vg0-snapshot0: type 'snapshot' is not supported at netboot\n",
 			2},
-		{"raid1", "", "", "vg0/root vg0-root: type 'raid1' is not mapped here\n",
+		{"raid1", "", "",
+			"vg0/root vg0-root: type 'raid1' is not supported at netboot\n",
 			2},
 		{"thin", "", "",
-			"vg0/pool vg0-pool: type 'thin-pool' is not mapped here\n"
-			"vg0/root vg0-root: type 'thin' is not mapped here\n",
+			"vg0/pool vg0-pool: type 'thin-pool' is not supported at netboot\n"
+			"vg0/root vg0-root: type 'thin' is not supported at netboot\n",
 			2},
 		{"pvmove", "", "",
-			"vg0/root vg0-root: on another LV (pvmove0), which is not mapped here; if `pvmove` was cut short, let it end\n",
+			"vg0/root vg0-root: on another LV (pvmove0), which is not supported at netboot; if `pvmove` was cut short, let it end\n",
 			2},
 		{"linear-and-striped", "\"RESIZEABLE\"", "\"CLUSTERED\"",
-			"VG 'a-b' is shared with other machines, which is not mapped here\n",
+			"VG 'a-b' is shared with other machines, which is not supported at netboot\n",
 			2},
 		/* A hostile text. */
 		{"linear-and-striped", "root {", "r/.t {", "a-b/? : " DAMAGED STRIPED, 2},

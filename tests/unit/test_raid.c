@@ -133,7 +133,7 @@ static void test_copies(void **state)
 	assert_int_equal(
 		raid_judge(members, 3, RAID_LACK_NOTHING, &start, &err), -E_ROOT);
 	assert_string_equal(err.text,
-		"/dev/sda and /dev/sdc are copies of one disk: take the wrong one out");
+		"/dev/sda and /dev/sdc are copies of one disk: disconnect the wrong one");
 	members[0].events += 4;
 	members[1].events += 4;
 	assert_int_equal(raid_judge(members, 3, RAID_LACK_NOTHING, &start, &err), 0);

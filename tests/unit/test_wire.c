@@ -167,7 +167,7 @@ static void advice(void **state UNUSED)
 	char text[WIRE_TEXT_MAX];
 
 	assert_string_equal(wire_describe(&wire, 12000, text),
-		"The wire says silence: is the port on and in a VLAN?");
+		"The link is silent: is the port enabled and in a VLAN?");
 	hear(&wire, frames[0].frame, SIZE_MAX, 0);
 	assert_non_null(strstr(wire_describe(&wire, 12000, text), "portfast"));
 	assert_null(

@@ -75,7 +75,7 @@ static int add_member(struct env *env, const struct facts *facts,
 			return 0; /* by another path */
 		/* Which of the two was written last, nobody can tell. */
 		(void)snprintf(member->why, sizeof(member->why),
-			"%s and %s are copies of one: take the wrong one out",
+			"%s and %s are copies of one device: disconnect the wrong one",
 			other->member->path, member->path);
 		(void)str_copy(other->member->why, sizeof(member->why), member->why);
 		other->number[0] = other->name[0] = '\0';

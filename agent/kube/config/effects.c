@@ -31,7 +31,7 @@ static const struct effect effects[] = {
 	{"leave", EFFECT_REBOOT, false,
 		"a machine that leaves loses its Node and the cluster's data"},
 	{"endpoint", EFFECT_NEXT_BOOT, false,
-		"only after the steps in \"Changing the endpoint\" in operating-a-cluster.md"},
+		"only after the steps in \"Changing the endpoint\" in how-to/three-control-planes.md"},
 	{"apiServer controllerManager scheduler etcd audit encryption secrets backup selfHosted virtualAddress images.etcd",
 		EFFECT_REBOOT, true, NULL},
 	{"apiServer.certSANs etcd.serverCertSANs etcd.peerCertSANs", EFFECT_REBOOT, true,

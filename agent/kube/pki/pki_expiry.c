@@ -43,7 +43,7 @@ bool expiry_is_near(const struct expiry *expiry, int64_t now)
 static const char *find_remedy(const struct expiry *expiry, const char *machine)
 {
 	if (expiry->is_ca)
-		return "A CA certificate is not renewed automatically: extend it as \"Certificates\" in serve.md describes";
+		return "A CA certificate is not renewed automatically: extend it as certificates.md describes";
 	if (expiry->is_kubelet)
 		return "kubelet has not rotated it ('journalctl -u kubelet'); once it has expired, a netboot replaces it";
 	if (*expiry->name == '/')

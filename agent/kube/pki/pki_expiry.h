@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* When certificates expire, and what people are told of it (operating-a-cluster.md#certificates).
+/* When certificates expire, and what people are told of it (certificates.md).
  * This module lists those of a node, and site/render/expiry.h those of a site directory. */
 #ifndef PROMENADE_KUBE_PKI_PKI_EXPIRY_H
 #define PROMENADE_KUBE_PKI_PKI_EXPIRY_H

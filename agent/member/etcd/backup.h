@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Snapshots of the running member (operating-a-cluster.md#backups). A file in BACKUP_DIR is named
+ * Snapshots of the running member (etcd.md#backups). A file in BACKUP_DIR is named
  * MACHINE-TIME.db, and gets that name when it is complete and checked.
  */
 #ifndef PROMENADE_MEMBER_ETCD_BACKUP_H

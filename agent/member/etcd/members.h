@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd's members as a control plane sees them: operating-a-cluster.md#members. */
+/* etcd's members as a control plane sees them: etcd.md#members. */
 #ifndef PROMENADE_MEMBER_ETCD_MEMBERS_H
 #define PROMENADE_MEMBER_ETCD_MEMBERS_H
 

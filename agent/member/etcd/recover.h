@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * cluster.recover (operating-a-cluster.md#recovery), while no etcd runs on the machine.
+ * cluster.recover (etcd.md#recovery), while no etcd runs on the machine.
  *
  * The machine `on` makes the new data in a folder of its own, from a copy, and writes the id into
  * them: as a key, and as a file. They take the place of the old data in one rename, so a kill leaves

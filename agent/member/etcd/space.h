@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The size of etcd's database against its quota: operating-a-cluster.md#space. */
+/* The size of etcd's database against its quota: etcd.md#space. */
 #ifndef PROMENADE_MEMBER_ETCD_SPACE_H
 #define PROMENADE_MEMBER_ETCD_SPACE_H
 

@@ -84,7 +84,7 @@ int leave_check_pin(const struct env *env, const struct role *role, struct err *
 		fs_line_is(env->target_fd, RECORD_LEFT, pin))
 		return 0;
 	return err_set(err, E_ROLE,
-		"this machine stays in its cluster, because cluster.leave names another one: set its caCertHash to the pin in 'caCertHashes' of the role that it has had");
+		"this machine stays in its cluster, because cluster.leave names another cluster: set leave.caCertHash to the pin in 'caCertHashes' of this machine's previous role");
 }
 
 void leave_places(struct strlist *ret)
@@ -330,7 +330,7 @@ static int empty_folder(const struct env *env, const char *folder,
 		else if ((rc == -ENAMETOOLONG || rc == -EPERM) &&
 			 strcmp(path, PODS_DIR) == 0)
 			strlist_printf(warnings,
-				"what a pod has made too deep or immutable stays on the disk: %s",
+				"immutable or deeply nested files of a pod stay on the disk: %s",
 				err->text);
 		else if (rc < 0)
 			return rc;
@@ -363,7 +363,7 @@ static int begin(const struct leave *leave, struct strlist *warnings, struct err
 	if (turn_read(leave->env, &note, NULL) == 0 && note.state != TURN_NONE &&
 		note.state != TURN_MISSED)
 		strlist_printf(warnings,
-			"its turn is not given back, which stops all updates: %s",
+			"its reboot lock was not released, which stops all updates: %s",
 			*note.fleet_lock
 				? "free it at the FleetLock server"
 				: "remove its line by 'kubectl -n kube-system edit configmap promenade-turns'");

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * cluster.leave (operating-a-cluster.md#leaving), while nothing of the node runs.
+ * cluster.leave (etcd.md#leaving), while nothing of the node runs.
  *
  * The cluster is changed first: etcd's member, the turn, the Node. Each of these may be repeated.
  * Then a marker is written, and from then on the files go, whatever the next role says. The marker

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Renews the certificates of a control plane while it runs, one control plane at a time
- * (operating-a-cluster.md#certificates). etcd is never restarted, so the quorum is not at risk. */
+ * (certificates.md). etcd is never restarted, so the quorum is not at risk. */
 #ifndef PROMENADE_MEMBER_RUNNING_ROTATION_H
 #define PROMENADE_MEMBER_RUNNING_ROTATION_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * cluster.selfHosted (operating-a-cluster.md#a-self-hosted-control-plane): API server, controller
+ * cluster.selfHosted (how-to/self-hosting.md): API server, controller
  * manager and scheduler run as DaemonSets. The static pods run from each start of kubelet until
  * those serve, and whenever they do not. Both kinds listen on the same ports, by SO_REUSEPORT.
  * etcd stays a static pod.

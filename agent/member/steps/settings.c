@@ -22,7 +22,7 @@
 #include "record/record.h"
 #include "steps/network/node_ip.h"
 
-#define SEE_MANUAL "see \"Changing the endpoint\" in operating-a-cluster.md"
+#define SEE_MANUAL "see \"Changing the endpoint\" in how-to/three-control-planes.md"
 
 static int replace_text(char **place, const char *text)
 {

@@ -2,7 +2,7 @@
 /*
  * Settings that a role cannot change on a member: the Service range, the pod range and the DNS domain
  * never, and the endpoint only after the cluster itself has moved
- * (operating-a-cluster.md#changing-the-endpoint). Where the role differs, the machine keeps what
+ * (how-to/three-control-planes.md#changing-the-endpoint). Where the role differs, the machine keeps what
  * it runs with and applies the rest. Step settings says so before any step writes.
  */
 #ifndef PROMENADE_MEMBER_STEPS_SETTINGS_H

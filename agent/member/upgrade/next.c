@@ -10,7 +10,7 @@
 #define NOT_IDLE                                                                         \
 	"the version changes only while kubelet and etcd do not run: reboot the machine with this role"
 #define MISSED                                                                           \
-	"the reboot has not applied the new role, and is not repeated for it: see 'promenade status', and whether the machine boots from the network first; then reboot it, or raise cluster.update.generation"
+	"the reboot has not applied the new role, and is not repeated: read 'promenade status', and check that the machine boots from the network first; then reboot it, or raise cluster.update.generation"
 
 struct input {
 	const struct upgrade_record *upgrade;
@@ -99,7 +99,7 @@ static int check_role(const struct input *in, struct err *err)
 			params_kubelet_minor(role));
 	if (!*member->role_name || (*had && *own && strcmp(had, own) != 0))
 		return err_set(err, E_ROLE,
-			"the way back needs a role of the version that it has: boot it once with such a role first");
+			"a rollback needs a role with the installed version: first boot it once with 'version' set to that version");
 	if (!role->node.install_agent)
 		return err_set(err, E_ROLE,
 			"the agent judges an upgrade after the boot: take node.installAgent out of the role");
@@ -122,7 +122,7 @@ static int check_upgrade(const struct input *in, struct err *err)
 			"its etcd is made anew first: reboot when it is a member again");
 	if (last->state == UPGRADE_FAILED && strcmp(last->role, in->facts->role) == 0)
 		return err_set(err, E_VERIFY,
-			"it went back from there, and tries again when the role changes: %s",
+			"it rolled back that change, and tries again when the role changes: %s",
 			last->reason);
 	if (last->state != UPGRADE_NONE &&
 		(last->state != UPGRADE_FAILED || in->has_copy))
@@ -320,7 +320,8 @@ static enum upgrade_action at_timer(struct input *in, struct upgrade_next *next)
 	if ((state == TURN_BEGUN || state == TURN_REBOOTS) &&
 		strcmp(in->lock->boot, in->facts->boot) != 0)
 		return refuse(next, E_NOT_YET,
-			"its last turn is not over: see 'journalctl -u " SETTLE_UNIT "'");
+			"it still holds the reboot lock from its last update: see 'journalctl -u " SETTLE_UNIT
+			"'");
 	if (state != TURN_BEGUN)
 		return NEXT_NOTHING;
 	next->lock = TURN_NONE; /* the run that took it was killed */
@@ -344,7 +345,7 @@ static enum upgrade_action at_offer(struct input *in, struct upgrade_next *next)
 
 	if (of_role == TURN_KEPT)
 		return refuse(next, E_VERIFY,
-			"it went back from this role, and keeps its turn so that no other machine follows: correct the role, or raise cluster.update.generation to try again");
+			"it rolled back this change, and keeps the reboot lock so that no other machine follows: correct the cluster file or role, or raise update.generation to try again");
 	if (of_role == TURN_MISSED && is_due)
 		return refuse(next, E_VERIFY, MISSED);
 	if (of_role == TURN_REBOOTS && update->kured && facts->kured_is_told)

@@ -29,7 +29,7 @@ static int judge_worker(const struct rules_facts *facts, struct err *err)
 	if (facts->to < facts->from &&
 		facts->to + kubelet_lag(facts->to) < facts->api.newest)
 		return err_set(err, E_ROLE,
-			"kubelet would be too old for an API server of 1.%u: give the role a version of that minor",
+			"kubelet would be too old for an API server of 1.%u: set 'version' to a release of that minor version",
 			facts->api.newest);
 	return 0;
 }
@@ -41,20 +41,20 @@ static int judge_control_plane(const struct rules_facts *facts, struct err *err)
 
 	if (to > from + 1)
 		return err_set(err, E_ROLE,
-			"a control plane cannot skip a minor: take all of them to 1.%u first",
+			"a control plane cannot skip a minor version: upgrade all control planes to 1.%u first",
 			from + 1);
 	/* Until the last control plane has left a minor, add-ons and workers are still on it. */
 	if (to < from && (to + 1 < from || facts->api.oldest != to))
 		return err_set(err, E_ROLE,
-			"a control plane goes back only to a minor that another one still has: give the role a version of 1.%u",
+			"a control plane can be downgraded only to a minor version that another control plane still runs: set 'version' to a release of 1.%u",
 			from);
 	if (to > from && facts->api.oldest && facts->api.oldest < from)
 		return err_set(err, E_NOT_YET,
-			"another API server is still on 1.%u: take it to 1.%u first",
+			"another API server is still on 1.%u: upgrade it to 1.%u first",
 			facts->api.oldest, from);
 	if (to > from && kubelet && kubelet + kubelet_lag(kubelet) < to)
 		return err_set(err, E_NOT_YET,
-			"a kubelet of 1.%u would be too old for it ('kubectl get nodes'): upgrade that node first",
+			"a kubelet of 1.%u would be too old for the new version ('kubectl get nodes'): upgrade that node first",
 			kubelet);
 	return 0;
 }

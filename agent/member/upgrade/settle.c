@@ -189,8 +189,7 @@ int settle_await_node(struct env *env, const struct role *role,
 		left_ms -= rc < 0 ? now_ms - last_ms : 0;
 		bad_ms = rc ? now_ms : bad_ms;
 		wait.seen = rc ? err->text : NULL;
-		wait.end =
-			rc < 0 && record ? "the machine goes back to its version" : NULL;
+		wait.end = rc < 0 && record ? "the machine rolls back" : NULL;
 		wait.end_ms = wait.end ? now_ms + left_ms : 0;
 		env_wait(env, PAUSE_MS, &wait);
 	}

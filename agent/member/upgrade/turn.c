@@ -151,7 +151,7 @@ static int take_in_cluster(struct turn *turn, unsigned int at_once, struct err *
 
 	if (rc == -E_FORBIDDEN || rc == -E_NOT_FOUND)
 		return err_set(err, E_NOT_YET,
-			"the cluster has no lock for turns yet: 'promenade update' on a control plane makes it");
+			"the cluster has no reboot lock yet: 'promenade update' on a control plane creates it");
 	if (rc < 0)
 		return rc;
 	data = json_object_get(lock, "data");
@@ -167,7 +167,7 @@ static int take_in_cluster(struct turn *turn, unsigned int at_once, struct err *
 		return 0;
 	if (json_object_size(data) >= (is_shared ? at_once : 1))
 		return err_set(err, E_NOT_YET,
-			"it is the turn of %s; if a machine is gone for good, remove its line by 'kubectl -n kube-system edit configmap " LOCK
+			"the reboot lock is held by %s; if a machine is permanently gone, remove its line by 'kubectl -n kube-system edit configmap " LOCK
 			"'",
 			holders);
 	return change_lock(turn, lock, is_worker(turn) ? "worker" : "control-plane", err);
@@ -302,7 +302,7 @@ int turn_take(struct turn *turn, const struct role *next, bool leaves, struct er
 	TRY(turn_confirm(turn, next, err));
 	rc = *server ? call_fleet_lock(turn, "pre-reboot", err) : 0;
 	return rc > 0 ? err_set(err, E_NOT_YET,
-				"it is the turn of another machine in the group '%s' of the FleetLock server",
+				"the reboot lock is held by another machine in the group '%s' of the FleetLock server",
 				group)
 		      : rc;
 }
@@ -314,11 +314,11 @@ int turn_end(struct turn *turn, enum turn_state state, struct err *err)
 	if (may_have_turn(turn))
 		TRY(drain_undo(turn->client.api, turn->role->name, err));
 	if (gives && uses_cluster(turn) && give_to_cluster(turn, err) < 0)
-		return err_wrap(err, "give the turn back");
+		return err_wrap(err, "release the reboot lock");
 	if (gives && *turn->note.fleet_lock &&
 		call_fleet_lock(turn, "steady-state", err) < 0)
 		return err_wrap(err,
-			"give the turn back (if the server is gone for good, rename '" RECORD_TURN
+			"release the reboot lock (if the server is permanently gone, rename '" RECORD_TURN
 			"')");
 	return turn_write(turn, state, err);
 }

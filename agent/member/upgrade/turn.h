@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Whose turn it is to reboot (operating-a-cluster.md#updates). The lock is a ConfigMap with a key
+ * Whose turn it is to reboot (upgrades.md#updates). The lock is a ConfigMap with a key
  * for each machine that has a turn, or a FleetLock server. No turn expires: a machine that does
  * not come back stops the others.
  *

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The upgrade of one machine (operating-a-cluster.md#upgrades). Before the pivot, while nothing of
+ * The upgrade of one machine (upgrades.md#upgrades). Before the pivot, while nothing of
  * the node runs, the agent checks the rules, copies what it will replace, and writes the new
  * version. After the pivot member/upgrade/settle.h judges it. A record says how far that is:
  *

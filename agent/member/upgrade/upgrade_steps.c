@@ -80,7 +80,7 @@ static int version_check(struct step_context *context, const struct step *step U
 	else if (next->goes_back &&
 		 (is_under_way(&record) ||
 			 fs_exists(context->env->target_fd, UPGRADE_FILES)))
-		strlist_printf(&ret->changes, "go back from the upgrade to %s",
+		strlist_printf(&ret->changes, "roll back the upgrade to %s",
 			record.to.kubernetes);
 	else if (next->goes_back && next->state == UPGRADE_NONE &&
 		 record.state != UPGRADE_NONE)

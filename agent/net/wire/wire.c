@@ -276,6 +276,6 @@ const char *wire_describe(
 	describe_switch(wire, text);
 	str_make_printable(text);
 	if (!text[0] && wire->since_ms && !wire->blocked_until_ms && !wire_is_open(wire))
-		advice = "The wire says silence: is the port on and in a VLAN?";
+		advice = "The link is silent: is the port enabled and in a VLAN?";
 	return advice;
 }

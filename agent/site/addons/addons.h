@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The objects that the cluster file asks for (add-ons.md). They are built once for each version of the file, into site->addons:
+ * The objects that the cluster file asks for (how-to/add-ons.md). They are built once for each version of the file, into site->addons:
  *
  *	items       by "KIND.GROUP NAMESPACE/NAME": {object, source, twin, keep, builtIn, yields}
  *	images      name: its archive, null before it has been fetched, or false if that failed

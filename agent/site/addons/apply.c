@@ -224,7 +224,7 @@ static void tell_failure(
 
 	if (conflict)
 		addon_tell(round,
-			"!%s is not applied, because somebody else has changed it (see \"Conflicts\" in add-ons.md): %s",
+			"!%s is not applied, because somebody else has changed it (see \"Conflicts\" in how-to/add-ons.md): %s",
 			key, conflict);
 	else if (str_has_prefix(key, "Secret ") && strstr(err->text, "typed patch"))
 		addon_tell(round,

@@ -139,7 +139,7 @@ int pod_network_check(
 
 		if (rc == 0)
 			return err_set(err, E_CONFLICT,
-				"the cluster file asks for %s, but the cluster runs %s (%s): see \"Changing the pod network\" in add-ons.md",
+				"the cluster file asks for %s, but the cluster runs %s (%s): see \"Changing the pod network\" in how-to/pod-network.md",
 				wanted, signs[i][0], signs[i][1]);
 		if (rc != -E_NOT_FOUND)
 			return rc;

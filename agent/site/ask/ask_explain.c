@@ -237,7 +237,7 @@ static int explain(const struct ask *ask, const struct site *site, struct err *e
 	/* Where another client gets a file, the boot server is heard. */
 	if (summary.booting.count && all & 1U << FAULT_NO_FILE)
 		screen_say(site->screen,
-			"problem: the server names no file to some clients. own-servers.md has the lines for each kind");
+			"problem: the server names no file to some clients. how-to/own-servers.md has the lines for each kind");
 	for (enum fault fault = summary.booting.count ? FAULT_SILENT : FAULT_NO_FILE;
 		fault < FAULTS; fault++)
 		if (all & 1U << fault)
@@ -270,7 +270,7 @@ int ask_explain(const struct site *site, struct err *err)
 	TRY(ask_open(&ask, site->env, &site->link, err));
 	if (!ask.has_carrier)
 		return err_set(err, E_CHECK,
-			"%s has no carrier: connect it, or name another link as serve.link of a document",
+			"%s has no carrier: connect it, or name another link as serve.link in the cluster file",
 			site->link.name);
 	mac_format(ask.mac, mac);
 	screen_say(site->screen, "asking on %s as a machine with the MAC %s",
@@ -281,7 +281,7 @@ int ask_explain(const struct site *site, struct err *err)
 	if (summary.leasing.count || summary.booting.count)
 		return explain(&ask, site, err);
 	return err_set(err, E_CHECK,
-		"nobody answers on %s. If the machines are on another link or VLAN, name that as serve.link of a document. If the servers are behind a router, have that relay DHCP. If the network has no DHCP server, run 'promenade serve FILE' with serve.dhcp.range",
+		"nobody answers on %s. If the machines are on another link or VLAN, name that as serve.link in the cluster file. If the servers are behind a router, have that relay DHCP. If the network has no DHCP server, run 'promenade serve FILE' with serve.dhcp.range",
 		site->link.name);
 }
 
@@ -328,7 +328,7 @@ int ask_check_alone(const struct site *site, struct err *err)
 	summary = sum_up(&ask);
 	if (summary.leasing.count)
 		return err_set(err, E_CHECK,
-			"%s gives addresses on %s already, and a second DHCP server would break that network: take serve.dhcp out of the document, so that this host only adds where to boot from; or name another link as serve.link",
+			"%s gives addresses on %s already, and a second DHCP server would break that network: take serve.dhcp out of the cluster file, so that this host only adds where to boot from; or name another link as serve.link",
 			summary.leasing.text, site->link.name);
 	ask_warn(&ask, site);
 	return 0;

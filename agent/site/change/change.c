@@ -49,7 +49,7 @@ int change_check(const struct site *site, struct err *err)
 		had = "flannel";
 	if (*had && *has && strcmp(had, has) != 0)
 		return err_set(err, E_ROLE,
-			"the pod network of a running cluster cannot change from %s to %s in one step. Turn both off, with 'addons: {flannel: false}', uninstall %s, and then turn %s on: see \"Changing the pod network\" in add-ons.md",
+			"the pod network of a running cluster cannot change from %s to %s in one step. Turn both off, with 'addons: {flannel: false}', uninstall %s, and then turn %s on: see \"Changing the pod network\" in how-to/pod-network.md",
 			had, has, had, has);
 	/* The file of an older site may already differ from its cluster, and must be able to return to the running value. */
 	if (*range && fs_exists(site->fd, RECORD_SITE_DEFAULTS) && addons_follow(site) &&

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* When the certificates of a site expire, and which of them are due for renewal (serve.md#certificates). */
+/* When the certificates of a site expire, and which of them are due for renewal (certificates.md). */
 #ifndef PROMENADE_SITE_RENDER_EXPIRY_H
 #define PROMENADE_SITE_RENDER_EXPIRY_H
 

@@ -347,7 +347,7 @@ static size_t drop_later_keys(
 static int add_earlier_schemas(struct render *render, json_t *role, const char *path)
 {
 	static const char remark[] =
-		"warning: the roles have keys that earlier releases do not know. Serve the copies in 'schema/N/roles' to their 'promenade update', starting with 'schema/2/roles': see \"A new release of Promenade\" in operating-a-cluster.md";
+		"warning: the roles have keys that earlier releases do not know. Serve the copies in 'schema/N/roles' to their 'promenade update', starting with 'schema/2/roles': see how-to/upgrade-promenade.md";
 
 	for (unsigned int schema = role_schema - 1; schema >= ROLE_SCHEMA_FIRST;
 		schema--) {

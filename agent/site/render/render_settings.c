@@ -303,7 +303,7 @@ int render_settings(struct render *render)
 
 	if (!render->input->secrets_url && render_needs_serve(document))
 		return err_set(render->err, E_ROLE,
-			"%s needs 'promenade serve', which also works with your own servers (own-servers.md)",
+			"%s needs 'promenade serve', which also works with your own servers (how-to/own-servers.md)",
 			render_needs_serve(document));
 	render->secrets = json_object();
 	render->for_all = json_object();

@@ -21,7 +21,7 @@ static const char *const news[] = {
 	[SEAL_COMPARE] =
 		" asks for the control plane's keys: type the code that its console shows",
 	[SEAL_OTHER_KEY] =
-		": REFUSED a second key: somebody else asks in its name, or it has a new one (a new mainboard; no TPM and a new boot). To release it, type the code that its console shows",
+		": REFUSED a second key: either another machine is using its name, or it has a new mainboard, or it has no TPM and has rebooted. To accept the key, type the code that its console shows",
 	[SEAL_FORGED] =
 		": REFUSED a second key that has the code of the first: somebody forges it. " HOW_TO_GO_ON,
 };

@@ -90,15 +90,15 @@ int servers_find_path(struct site *site, bool may_mount, struct err *err)
 		return !str_copy(site->served_folder, PATH_MAX, MOUNT_POINT);
 	if (!is_plain(site->folder))
 		return err_set(err, E_USAGE,
-			"the servers take no path like '%s': move the document to one of letters, digits and /._+-",
+			"the servers take no path like '%s': move the cluster file to one of letters, digits and /._+-",
 			site->folder);
 	if (may_mount)
 		return err_set(err, E_USAGE,
-			"the servers run as another user, and may not enter '%s': move the document to /srv",
+			"the servers run as another user, and may not enter '%s': move the cluster file to /srv",
 			closed);
 	if (geteuid() == 0)
 		screen_say(site->screen,
-			"warning: servers that run as another user may not enter '%s': move the document to /srv",
+			"warning: servers that run as another user may not enter '%s': move the cluster file to /srv",
 			closed);
 	return 0;
 }
@@ -404,7 +404,7 @@ int servers_install(const struct site *site, const char *more, char *ret, size_t
 		!is_plain(site->path) || more[strspn(more, PLAIN " ")] ||
 		strchr(strrchr(site->folder, '/'), '+'))
 		return err_set(err, E_USAGE,
-			"a unit takes paths of letters, digits and /._-: move the document, this program and the files of the options to such");
+			"a unit takes paths of letters, digits and /._-: move the cluster file, this program and the files of the options to such");
 	(void)snprintf(
 		ret, size, "promenade-serve-%s.service", str_base_name(site->folder));
 	(void)snprintf(path, sizeof(path), "/etc/systemd/system/%s", ret);

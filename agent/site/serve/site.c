@@ -150,7 +150,7 @@ static int set_mode(const struct site *site, struct err *err)
 	if (status.st_mode & S_IWOTH || (status.st_uid && status.st_uid != geteuid() &&
 						status.st_uid != document.st_uid))
 		return err_set(err, E_TRUST,
-			"another user can change '%s', and so the cluster's keys and what runs here as root: move the document to a folder of your own; or, if you trust all that is in it, chown it to the document's owner, and chmod o-w it",
+			"another user can change '%s', and so the cluster's keys and what runs here as root: move the cluster file to a folder of your own; or, if you trust all that is in it, chown it to the document's owner, and chmod o-w it",
 			site->folder);
 	mode = (status.st_mode & 07770) | 0011;
 	if (!(status.st_mode & S_IXOTH))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The folder of `promenade serve`: all that a boot server needs, made from a cluster document. It lies beside the
- * document, has its name without the suffix, and is the only state (serve.md#the-folder). Writing it twice is the
+ * document, has its name without the suffix, and is the only state (serve.md#the-site-directory). Writing it twice is the
  * same as writing it once.
  */
 #ifndef PROMENADE_SITE_SERVE_SITE_H

@@ -240,7 +240,7 @@ static int pull_image(const struct artifact *artifact, const char *path,
 	TRY(site_find_program("skopeo", "skopeo", program, err));
 	if (strchr(path, ':'))
 		return err_set(err, E_USAGE,
-			"skopeo takes no path with a colon: move the document to another folder");
+			"skopeo takes no path with a colon: move the cluster file to another folder");
 	path_of(artifact->site, UNFINISHED "/ca.crt", to);
 	if (ca && (!realpath(ca, from) || (symlink(from, to) < 0 && errno != EEXIST)))
 		return err_errno(err, errno, "hand '%s' to skopeo", ca);
@@ -391,8 +391,7 @@ static int get_missing(struct artifact *artifact, const char *locked, struct err
 			"an image does not exist or access is denied (check 'version' and 'images'; serve.md, \"Downloads\")");
 	if (rc == 0 || rc == -E_DIGEST || rc == -E_NOT_FOUND)
 		return rc;
-	return err_wrap(
-		err, "no '%s' (serve.md, \"A site without internet\")", artifact->path);
+	return err_wrap(err, "no '%s' (see how-to/offline.md)", artifact->path);
 }
 
 /* What came on a disk has the modes of that disk. Only root can ask in another user's name. */

@@ -109,7 +109,7 @@ static int put_twice(const struct site *site, const char *name, const struct buf
 	return site_put(site, PATH("serve/www/%s", name), bytes, err);
 }
 
-/* By its line in the section .sbat, which each signed GRUB has (packages.md#secure-boot). */
+/* By its line in the section .sbat, which each signed GRUB has (how-to/secure-boot.md). */
 static void warn_of_old_grub(const struct site *site, const struct buf *loader)
 {
 	static const char mark[] = ",Debian,grub2,2.06-";

@@ -136,11 +136,11 @@ int site_find_link(const struct env *env, const struct cluster_document *documen
 	freeifaddrs(all);
 	if (!best)
 		return err_set(err, E_NET,
-			"no link of this host is up and has an IPv4 address that fits 'serve' of the document (there are: %s): give one an address in the machines' subnet, as by 'ip address add 10.0.0.1/24 dev eth1; ip link set eth1 up'",
+			"no link of this host is up and has an IPv4 address that fits 'serve' in the cluster file (there are: %s): give one an address in the machines' subnet, as by 'ip address add 10.0.0.1/24 dev eth1; ip link set eth1 up'",
 			*seen ? seen : "none");
 	if (is_tie)
 		return err_set(err, E_NET,
-			"several links may lead to the machines (%s): name one in the document, as 'serve: {link: %s}'",
+			"several links may lead to the machines (%s): name one in the cluster file, as 'serve: {link: %s}'",
 			seen, ret->name);
 	if (has_other && best < FIT_SUBNET)
 		ret->why = best == FIT_UP ? "the only one with a carrier"

@@ -100,7 +100,7 @@ int site_choose_first(const struct site *site, struct cluster_document *document
 		!(machine && (strcmp(machine->name, ret->name) == 0 ||
 				     (machine->bootstrap && document->endpoint))))
 		return err_set(err, E_ROLE,
-			"%s has made the cluster of '%s', and the document no longer says so: keep 'version' and that machine as a control plane. To rename or retire it, give another control plane 'bootstrap: true'%s, and then have %s leave (see \"Leaving\" in operating-a-cluster.md)",
+			"%s has made the cluster of '%s', and the document no longer says so: keep 'version' and that machine as a control plane. To rename or retire it, give another control plane 'bootstrap: true'%s, and then have %s leave (see how-to/add-or-remove-a-machine.md)",
 			ret->name, site->folder,
 			document->endpoint ? "" : " and the document an 'endpoint'",
 			ret->name);

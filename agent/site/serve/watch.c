@@ -437,7 +437,7 @@ static int take_document(struct watch *watch, struct err *err)
 		return rc;
 	if (watch->keeps_folder)
 		screen_say(site->screen,
-			"the document has changed, and its roles are served");
+			"the cluster file has changed, and its roles are served");
 	return OOM_IF(rack_set_document(&watch->rack, &site->document) < 0, err);
 }
 
@@ -482,7 +482,7 @@ static int update_folder(void *context, struct err *err UNUSED)
 
 	if (bring_up_to_date(watch, &minor) < 0)
 		screen_say(site->screen,
-			"error: %s. What was served before stays: save the document to try again",
+			"error: %s. The previous version is still served: save the cluster file to try again",
 			minor.text);
 	if (watch->keeps_folder && *watch->address &&
 		site_learn_address(site, watch->address, watch->is_proven, &minor) < 0)

@@ -303,7 +303,7 @@ int trial_leave_refused(const struct env *env, struct edits *edits)
 			edits->items[i].kind = EDIT_AS_IS;
 	serial = strrchr(text.bytes, '\n');
 	return strlist_printf(&edits->warnings,
-		"the installed OS reached nothing with the network configuration of this role (serial %s), which was taken back: the earlier one stays; correct the role's, or rename '" REFUSED
+		"the installed OS reached nothing with the network configuration of this role (serial %s), which was rolled back: correct 'network', or rename '" REFUSED
 		"' in the installed OS to have it tried again",
 		serial ? serial + 1 : "");
 }

@@ -201,7 +201,7 @@ static int check_arrays(struct env *env, const struct facts *facts,
 			strcmp(part->type, "linux_raid_member") == 0 &&
 			is_held_by(env, facts, part, named->label, root))
 			return err_set(err, E_ROOT,
-				"%s may only look like the root: an array that was not started has its name, too; take out the one that is not this machine's (%s: %s)",
+				"%s may not be the real root: an array that was not started has the same name; disconnect the disk that does not belong to this machine (%s: %s)",
 				device, part->path, part->why);
 	return 0;
 }
@@ -236,11 +236,11 @@ int root_check_rival(struct env *env, const struct facts *facts, const struct ro
 			continue;
 		if (closed)
 			rc = err_set(err, E_ROOT,
-				"%s may only look like the root: the /boot beside %s (%s) starts an OS that is not opened here; name the true one in os.root by partuuid, or by disk and partition; else take the other out for one boot, and leave it out if this comes again",
+				"%s may not be the real root: the /boot beside %s (%s) starts an OS that the agent cannot open; set os.root by partuuid, or by disk and partition, or disconnect the other disk for one boot, and permanently if this happens again",
 				device, storage_member_name(closed->type), closed->path);
 		else
 			rc = err_set(err, E_ROOT,
-				"%s may only look like the root: %s has its name too, and a /boot of its own; set os.root to {lv: '%s'} if that is the root, else name the other by partuuid, or by disk and partition",
+				"%s may not be the real root: %s has the same name, and its own /boot; set os.root to {lv: '%s'} if that is the root, or else name the other by partuuid, or by disk and partition",
 				device, passed->path, passed->name);
 	}
 	if (!taken || rc == -ENOMEM)
