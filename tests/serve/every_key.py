@@ -19,7 +19,7 @@ BY_KIND = {"text": "b", "word": "b", "dns_name": "b", "host_name": "b", "image":
            "lv": "b/b", "content": "b", "cmdline": "root=b", "boot_words": "b", "disk_hash": "b" * 16, "cni_name": "b.conf", "syslog": "udp://b:1",
            "cidr": "10.8.0.0/24", "cidrs": "10.128.0.0/16", "address_or_name": "b", "certificate_name": "b", "module": "b", "taint": "b:NoSchedule",
            "kube_version": "1.34.3", "ssh_key": "ssh-ed25519 AAAAb", "denied_firmware": "tg3 1", "link_name": "boot", "ipv4_range": "10.9.0.100-10.9.0.120",
-           "uuid": "bbbbbbbb-bbbb-bbbb-bbbb-bbbbbbbbbbbb", "mac": "02:00:00:00:00:0b", "ca_hash": PIN, "name_template": "b-{instance-id}"}
+           "uuid": "bbbbbbbb-bbbb-bbbb-bbbb-bbbbbbbbbbbb", "mac": "02:00:00:00:00:0b", "ca_hash": PIN, "name_template": "other-{instance-id}"}
 # By the end of the path.
 VALUES = {"extraArgs": {"v": 2}, "extraVolumes": [{"name": "b", "hostPath": "/b", "mountPath": "/b"}], "extraEnvs": [{"name": "B", "value": "b"}],
           "files": [{"path": "/etc/kubernetes/b", "content": "b"}], "units": [{"name": "b.service", "mask": True}], "artifacts": [{**SOURCE, "path": "/b"}],
@@ -41,8 +41,9 @@ CONTEXTS = {"os.install": INSTALL, "os.root.partition": {"os.root": {"disk": {"w
             **{f"serve.dhcp.{key}": {"serve.dhcp.range": "10.9.0.100-10.9.0.110"} for key in ("router", "dns")},
             "serve.sources.cni": {"defaults.cni": None}, "serve.sources": {"serve.runtime": True}, "serve.image": {"defaults.os.root.label": "a"},
             "advertiseAddress": {"role": "control-plane"}, "bootstrap": {"role": "control-plane", "/endpoint": "https://a.example:6443"}}
-# These change only what `serve` itself does, and their own tests show that.
-UNSERVED = {"addons.follow"}
+# These change no served file: the first ones affect only what `serve` does later, and the others get the value that was in effect.
+UNSERVED = {"addons.follow", "validity.credentialHours", "validity.roleDays", "serve.sources.kubernetes", "serve.sources.helm", "bootstrap",
+            "apiVersion", "kind", "serve.link", "serve.address", "serve.listen", "groups"}
 REFUSED = {"match.cloud": "without other keys",
            "networking.podCIDR": "cannot change", "addons.cilium": "Turn both off", "addons.calico": "Turn both off", "encryption": "cannot be turned off"}
 
@@ -118,7 +119,7 @@ def check_key(file, place, path, value):
 
 def check_all(keys, place, **more):
     upstream.start(WORK).files = {r"/(b|own)\b": WORK / "b.yaml"}
-    os_tree.write(WORK, {"b.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: b}}\n", "b.csv": "name,serial\n"})
+    os_tree.write(WORK, {"b.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: b}}\n", "b.csv": "name,serial\nw9,9\n"})
     first, worker = (one.entry for one in pair())
     file = {"version": "1.34.2", **BARE, "update": {}, "groups": {"b": {}}, **more,
             "machines": [first, {"name": "cp2", "match": {"serial": "2"}, "role": "control-plane", "advertiseAddress": "10.9.0.97"}, worker]}

@@ -7,6 +7,7 @@
 #include "base/fs.h"
 #include "fetch/artifact/artifact.h"
 #include "formats/json.h"
+#include "kube/api/api_kind.h"
 #include "kube/assets/objects.h"
 #include "member/bootstrap/bootstrap_parts.h"
 #include "member/config/agreement.h"
@@ -69,8 +70,16 @@ static int keep_strings(json_t *value, json_t *plain)
 {
 	const char *key;
 	json_t *inner;
+	struct api_kind known;
 	size_t i;
 
+	/* In a custom resource or its schema, these names can hold anything. */
+	if (json_object_get(plain, "apiVersion") &&
+		(strcmp(json_text_at(plain, "kind"), "CustomResourceDefinition") == 0 ||
+			!api_kind_builtin(json_text_at(plain, "apiVersion"),
+				json_text_at(plain, "kind"), &known)))
+		return keep_strings(json_object_get(value, "metadata"),
+			json_object_get(plain, "metadata"));
 	json_array_foreach(plain, i, inner)
 	{
 		TRY(keep_strings(json_array_get(value, i), inner));

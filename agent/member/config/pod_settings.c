@@ -106,9 +106,11 @@ static int write_audit_policy(const struct env *env, struct err *err)
 	return write_file(env, OVERLAY_AUDIT_FILE, &text, err);
 }
 
-int pod_settings_write_files(const struct secret_source *source, struct err *err)
+int pod_settings_write_files(
+	const struct secret_source *source, bool keeps_pods, struct err *err)
 {
 	const struct env *env = source->env;
+	char key_file[HOST_PATH_SIZE];
 
 	for (enum component i = COMPONENT_ETCD; i < COMPONENT_COUNT; i++) {
 		const struct role_component *section =
@@ -118,6 +120,9 @@ int pod_settings_write_files(const struct secret_source *source, struct err *err
 			const struct role_pod_file *file = &section->files[k];
 			struct buf secret CLEANUP(secret_done) = BUF_INIT;
 
+			if (keeps_pods && fs_exists(env->target_fd, file->path) &&
+				strcmp(file->path, running_key_file(env, key_file)) != 0)
+				continue;
 			if (!file->content &&
 				secrets_get(source, file->sealed, &secret, err) < 0)
 				return err_wrap(err, "'%s'", file->path);
@@ -194,7 +199,7 @@ int pod_settings_update(const struct control_plane *node, struct err *err)
 
 	if (!last || json_equal(last, wanted))
 		return 0;
-	TRY(pod_settings_write_files(&source, err));
+	TRY(pod_settings_write_files(&source, false, err));
 	TRY(agreement_install_keys(&source, NULL, false, err));
 	for (enum component i = COMPONENT_ETCD; i < COMPONENT_COUNT; i++)
 		TRY(update_pod(node, i, err));

@@ -8,10 +8,11 @@
 /* The overlays of the pods beneath top, as overlay_make_all() has them. NULL if a pod cannot be read. The caller json_decref()s. */
 json_t *pod_settings_read(const struct env *env, const char *top) MUST_USE;
 
-/* Writes the files of the role's overlays, except the one for encryption. Errors: E_EXISTS if a file would lose a key that etcd's
+/* Writes the files of the role's overlays, except the one for `encryption`. With keeps_pods there is no trial, so the only file
+ * that is replaced is the user's EncryptionConfiguration. Errors: E_EXISTS if a file would lose a key that etcd's
  * data need, those of secrets_get(). */
 int pod_settings_write_files(
-	const struct secret_source *source, struct err *err) MUST_USE;
+	const struct secret_source *source, bool keeps_pods, struct err *err) MUST_USE;
 
 /* Appends the paths of those files. */
 void pod_settings_list_files(const struct role *role, struct strlist *ret);

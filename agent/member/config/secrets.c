@@ -237,14 +237,15 @@ int secrets_catch_up(const struct secret_source *source, struct err *err)
 {
 	struct step_context context = {.env = source->env, .role = source->role};
 	struct step_report report CLEANUP(step_report_done) = {.edits = EDITS_INIT};
+	int rc;
 
 	TRY(secrets_check(&context, NULL, &report, err));
 	if (!report.changes.count)
 		return 0;
-	TRY(get_all(source, err));
+	rc = get_all(source, err);
 	TRY(step_compute(&context, &step_registries_ops, &report.edits, err));
 	TRY(edits_apply(source->env, &report.edits, err));
-	return 1;
+	return rc < 0 ? rc : 1;
 }
 
 /* A failure is only a warning, because a member must boot while its cluster or its site is down. */

@@ -211,7 +211,7 @@ int control_plane_write_first(const struct control_plane *node, struct err *err)
 	json_t *config CLEANUP(json_done) = NULL;
 
 	TRY(control_plane_write_pki(node, err));
-	TRY(pod_settings_write_files(&source, err));
+	TRY(pod_settings_write_files(&source, false, err));
 	TRY(agreement_install_keys(&source, NULL, true, err));
 	TRY(kubelet_config_base(&node->params, &config, err));
 	return control_plane_write_kubelet_config(node, config, err);

@@ -129,7 +129,7 @@ static void add_former_peers(struct cp_join *join)
 	etcd_members_done(&database.members);
 }
 
-/* A machine that rejoins keeps its static pods, and gets changed settings at a later boot. It needs the files and keys right away. */
+/* A machine that rejoins keeps its static pods, and gets changed settings at a later boot. It needs the keys right away. */
 static int prepare_settings(struct cp_join *join, struct err *err)
 {
 	const struct control_plane_config *config = join->node.config;
@@ -141,7 +141,7 @@ static int prepare_settings(struct cp_join *join, struct err *err)
 		manifest_read(config->env->target_fd, "", COMPONENT_API_SERVER, &pod,
 			NULL) == 0)
 		join->node.params.settings = NULL;
-	TRY(pod_settings_write_files(&source, err));
+	TRY(pod_settings_write_files(&source, !join->node.params.settings, err));
 	return agreement_install_keys(&source, join->api, false, err);
 }
 
