@@ -103,7 +103,7 @@ class Settings(unittest.TestCase):
     def test_1_dual_stack(self):
         self.addCleanup(self.run_cp1_with)
         self.run_cp1_with("--service-cluster-ip-range=10.96.0.0/12,fd00:96::/108")
-        self.refused("the cluster is dual-stack")
+        self.refused("serviceSubnet is '10.96.0.0/12,fd00:96::/108'.*set networking.serviceCIDR")
 
     def test_1_etcd_settings(self):
         """The data disk has outlived the OS, and the operator follows the advice."""
@@ -162,7 +162,7 @@ class Settings(unittest.TestCase):
             (self.cp1.root / path[1:]).write_text(text)
         self.run_cp1_with(*FLAGS)
         self.fleet.api("POST", SECRETS, {"metadata": {"name": "old"}, "stringData": {"word": "first"}})
-        self.refused(f"192.0.2.11:6443 has --audit-policy-file.*'{POLICY}'.*others may fetch a role",
+        self.refused(f"192.0.2.11:6443 has --audit-policy-file.*'{POLICY}'.*the component's 'files'",
                      f"also lacks '{KEYS}', for --encryption-provider-config")
         self.deliver(keys(secretbox("one", 2), IDENTITY))
         self.refused(f"'{KEYS}'.*another SHA-256")

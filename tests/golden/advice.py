@@ -228,7 +228,7 @@ FOLLOW = {
     "the bracket that opens here is not closed": put(lambda old, _: old + {"[": "]", "{": "}"}[old[0]]),
     "put the text into the other kind of quotes": in_other_quotes,
     "write %20 for one": put(lambda old, _: old.replace(" ", "%20")),
-    "must be true or false, without quotes": put(lambda *_: "true"),
+    "must be lowercase true or false, without quotes": put(lambda *_: "true"),
     "without quotes and leading zeros": put(lambda old, _: old.lstrip("0")),
     "must be a decimal number .*, without quotes": put(lambda old, _: old.strip('"')),
     "one of: (\\w+)": put(lambda _, match: match[1]),
