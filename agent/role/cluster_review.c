@@ -428,7 +428,9 @@ int review_cluster(const struct cluster_document *document, const char *link,
 	struct strlist *ret, struct err *err)
 {
 	const struct cluster_machine *first = document->machines;
+	const struct tree_node *node = first_machine(document);
 	size_t nodes = 0, control_planes = 0;
+	bool names_first = false;
 	struct err refusal = ERR_INIT;
 
 	strlist_add_all(ret, &document->warnings);
@@ -438,6 +440,8 @@ int review_cluster(const struct cluster_document *document, const char *link,
 		const struct cluster_machine *machine = &document->machines[i];
 
 		nodes += is_member(machine);
+		names_first |= tree_child(node, "bootstrap") && machine->bootstrap;
+		node = node->next;
 		control_planes +=
 			is_member(machine) && machine->role == ROLE_NODE_CONTROL_PLANE;
 	}
@@ -458,7 +462,7 @@ int review_cluster(const struct cluster_document *document, const char *link,
 		strlist_add(ret,
 			"the nodes get no name server, and CoreDNS crashes without one: set serve.dhcp.dns. On an isolated network, any unused address will do");
 	if (control_planes && first->role == ROLE_NODE_WORKER && is_member(first) &&
-		!tree_child(first_machine(document), "role"))
+		!names_first && !tree_child(first_machine(document), "role"))
 		strlist_printf(ret,
 			"%s, the first machine, becomes a worker, because it has no 'role' and another machine is a control plane: give it 'role: control-plane' or 'role: worker'",
 			first->name);

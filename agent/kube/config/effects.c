@@ -56,7 +56,7 @@ static const struct effect effects[] = {
 	{"advertiseAddress", EFFECT_NEXT_BOOT, true,
 		"only a sole control plane can move; any other must leave first"},
 	{"os.install serve.image", EFFECT_NONE, false,
-		"it applies to new installations; raise os.install.generation to reinstall"},
+		"it applies to new installations, such as on a blank disk; raise os.install.generation only to ERASE an installed one"},
 	{"node.kubelet.labels node.kubelet.taints schedulableControlPlanes", EFFECT_NONE,
 		false,
 		"it applies when a Node registers; use 'kubectl label' or 'kubectl taint' for existing Nodes"},

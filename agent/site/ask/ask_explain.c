@@ -281,7 +281,7 @@ int ask_explain(const struct site *site, struct err *err)
 	if (summary.leasing.count || summary.booting.count)
 		return explain(&ask, site, err);
 	return err_set(err, E_CHECK,
-		"nobody answers on %s. If the machines are on another link or VLAN, name that as serve.link in the cluster file. If the servers are behind a router, have that relay DHCP. If the network has no DHCP server, run 'promenade serve FILE' with serve.dhcp.range",
+		"nobody answers on %s. Is 'promenade serve' running? If the machines are on another link or VLAN, name that as serve.link in the cluster file. If the servers are behind a router, have that relay DHCP. If the network has no DHCP server, run 'promenade serve FILE' with serve.dhcp.range",
 		site->link.name);
 }
 

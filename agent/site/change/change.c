@@ -233,6 +233,10 @@ static struct effect judge(const struct comparison *comparison, const char *key)
 			.note = to < from
 					? "control planes that have all been upgraded refuse an earlier minor version"
 					: "control planes refuse to skip a minor version, so upgrade one at a time"};
+	if (str_has_prefix(key, "recover") &&
+		!json_find(comparison->after, "shared.recover"))
+		return (struct effect){.kind = EFFECT_LIVE,
+			.note = "no further machine starts a recovery"};
 	if (role_has_word("addons.flannel addons.cilium addons.calico", key) &&
 		!*json_text_at(comparison->after, "podNetwork"))
 		return (struct effect){.kind = EFFECT_NONE,
