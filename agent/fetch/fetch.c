@@ -19,7 +19,8 @@ int fetch_new(struct env *env, const struct fetch_config *config, struct fetch *
 {
 	struct fetch *fetch;
 
-	if (config->unverified && (config->authorization || config->client_key_pem))
+	if (config->unverified && !config->pinned_key &&
+		(config->authorization || config->client_key_pem))
 		return err_set(err, E_BUG, "a secret for a server that is not verified");
 	fetch = calloc(1, sizeof(*fetch));
 	TRY(OOM_IF(!fetch, err));
@@ -194,6 +195,7 @@ int fetch_small(struct fetch *fetch, const struct fetch_request *request,
 			(void)str_copy(ret->local, sizeof(ret->local), local);
 	}
 	ret->status = exchange.head.status;
+	(void)str_copy(ret->etag, sizeof(ret->etag), exchange.head.etag);
 	fetch_url_host(exchange.url ? exchange.url : request->url, ret->host);
 	ret->dated = fetch_head_behind(&exchange.head, asked, time(NULL), &ret->behind_s);
 	ret->retry_after_s = fetch_head_retry_after(&exchange.head);

@@ -63,6 +63,8 @@ struct fetch_config {
 	size_t ca_len;
 	bool unverified; /* HTTPS servers are not verified, because the caller verifies what
 			    they send; not with a certificate or authorization */
+	const char *
+		pinned_key; /* "sha256//BASE64" that an unverified server must have, which allows authorization; or NULL */
 	const char *user_agent; /* "promenade/1.0 (x86_64)" */
 	/* Whatever is fetched from these over HTTPS, they know the machine: one server may
 	 * want its certificate for roles, artifacts and events. Templates are fine. NULL:
@@ -146,6 +148,7 @@ struct fetch_answer {
 	char host[FETCH_HOST_SIZE]; /* that was asked last, after redirects */
 	unsigned int
 		retry_after_s; /* what the server asks for, at most an hour; 0: nothing */
+	char etag[128];        /* or "" */
 	bool dated;            /* the answer had the server's time */
 	int64_t behind_s;      /* of this machine's clock, see fetch_head_behind() */
 	uint64_t length;       /* Content-Length; 0: not told */

@@ -157,6 +157,7 @@ static const struct {
 	{CURLE_SSL_CONNECT_ERROR, E_TLS, "no TLS connection"},
 	{CURLE_PEER_FAILED_VERIFICATION, E_TLS, "the server's certificate is refused"},
 	{CURLE_SSL_CERTPROBLEM, E_TLS, NULL}, /* by trust_words */
+	{CURLE_SSL_PINNEDPUBKEYNOTMATCH, E_TRUST, "the server has another key"},
 	{CURLE_OUT_OF_MEMORY, ENOMEM, "out of memory"},
 	{CURLE_UNSUPPORTED_PROTOCOL, E_HTTP, "the server does not speak HTTP"},
 	{CURLE_WEIRD_SERVER_REPLY, E_HTTP, "the answer is not HTTP"},

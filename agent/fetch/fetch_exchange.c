@@ -243,6 +243,9 @@ static int set_trust(CURL *easy, const struct fetch_config *config)
 {
 	TRY((int)curl_easy_setopt(easy, CURLOPT_CAINFO, NULL));
 	TRY((int)curl_easy_setopt(easy, CURLOPT_CAPATH, NULL));
+	if (config->pinned_key)
+		TRY((int)curl_easy_setopt(
+			easy, CURLOPT_PINNEDPUBLICKEY, config->pinned_key));
 	if (!config->ca_pem)
 		return 0;
 	return set_blob(easy, CURLOPT_CAINFO_BLOB, config->ca_pem, config->ca_len);

@@ -68,6 +68,11 @@ static void head_age(struct fetch_head *head, char *value)
 		head->age_s = 0;
 }
 
+static void head_etag(struct fetch_head *head, char *value)
+{
+	(void)str_copy(head->etag, sizeof(head->etag), value);
+}
+
 static void head_retry_after(struct fetch_head *head, char *value)
 {
 	uint64_t seconds;
@@ -86,6 +91,7 @@ static const struct {
 	{"content-length", head_length},
 	{"content-range", head_range},
 	{"date", head_date},
+	{"etag", head_etag},
 	{"retry-after", head_retry_after},
 };
 

@@ -29,6 +29,7 @@ struct fetch_head {
 	uint64_t range_total;   /* 0: "*" */
 	uint64_t retry_after_s; /* Retry-After in seconds */
 	time_t retry_at;        /* Retry-After as a date; <= 0: none */
+	char etag[128];
 	time_t date;
 	uint64_t age_s; /* for how long a cache has had the answer */
 };
