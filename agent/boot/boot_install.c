@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "host/probe/probe.h"
 #include "model/storage.h"
+#include "report/inventory.h"
 #include "steps/install/install_parts.h"
 #include "steps/step.h"
 
@@ -116,6 +117,20 @@ static int choose_disk(struct boot_role *asked, struct step_context *context,
 	return 0;
 }
 
+/* While a controller is missing, a rule could select a data disk in place of the disk that was meant. */
+static bool can_propose(const struct boot_role *asked)
+{
+	const struct boot_machine *machine = asked->network->machine;
+	struct buf unclaimed CLEANUP(buf_done) = BUF_INIT;
+	char controller[PROBE_CONTROLLER_SIZE];
+
+	return install_names_disk(&asked->role.os.install) ||
+	       (facts_add_unclaimed(&machine->facts, "storage", &unclaimed) == 0 &&
+		       !unclaimed.len &&
+		       !probe_starting_controller(machine->env, controller) &&
+		       !probe_failed_controller(machine->env, controller));
+}
+
 static void tell_list(
 	const struct boot_role *asked, bool is_given_up, struct strlist *ret)
 {
@@ -162,6 +177,10 @@ int boot_choose_disk(struct boot_role *asked, struct step_context *context,
 	TRY(boot_load_storage(machine, err));
 	rc = choose_disk(asked, context, &choice, err);
 	if (rc < 0) {
+		if (rc == -E_INSTALL && asked->network->options->revision_url &&
+			can_propose(asked))
+			report_proposal(
+				asked->report, &machine->facts, &asked->role.os.install);
 		tell_list(asked, false, ret_evidence);
 		return err_wrap(err, "install");
 	}

@@ -307,7 +307,8 @@ static enum rank rank_disk(const struct facts *facts, const struct role_install 
 /* The disk for which most speaks, and one for which as much does. */
 struct best {
 	const struct fact_disk *disk, *rival;
-	enum rank rank;
+	enum rank rank,
+		picked; /* `pick` and `onTie` decide only among disks of the latter */
 };
 
 /* Device names depend on the order of probing, so they do not decide. */
@@ -316,17 +317,17 @@ static void note_tie(const struct role_install *install, const struct fact_disk 
 {
 	const int order = strverscmp(disk->by_path, best->disk->by_path);
 
-	if (best->rank != RANK_BLANK || install->on_tie == ROLE_TIE_WAIT ||
+	if (best->rank != best->picked || install->on_tie == ROLE_TIE_WAIT ||
 		disk->size_bytes != best->disk->size_bytes)
 		best->rival = disk;
 	else if ((order ? order : strcmp(disk->serial, best->disk->serial)) < 0)
 		best->disk = disk;
 }
 
-static struct best find_best(
-	const struct facts *facts, const struct role_install *install)
+static struct best pick_among(
+	const struct facts *facts, const struct role_install *install, enum rank picked)
 {
-	struct best best = {NULL, NULL, RANK_NONE};
+	struct best best = {NULL, NULL, RANK_NONE, picked};
 
 	for (size_t d = 0; d < facts->disk_count; d++) {
 		const struct fact_disk *disk = &facts->disks[d];
@@ -335,15 +336,31 @@ static struct best find_best(
 		if (rank == RANK_NONE || rank < best.rank)
 			continue;
 		if (rank == best.rank &&
-			(rank != RANK_BLANK || install->pick == ROLE_PICK_ONLY ||
+			(rank != picked || install->pick == ROLE_PICK_ONLY ||
 				disk->size_bytes == best.disk->size_bytes))
 			note_tie(install, disk, &best);
 		else if (rank > best.rank ||
 			 (install->pick == ROLE_PICK_SMALLEST) ==
 				 (disk->size_bytes < best.disk->size_bytes))
-			best = (struct best){disk, NULL, rank};
+			best = (struct best){disk, NULL, rank, picked};
 	}
 	return best;
+}
+
+static struct best find_best(
+	const struct facts *facts, const struct role_install *install)
+{
+	return pick_among(facts, install, RANK_BLANK);
+}
+
+bool install_propose(const struct facts *facts, const struct role_install *install,
+	struct install_offer *ret)
+{
+	const struct best best = pick_among(facts, install, RANK_USED);
+
+	return best.disk && !best.rival && !is_blank(best.disk) &&
+	       !read_mark(facts, best.disk).generation &&
+	       install_describe(facts, best.disk, ret) && !*ret->obstacle;
 }
 
 const struct fact_disk *install_find_own(const struct facts *facts,
@@ -434,10 +451,9 @@ static int check_guess(const struct facts *facts, const struct role_install *ins
 	return 0;
 }
 
-static bool has_own_uuid(const struct facts *facts)
+bool install_uuid_is_unique(const char *uuid)
 {
-	return facts->uuid[0] &&
-	       !str_has_any_prefix(facts->uuid, common_uuids, ARRAY_LEN(common_uuids));
+	return *uuid && !str_has_any_prefix(uuid, common_uuids, ARRAY_LEN(common_uuids));
 }
 
 /* Why a disk that is not blank needs its hash; NULL when the raised generation is enough. One number
@@ -452,7 +468,7 @@ static const char *why_by_hash(
 	if (!mark->is_intact)
 		return "may have more than was installed on it, or be a copy";
 	/* A mainboard without a UUID mostly has a serial like "Default string". */
-	if (!has_own_uuid(facts))
+	if (!install_uuid_is_unique(facts->uuid))
 		return "may be another machine's, because this one has no system UUID of its own";
 	return role->cluster.role == ROLE_NODE_CONTROL_PLANE
 		       ? "may have the etcd data of a control plane"

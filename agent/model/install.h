@@ -95,4 +95,11 @@ struct install_offer {
 bool install_describe(const struct facts *facts, const struct fact_disk *disk,
 	struct install_offer *ret) MUST_USE;
 
+/* The used disk that the role's name or rule selects. False if that is ambiguous, or if Promenade has installed the disk. */
+bool install_propose(const struct facts *facts, const struct role_install *install,
+	struct install_offer *ret) MUST_USE;
+
+/* False for "", and for a system UUID that many mainboards share. */
+bool install_uuid_is_unique(const char *uuid) MUST_USE;
+
 #endif

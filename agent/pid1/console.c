@@ -59,9 +59,12 @@ static int open_device(int run_fd, const char *name)
 }
 
 /* The kernel prints nothing on this port, so it gets every line. */
-static void add_firmware_port(int run_fd, const struct spcr_port *port)
+static void add_firmware_port(
+	int run_fd, const struct spcr_port *port, const char *active)
 {
-	const int fd = open_device(run_fd, port->name);
+	const int fd = strstr(PATH("%s ", active), PATH("%s ", port->name))
+			       ? -1
+			       : open_device(run_fd, port->name);
 	const struct log_sink plain = log_sink_fd(fd, false);
 	struct termios settings = {.c_oflag = OPOST | ONLCR, .c_cflag = CS8 | CLOCAL};
 
@@ -73,7 +76,7 @@ static void add_firmware_port(int run_fd, const struct spcr_port *port)
 /* /sys/class/tty/console/active: "tty0 ttyS0" (Documentation/ABI/testing/sysfs-tty). */
 static void add_active_consoles(int run_fd)
 {
-	char active[256], *rest = NULL;
+	char active[256], cmdline[4096], *rest = NULL;
 	struct spcr_port port;
 
 	if (fs_read_line(run_fd, "sys/class/tty/console/active", active, sizeof(active)) <
@@ -81,9 +84,14 @@ static void add_active_consoles(int run_fd)
 		add_console(open_device(run_fd, "console"));
 		return;
 	}
-	if (spcr_find_port(run_fd, &port) &&
-		!strstr(PATH("%s ", active), PATH("%s ", port.name)))
-		add_firmware_port(run_fd, &port);
+	if (spcr_find_port(run_fd, &port)) {
+		add_firmware_port(run_fd, &port, active);
+	} else if (fs_read_line(run_fd, "proc/cmdline", cmdline, sizeof(cmdline)) == 0 &&
+		   strstr(PATH(" %s ", cmdline), " promenade.serial ")) {
+		/* Vendors connect either port to the BMC, and the kernel has only one serial console. */
+		add_firmware_port(run_fd, &(struct spcr_port){"ttyS0", B115200}, active);
+		add_firmware_port(run_fd, &(struct spcr_port){"ttyS1", B115200}, active);
+	}
 	for (char *name = strtok_r(active, " ", &rest); name;
 		name = strtok_r(NULL, " ", &rest))
 		add_console(open_device(run_fd, name));

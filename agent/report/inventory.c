@@ -78,3 +78,14 @@ void report_inventory(struct report *report, const struct facts *facts, uint64_t
 	buf_done(&last->sent);
 	*last = (struct report_inventory){buf_move(&text), now_ms + REPEAT_MS};
 }
+
+void report_proposal(struct report *report, const struct facts *facts,
+	const struct role_install *install)
+{
+	struct install_offer offer;
+
+	if (install_propose(facts, install, &offer))
+		report_add(report, REPORT_KIND_PROGRESS, "install",
+			PATH("the disk %s has %s", offer.id, offer.contents),
+			json_pack("{s:s}", "proposal", offer.hash));
+}

@@ -4,6 +4,7 @@
 #define PROMENADE_REPORT_INVENTORY_H
 
 #include "report/events.h"
+#include "role/role.h"
 
 /* Zeroed it is ready. The owner buf_done()s sent. */
 struct report_inventory {
@@ -14,5 +15,9 @@ struct report_inventory {
 /* Sends the event if it has changed or has not been sent for some minutes. */
 void report_inventory(struct report *report, const struct facts *facts, uint64_t now_ms,
 	struct report_inventory *last);
+
+/* Tells `promenade serve` which used disk the role would install to, for bmc.eraseOnce. */
+void report_proposal(struct report *report, const struct facts *facts,
+	const struct role_install *install);
 
 #endif

@@ -3,16 +3,20 @@
 
 #include "base/log.h"
 #include "crypto/secret.h"
+#include "crypto/verify.h"
 
 void sealed_show_code(const struct delivery *delivery, const struct machine_key *key)
 {
-	char code[MACHINE_KEY_CODE_SIZE];
+	char code[MACHINE_KEY_CODE_SIZE], digest[65];
 
-	if (machine_key_code(key->public, code, NULL) == 0)
+	/* site/bmc/proof.c reads the name and the digest from this line. */
+	if (machine_key_code(key->public, code, NULL) == 0 &&
+		verify_sha256_of(key->public, HPKE_PUBLIC_LEN, digest, NULL) == 0)
 		log_again("cluster", "key",
-			"%s asks for its %s; the code of its key, for 'promenade seal', is %s (%s)",
+			"%s asks for its %s; the code of its key, for 'promenade seal', is %s (%s), digest %.32s",
 			delivery->role->name, delivery->what, code,
-			key->in_tpm ? "in the TPM" : "in memory, until the next boot");
+			key->in_tpm ? "in the TPM" : "in memory, until the next boot",
+			digest);
 }
 
 /* A control plane's credential, and token with certificateKey, lead to the CA keys. */
