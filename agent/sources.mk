@@ -17,7 +17,7 @@ SRC_role/cloud := \
 SRC_role/config := \
 	check files flags
 SRC_role/rack := \
-	append csv inventory merge
+	append bmc_address csv inventory merge
 SRC_role/tree := \
 	kube_yaml nodes syntax text
 SRC_model := \
@@ -135,6 +135,8 @@ SRC_site/adopt := \
 	adopt candidates terminal
 SRC_site/ask := \
 	ask ask_explain pxe
+SRC_site/bmc := \
+	console control identity ipmi passwords proof redfish session tend
 SRC_site/change := \
 	change inputs kubeadm revisions snapshot
 SRC_site/cloud := \
@@ -160,6 +162,6 @@ FOLDERS := \
 	kube/assets kube/config kube/etcd kube/images kube/pki steps steps/containers steps/edit steps/install steps/kernel \
 	steps/network steps/root steps/swap member/bootstrap member/cloud member/config member/control member/data member/etcd \
 	member/identity member/kubelet member/running member/steps member/upgrade member/worker pid1 boot site \
-	site/addons site/adopt site/ask site/change site/cloud site/rack site/render site/seal site/serve command
+	site/addons site/adopt site/ask site/bmc site/change site/cloud site/rack site/render site/seal site/serve command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.
 OPERATOR := site/% command/command_convert.o command/command_new.o command/command_render.o command/command_seal.o command/command_serve.o

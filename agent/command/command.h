@@ -25,6 +25,8 @@ struct options {
 	const char *limit;         /* --limit BYTES or NULL */
 	/* Each --with FILE and each --before FILE, then NULL. */
 	const char *with[OPTION_REPEATS_MAX + 1], *before[OPTION_REPEATS_MAX + 1];
+	const char *target; /* the last argument of `bmc`, or NULL */
+	bool force;
 	bool json, svg;
 	bool renew;                      /* --renew */
 	bool write, watch, install, ask; /* of serve */
@@ -116,5 +118,8 @@ command_run command_kubeconfig;
 
 /* Prints the cluster file that corresponds to a kubeadm configuration. */
 command_run command_convert;
+
+/* Runs the action options->key on the BMCs of options->target. Blocks. */
+command_run command_bmc;
 
 #endif

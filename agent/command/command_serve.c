@@ -20,6 +20,7 @@
 #include "record/record.h"
 #include "role/cluster_review.h"
 #include "role/role_value.h"
+#include "site/bmc/bmc.h"
 #include "site/change/change.h"
 #include "site/cloud/user_data.h"
 #include "site/cluster_file.h"
@@ -228,6 +229,31 @@ int command_kubeconfig(const struct options *options, struct err *err)
 		&(struct render_user){options->key, options->group, (unsigned int)hours},
 		&text, err));
 	return command_print(&text, err);
+}
+
+int command_bmc(const struct options *options, struct err *err)
+{
+	struct work work CLEANUP(work_done) = WORK_INIT;
+	struct role_mistakes mistakes = {.count = 0};
+	struct site *site = &work.site;
+
+	(void)umask(022);
+	(void)signal(SIGCHLD, SIG_DFL);
+	TRY(env_init(&work.env, err));
+	site->env = &work.env;
+	site->screen = &work.screen;
+	if (cluster_file_parse(options->role, NULL, &site->document, &mistakes, err) <
+		0) {
+		command_print_mistakes(options->role, &mistakes, err);
+		return err->code;
+	}
+	TRY(site_open(site, options->role, err));
+	TRY(check_access(site, err));
+	TRY(site_make_folder(site, err));
+	for (size_t i = 0; i < site->document.warnings.count; i++)
+		screen_say(site->screen, "warning: %s", site->document.warnings.items[i]);
+	return bmc_control(site, options->key ? options->key : "status", options->target,
+		options->force, err);
 }
 
 static void introduce(const struct site *site)

@@ -53,6 +53,7 @@ static const struct command commands[] = {
 	{"user-data", command_user_data, FILE_AND_NAME, NO_LOG,
 		{"--before", "--with", "--renew", "--limit"}},
 	{"kubeconfig", command_kubeconfig, FILE_AND_NAME, NO_LOG, {"--group", "--hours"}},
+	{"bmc", command_bmc, FILE_AND_NAME, NO_LOG, {"--force"}},
 	{"convert", command_convert, MAY_HAVE_ROLE, NO_LOG, {NULL}},
 	{"render", command_render, NO_ROLE, NO_LOG,
 		{"--cluster", "--out", "--key", "--renew"}},
@@ -130,6 +131,7 @@ static struct place find_place(struct options *options, const char *word)
 		{"--limit", .value = &options->limit},
 		{"--with", .value = options->with, .repeats = true},
 		{"--before", .value = options->before, .repeats = true},
+		{"--force", .flag = &options->force},
 		{"--json", .flag = &options->json},
 		{"--svg", .flag = &options->svg},
 		{"--watch", .flag = &options->watch},
@@ -181,6 +183,9 @@ static int parse_options(int argc, char **argv, const struct command *command,
 				   command->role == FILE_AND_NAME) &&
 			   options->role && !options->key) {
 			options->key = argv[i];
+		} else if (command->run == command_bmc && options->key &&
+			   !options->target) {
+			options->target = argv[i];
 		} else if (command->role == NO_ROLE || options->role) {
 			return usage(err, "one word too many for '%s': '%s'",
 				command->name, argv[i]);

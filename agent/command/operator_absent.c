@@ -48,3 +48,8 @@ int command_convert(const struct options *options, struct err *err)
 {
 	return command_serve(options, err);
 }
+
+int command_bmc(const struct options *options, struct err *err)
+{
+	return command_serve(options, err);
+}

@@ -19,6 +19,7 @@ btrfs-progs bzip2 ccache cpio curl dnsmasq-base dosfstools e2fsprogs etcd-server
 docker-registry isc-dhcp-server kea-dhcp4-server qemu-utils skopeo systemd tgt udev
 libcmocka-dev lldpd mount nginx ocfs2-tools openssl openvswitch-switch procps python3-jsonschema python3-yaml swtpm xfsprogs
 sbsigntool systemd-boot-efi zsh chromium-headless-shell
+dropbear-bin ipmitool openipmi openssh-client python3-venv sshpass
 "
 
 # clang's run-time library is what the fuzzers link.
@@ -68,6 +69,7 @@ cryptsetup-bin dmsetup lvm2 mdadm
 servers="
 docker-registry:docker-registry etcd-server:etcd isc-dhcp-server:isc-dhcp-server kea-dhcp4-server:kea-dhcp4-server
 lldpd:lldpd nginx:nginx ocfs2-tools:o2cb ocfs2-tools:ocfs2 openvswitch-switch:openvswitch-switch tgt:tgt
+ipmitool:ipmievd openipmi:openipmi
 "
 
 # Go itself is the host's or comes by tests/cluster/kube/toolchain.sh.

@@ -80,6 +80,12 @@ If you write [roles](role.md) by hand, edit the role instead.
 The boot server uses these codes for conditions that have no error code.
 
 {page_codes}
+
+## BMC codes
+
+The status page and `promenade bmc` show these with a message that describes the fault. See [Use the BMCs](how-to/bmc.md).
+
+{bmc_codes}
 """
 
 METRICS = """# Metrics
@@ -190,13 +196,15 @@ def errors_page(text: str) -> str:
     classes = dict(re.findall(r"ROW\((E_\w+), (\w+)\)", read("base/err.h")))
     statuses = dict(re.findall(r"case ERR_CLASS_(\w+):(?=.*?return (\d);)", read("base/err.c"), re.DOTALL))
     used = {a or b for a, b in re.findall(r'"([A-Z][A-Z-]+)"|\bREPORT_(FALLBACK)\b', read("site/rack/verdict.c"))}
-    if different := used ^ set(PAGE_CODES):
+    bmc_rows = re.findall(r'\{"(BMC-[A-Z-]+)",\s*"(.*)"\}', read("site/rack/verdict.c"))
+    if different := used ^ {*PAGE_CODES, *dict(bmc_rows)}:
         sys.exit(f"pages.py: PAGE_CODES and agent/site/rack/verdict.c differ in {sorted(different)}")
     rows = ((f"`{code}`", inline(meaning), inline(re.sub(r"\b(in|Correct) the role", r"\1 lab.yaml", remedy)),
              statuses[classes[code]]) for code, meaning, remedy in manual.errors(text))
     page_rows = ((f"`{code}`", *row) for code, row in PAGE_CODES.items())
     return ERRORS.format(errors=table(("Code", "Meaning", "Remedy", "Exit status"), rows),
-                         page_codes=table(("Code", "State", "Meaning and remedy"), page_rows))
+                         page_codes=table(("Code", "State", "Meaning and remedy"), page_rows),
+                         bmc_codes=table(("Code", "Remedy"), ((f"`{code}`", re.sub("'(promenade .*?|match)'", r"`\1`", text)) for code, text in bmc_rows)))
 
 
 def metrics_page() -> str:

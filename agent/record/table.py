@@ -101,6 +101,8 @@ SITE = [
     Row("SITE_BACKUP_KEY", "pki/backup.key", PRIVATE, "lines", "", "The keys that encrypt uploaded backups. The first is the current one."),
     Row("SITE_KEYS_ISSUED", "keys-issued", PUBLIC, "lines", "", "The digests of the keys that roles have used, so that a lost key is noticed."),
     Row("SITE_SECRETS", "secrets/", PUBLIC, "sealed", "", "From `promenade render`: the files that are sealed to the control planes."),
+    Row("SITE_BMC", "bmc/", PRIVATE, "JSON", "", "For each BMC: its keys, its machine's identity and power state, and digests of refused logins."),
+    Row("SITE_BMC_NOTES", "bmc/machines.json", PRIVATE, "JSON", "", "Which machines with a BMC are prepared, and which disk `bmc.eraseOnce` has approved."),
     Row("SITE_ADDONS", "addons/", PRIVATE, "various", "", "Downloaded manifests and charts, the rendered charts, and Helm."),
     Row("SITE_REGISTRIES", "registries/", PRIVATE, "various", "", "`registries`, in the formats of skopeo and Helm."),
     Row("SITE_SNAPSHOT", "served.json", PRIVATE, "JSON", "", "The cluster file as it was last served, for `promenade plan`."),

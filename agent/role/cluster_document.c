@@ -7,6 +7,7 @@
 
 #include "role/cloud/groups.h"
 #include "role/config/configuration.h"
+#include "role/rack/bmc_address.h"
 #include "role/rack/inventory.h"
 #include "role/rack/merge.h"
 #include "role/role_decode.h"
@@ -193,8 +194,10 @@ static int parse(const struct cluster_source *source, struct cluster_document *r
 		TRY(decode(root, true, ret, mistakes));
 	else if (ret->group_count)
 		return -E_ROLE; /* the machines' roles are not known */
-	if (!mistakes->count)
+	if (!mistakes->count) {
 		groups_check(ret, root, mistakes);
+		bmc_check_machines(ret, root, mistakes);
+	}
 	machines = tree_child(ret->tree.root, "machines");
 	if (machines && machines->kind == TREE_LIST)
 		check_machines(machines, ret, mistakes);

@@ -11,6 +11,8 @@
 #include "role/role.h"
 #include "role/role_tree.h"
 
+enum cluster_console { CLUSTER_CONSOLE_AUTO, CLUSTER_CONSOLE_IPMI, CLUSTER_CONSOLE_SSH, CLUSTER_CONSOLE_NONE };
+
 struct cluster_addon {
 	bool present; /* addons.cilium or addons.calico is on */
 	char *file; /* manifests[].file */
@@ -33,6 +35,7 @@ struct cluster_serve {
 	unsigned int http_port; /* serve.httpPort */
 	unsigned int https_port; /* serve.httpsPort */
 	bool netboot; /* serve.netboot */
+	char *bmc_credentials; /* serve.bmc.credentials */
 	char *range; /* serve.dhcp.range */
 	char *router; /* serve.dhcp.router */
 	struct strlist dns; /* serve.dhcp.dns */
@@ -53,6 +56,20 @@ struct cluster_serve {
 	char *crictl_url; /* serve.sources.crictl */
 };
 
+struct cluster_bmc {
+	char *url; /* defaults.bmc.url */
+	char *pin; /* defaults.bmc.pin */
+	bool may_start; /* defaults.bmc.power */
+	bool boots_by_http; /* defaults.bmc.boot */
+	bool is_uefi; /* defaults.bmc.firmware */
+	enum cluster_console console; /* defaults.bmc.console */
+	unsigned int console_port; /* defaults.bmc.consolePort */
+	char *console_command; /* defaults.bmc.consoleCommand */
+	bool erases_once; /* defaults.bmc.eraseOnce */
+	char approved[17]; /* the hash that eraseOnce has approved, from the site directory */
+	bool is_identified, is_duplicate; /* whether the machine's match is usable, and if not, why */
+};
+
 struct cluster_instances {
 	bool present;
 	char *name; /* groups[].instances.name */
@@ -61,6 +78,7 @@ struct cluster_instances {
 struct cluster_group {
 	enum role_node_role role; /* groups[].role */
 	struct cluster_instances instances; /* groups[].instances */
+	struct cluster_bmc bmc; /* groups[].bmc */
 	struct role own; /* only the keys of defaults */
 };
 
@@ -70,6 +88,7 @@ struct cluster_machine {
 	struct strlist groups; /* machines[].groups */
 	bool bootstrap; /* machines[].bootstrap */
 	struct role_match match; /* machines[].match */
+	struct cluster_bmc bmc; /* machines[].bmc */
 	char *advertise_address; /* machines[].advertiseAddress */
 	struct role own; /* with what it inherits */
 };
@@ -93,6 +112,7 @@ struct cluster_document {
 	unsigned int role_days; /* validity.roleDays */
 	uint64_t serial; /* serial */
 	struct cluster_serve serve; /* serve */
+	struct cluster_bmc bmc; /* defaults.bmc */
 	struct role defaults; /* only those keys */
 	struct cluster_group *groups; /* groups */
 	size_t group_count;

@@ -701,6 +701,10 @@ SERVE = [
     Key("serve.httpPort", PORT.default(8480), "http_port", "For kernel, initramfs, boot scripts and artifacts."),
     Key("serve.httpsPort", PORT.default(8443), "https_port", "For roles, sealed credentials and events."),
     Key("serve.netboot", BOOL.default(True), "netboot", "With `false`, there is no DHCP, TFTP or netboot image, and only cloud VMs can be provisioned."),
+    Key("serve.bmc", map_with(), None, "Access to the machines' BMCs."),
+    Key("serve.bmc.credentials", TEXT.default("bmc.secrets"), "bmc_credentials", """
+        The *file* with the BMCs' passwords, which only its owner may read. Each line is *NAME USER PASSWORD*. The systemd
+        credential `promenade.bmc` takes precedence."""),
     Key("serve.dhcp", map_with(), None, """
         DHCP settings. Default: proxy DHCP, where your DHCP server assigns addresses and the boot server adds the boot
         options."""),
@@ -778,6 +782,28 @@ ADDONS = [
     Key("manifests[].namespace", WORD, "namespace", "The namespace of objects that name none. It is created if necessary. Default: `default`."),
 ]
 
+BMC = [
+    Key("defaults.bmc", map_with("cluster_bmc"), "bmc", "How `promenade serve` controls the machines that have a `bmc.url`."),
+    Key("defaults.bmc.url", BMC_URL, "url", """
+        The BMC of one machine, by Redfish or by IPMI. If a Redfish service has several systems, add the system's path."""),
+    Key("defaults.bmc.pin", CA_HASH, "pin", "The public key of the Redfish service. Default: the key that it shows at the first contact."),
+    Key("defaults.bmc.power", flag("once", "never").default("once"), "may_start", """
+        With `once`, `serve` powers on a machine that has never been seen running, and keeps selecting the network for the
+        next boot. With `never`, it changes nothing."""),
+    Key("defaults.bmc.boot", flag("http", "pxe").default("pxe"), "boots_by_http", "The boot method. `http` needs Redfish."),
+    Key("defaults.bmc.firmware", flag("uefi", "bios").default("uefi"), "is_uefi", "The boot mode that IPMI requests. Redfish keeps the machine's mode."),
+    Key("defaults.bmc.console", choice("cluster_console", "CLUSTER_CONSOLE", "auto ipmi ssh none").default("auto"), "console", """
+        How to read the serial console, which proves the machine's key. `auto` uses SSH with the Redfish services of Dell, HPE,
+        Lenovo and OpenBMC, and otherwise IPMI. With `none`, the machine gets its credential as if it had no BMC."""),
+    Key("defaults.bmc.consolePort", PORT, "console_port", "The port of the console. Default: the vendor's usual port."),
+    Key("defaults.bmc.consoleCommand", TEXT, "console_command", """
+        What to type after an SSH login to reach the console. A semicolon separates lines. Default: the vendor's usual command."""),
+    Key("defaults.bmc.eraseOnce", BOOL, "erases_once", """
+        Approves erasing one used disk for the machine's first installation, without `os.install.destroy`."""),
+    Member("defaults.bmc", "char approved[17]", "the hash that eraseOnce has approved, from the site directory"),
+    Member("defaults.bmc", "bool is_identified, is_duplicate", "whether the machine's match is usable, and if not, why"),
+]
+
 CLUSTER = [
     Key("apiVersion", one_of("promenade/v1"), None, "Version of this format."),
     Key("kind", one_of("Cluster"), None, "The file type."),
@@ -828,6 +854,7 @@ CLUSTER = [
         Role keys for all machines: `checks`, `os`, `node`, `network`, `artifacts`, `cni`, `report` and `ntp`."""),
     Member("", "struct role defaults", "only those keys"),
     *part_of_role("defaults", "defaults"),
+    *BMC,
     Key("groups", named(WORD, 256, struct="cluster_group"), "groups", """
         Settings that several machines share, by the name of the group.
 
@@ -838,11 +865,12 @@ CLUSTER = [
         `promenade user-data` writes their user-data."""),
     Key("groups[].instances.name", NAME_TEMPLATE, "name", """
         The name of each instance, with a variable that differs between them. Default: *GROUP*`-{instance-id}`."""),
+    Key("groups[].bmc", map_with("cluster_bmc", like="defaults.bmc"), "bmc", "It has the keys of `defaults.bmc`."),
     Member("groups[]", "struct role own", "only the keys of defaults"),
     *part_of_role("groups[]", "own"),
     Key("inventory", TEXT, "inventory", """
-        A CSV *file* with more machines, relative to the cluster file. Its columns are `name`, at least one of `mac`, `serial` and
-        `uuid`, and optionally `role`, `groups`, `advertiseAddress` and `destroy`."""),
+        A CSV *file* with more machines, relative to the cluster file. Its columns are `name`, at least one of `mac`, `serial`,
+        `uuid` and `bmc`, and optionally `role`, `groups`, `advertiseAddress` and `destroy`."""),
     Key("machines", maps("cluster_machine", 1024), "machines", """
         The machines. One of them creates the cluster: see `bootstrap`. Required without `inventory`.
 
@@ -857,7 +885,8 @@ CLUSTER = [
         This control plane creates the cluster; the others join it. `promenade render` requires one such machine.
         `promenade serve` defaults to the first control plane, or else the first machine without `role`, and remembers
         the choice."""),
-    LikeRole("machines[].match", "match", "match", "Identifies the machine.", required=True),
+    LikeRole("machines[].match", "match", "match", "Identifies the machine. Required without `bmc.url`."),
+    Key("machines[].bmc", map_with("cluster_bmc", like="defaults.bmc"), "bmc", "The machine's BMC. It has the keys of `defaults.bmc`."),
     Key("machines[].advertiseAddress", ADDRESS, "advertise_address", """
         The address of this control plane. Default: the node's address."""),
     Member("machines[]", "struct role own", "with what it inherits"),

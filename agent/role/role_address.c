@@ -313,3 +313,20 @@ const char *value_registry(const char *text)
 		       ? "a host with an optional port, like registry.example.com:5000"
 		       : NULL;
 }
+
+const char *value_bmc_url(const char *text)
+{
+	static const char wanted[] =
+		"https://HOST for Redfish or ipmi://HOST, without a user or password; the only path allowed is that of a Redfish system";
+	const bool is_ipmi = str_has_prefix(text, "ipmi://");
+	const char *host, *path;
+
+	if ((!is_ipmi && !str_has_prefix(text, "https://")) || strlen(text) > 200 ||
+		strchr(text, '?'))
+		return wanted;
+	host = strchr(text, '/') + 2;
+	path = host + strcspn(host, "/");
+	if (strlen(path) > 1 && (is_ipmi || !str_has_prefix(path, "/redfish/")))
+		return wanted;
+	return *host == '-' || value_url_https(PATH("https://%s", host)) ? wanted : NULL;
+}

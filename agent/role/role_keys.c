@@ -582,6 +582,10 @@ static const struct field_section map_validity = {.fields = (const struct field[
 	{.key = "roleDays", .type = FIELD_NUMBER, .min = 1, .max = 3650, .absent = 30, .offset = offsetof(struct cluster_document, role_days)},
 	{.key = NULL}}};
 
+static const struct field_section map_serve_bmc = {.fields = (const struct field[]){
+	{.key = "credentials", .type = FIELD_TEXT, .check = value_text, .absent_text = "bmc.secrets", .offset = offsetof(struct cluster_serve, bmc_credentials)},
+	{.key = NULL}}};
+
 static const struct field_section map_serve_dhcp = {.fields = (const struct field[]){
 	{.key = "range", .type = FIELD_TEXT, .check = value_ipv4_range, .offset = offsetof(struct cluster_serve, range)},
 	{.key = "router", .type = FIELD_TEXT, .check = value_ipv4, .offset = offsetof(struct cluster_serve, router)},
@@ -605,6 +609,7 @@ static const struct field_section map_serve = {.fields = (const struct field[]){
 	{.key = "httpPort", .type = FIELD_NUMBER, .min = 1, .max = 65535, .absent = 8480, .offset = offsetof(struct cluster_serve, http_port)},
 	{.key = "httpsPort", .type = FIELD_NUMBER, .min = 1, .max = 65535, .absent = 8443, .offset = offsetof(struct cluster_serve, https_port)},
 	{.key = "netboot", .type = FIELD_BOOL, .absent = true, .offset = offsetof(struct cluster_serve, netboot)},
+	{.key = "bmc", .type = FIELD_SECTION, .section = &map_serve_bmc},
 	{.key = "dhcp", .type = FIELD_SECTION, .section = &map_serve_dhcp},
 	{.key = "cmdline", .type = FIELD_TEXT, .check = value_boot_words, .absent_text = "console=tty0 console=ttyS0,115200", .offset = offsetof(struct cluster_serve, cmdline)},
 	{.key = "secureBoot", .type = FIELD_BOOL, .offset = offsetof(struct cluster_serve, secure_boot)},
@@ -617,6 +622,18 @@ static const struct field_section map_serve = {.fields = (const struct field[]){
 	{.key = "sources", .type = FIELD_SECTION, .section = &map_serve_sources},
 	{.key = NULL}}};
 
+static const struct field_section map_defaults_bmc = {.fields = (const struct field[]){
+	{.key = "url", .type = FIELD_TEXT, .check = value_bmc_url, .hidden = true, .offset = offsetof(struct cluster_bmc, url)},
+	{.key = "pin", .type = FIELD_TEXT, .check = value_ca_hash, .lower = true, .offset = offsetof(struct cluster_bmc, pin)},
+	{.key = "power", .type = FIELD_CHOICE, .flag = true, .absent = true, .choices = (const struct field_choice[]){{"once", true}, {"never", false}, {NULL, 0}}, .offset = offsetof(struct cluster_bmc, may_start)},
+	{.key = "boot", .type = FIELD_CHOICE, .flag = true, .absent = false, .choices = (const struct field_choice[]){{"http", true}, {"pxe", false}, {NULL, 0}}, .offset = offsetof(struct cluster_bmc, boots_by_http)},
+	{.key = "firmware", .type = FIELD_CHOICE, .flag = true, .absent = true, .choices = (const struct field_choice[]){{"uefi", true}, {"bios", false}, {NULL, 0}}, .offset = offsetof(struct cluster_bmc, is_uefi)},
+	{.key = "console", .type = FIELD_CHOICE, .absent = CLUSTER_CONSOLE_AUTO, .choices = (const struct field_choice[]){{"auto", CLUSTER_CONSOLE_AUTO}, {"ipmi", CLUSTER_CONSOLE_IPMI}, {"ssh", CLUSTER_CONSOLE_SSH}, {"none", CLUSTER_CONSOLE_NONE}, {NULL, 0}}, .offset = offsetof(struct cluster_bmc, console)},
+	{.key = "consolePort", .type = FIELD_NUMBER, .min = 1, .max = 65535, .offset = offsetof(struct cluster_bmc, console_port)},
+	{.key = "consoleCommand", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_bmc, console_command)},
+	{.key = "eraseOnce", .type = FIELD_BOOL, .offset = offsetof(struct cluster_bmc, erases_once)},
+	{.key = NULL}}};
+
 static const struct field_section map_defaults = {.fields = (const struct field[]){
 	{.key = "checks", .type = FIELD_SECTION, .partial = true, .section = &map_checks, .offset = offsetof(struct cluster_document, defaults.checks)},
 	{.key = "os", .type = FIELD_SECTION, .partial = true, .section = &map_os, .offset = offsetof(struct cluster_document, defaults.os)},
@@ -626,6 +643,7 @@ static const struct field_section map_defaults = {.fields = (const struct field[
 	{.key = "cni", .type = FIELD_SECTION, .partial = true, .section = &map_cni, .offset = offsetof(struct cluster_document, defaults.cni)},
 	{.key = "report", .type = FIELD_SECTION, .partial = true, .section = &map_report, .offset = offsetof(struct cluster_document, defaults.report)},
 	{.key = "ntp", .type = FIELD_TEXTS, .check = value_address_or_name, .max = 8, .offset = offsetof(struct cluster_document, defaults.ntp)},
+	{.key = "bmc", .type = FIELD_SECTION, .section = &map_defaults_bmc, .offset = offsetof(struct cluster_document, bmc)},
 	{.key = NULL}}};
 
 static const struct field_section map_groups_instances = {.fields = (const struct field[]){
@@ -635,6 +653,7 @@ static const struct field_section map_groups_instances = {.fields = (const struc
 static const struct field_section map_groups = {.fields = (const struct field[]){
 	{.key = "role", .type = FIELD_CHOICE, .choices = (const struct field_choice[]){{"worker", ROLE_NODE_WORKER}, {"control-plane", ROLE_NODE_CONTROL_PLANE}, {NULL, 0}}, .offset = offsetof(struct cluster_group, role)},
 	{.key = "instances", .type = FIELD_SECTION, .section = &map_groups_instances, .offset = offsetof(struct cluster_group, instances)},
+	{.key = "bmc", .type = FIELD_SECTION, .section = &map_defaults_bmc, .offset = offsetof(struct cluster_group, bmc)},
 	{.key = "checks", .type = FIELD_SECTION, .partial = true, .section = &map_checks, .offset = offsetof(struct cluster_group, own.checks)},
 	{.key = "os", .type = FIELD_SECTION, .partial = true, .section = &map_os, .offset = offsetof(struct cluster_group, own.os)},
 	{.key = "node", .type = FIELD_SECTION, .partial = true, .section = &map_node, .offset = offsetof(struct cluster_group, own.node)},
@@ -650,7 +669,8 @@ static const struct field_section map_machines = {.fields = (const struct field[
 	{.key = "role", .type = FIELD_CHOICE, .absent = ROLE_NODE_WORKER, .choices = (const struct field_choice[]){{"worker", ROLE_NODE_WORKER}, {"control-plane", ROLE_NODE_CONTROL_PLANE}, {NULL, 0}}, .offset = offsetof(struct cluster_machine, role)},
 	{.key = "groups", .type = FIELD_TEXTS, .check = value_word, .max = 16, .offset = offsetof(struct cluster_machine, groups)},
 	{.key = "bootstrap", .type = FIELD_BOOL, .offset = offsetof(struct cluster_machine, bootstrap)},
-	{.key = "match", .type = FIELD_SECTION, .required = true, .section = &map_match, .offset = offsetof(struct cluster_machine, match)},
+	{.key = "match", .type = FIELD_SECTION, .section = &map_match, .offset = offsetof(struct cluster_machine, match)},
+	{.key = "bmc", .type = FIELD_SECTION, .section = &map_defaults_bmc, .offset = offsetof(struct cluster_machine, bmc)},
 	{.key = "advertiseAddress", .type = FIELD_TEXT, .check = value_address, .offset = offsetof(struct cluster_machine, advertise_address)},
 	{.key = "archives", .type = FIELD_ITEMS, .max = 64, .section = &map_cluster_archives, .offset = offsetof(struct cluster_machine, own.cluster.archives)},
 	{.key = "leave", .type = FIELD_SECTION, .partial = true, .section = &map_cluster_leave, .offset = offsetof(struct cluster_machine, own.cluster.leave)},

@@ -107,4 +107,7 @@ value_check value_argument;
 /* True if the first of these comma-separated ranges is IPv6. */
 bool value_begins_with_ipv6(const char *ranges) MUST_USE;
 
+/* The URL of a Redfish service or system, or ipmi://HOST. */
+const char *value_bmc_url(const char *text) MUST_USE;
+
 #endif

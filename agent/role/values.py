@@ -96,6 +96,8 @@ URLS = Value("FIELD_TEXT", "char *%s", "*urls*", {"anyOf": [
              "any CA will do; anyone on the network can read the URL, which must hold no secret.")
 URL_HTTPS = _text("url_https", "a *url* with https",
                   rf"^https://{_HOST}{_BEHIND_HOST}$", maxLength=2048, field=_HIDDEN)
+BMC_URL = _text("bmc_url", "`https://`*HOST* or `ipmi://`*HOST*, with an optional port",
+                rf"^(?:https|ipmi)://{_HOST}(?::{_PORT})?(?:/|/redfish/[!-~]*)?$", maxLength=200, field=_HIDDEN)
 ENDPOINT = _text("endpoint", "`https://`*HOST*`:`*PORT* of an API server", rf"^https://{_HOST}:{_PORT}$")
 SYSLOG = _text("syslog", "`udp://`*HOST*`:`*PORT* or `tcp://`*HOST*`:`*PORT*",
                rf"^(?:udp|tcp)://{_HOST}:{_PORT}$")

@@ -11,7 +11,7 @@
 
 /* The longest matching key counts. A key in the section `cluster` of a role has the name that it has in the cluster file. */
 static const struct effect effects[] = {
-	{"serve credentials serial inventory groups instances match bootstrap apiVersion kind",
+	{"serve credentials serial inventory groups instances match bmc bootstrap apiVersion kind",
 		EFFECT_LIVE, false, NULL},
 	{"validity serve.sources.kubernetes serve.sources.helm", EFFECT_LIVE, false,
 		"it applies to what is issued or downloaded from now on"},

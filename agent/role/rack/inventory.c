@@ -7,6 +7,7 @@
 
 #include "role/rack/csv.h"
 #include "role/role_decode.h"
+#include "role/role_value.h"
 
 #define TITLE_LINES_MAX 50U
 
@@ -16,6 +17,7 @@ enum column {
 	COLUMN_ADDRESS,
 	COLUMN_GROUPS,
 	COLUMN_DESTROY,
+	COLUMN_BMC,
 	COLUMN_MAC,
 	COLUMN_SERIAL,
 	COLUMN_UUID,
@@ -32,6 +34,7 @@ static const struct {
 	[COLUMN_ADDRESS] = {"advertiseAddress", "advertiseaddress"},
 	[COLUMN_GROUPS] = {"groups", "groups group"},
 	[COLUMN_DESTROY] = {"destroy", "destroy"},
+	[COLUMN_BMC] = {"bmc", "bmc bmcurl bmcaddress bmcip"},
 	[COLUMN_MAC] = {"mac", "mac macaddress macaddr bootmac pxemac"},
 	[COLUMN_SERIAL] = {"serial", "serial serialnumber serialno sn servicetag"},
 	[COLUMN_UUID] = {"uuid", "uuid systemuuid"},
@@ -72,7 +75,7 @@ static int next_row(struct sheet *sheet)
 	return csv_next(&sheet->csv, &sheet->row);
 }
 
-static bool take_header(struct sheet *sheet)
+static bool take_columns(struct sheet *sheet, bool with_bmc)
 {
 	size_t *at = memset(sheet->positions, 0, sizeof(sheet->positions));
 	char word[32];
@@ -84,7 +87,9 @@ static bool take_header(struct sheet *sheet)
 		size_t column = 0;
 
 		(void)fold(sheet->row.items[i], word);
-		while (column < COLUMNS && !role_has_word(columns[column].headings, word))
+		while (column < COLUMNS &&
+			(!role_has_word(columns[column].headings, word) ||
+				(column == COLUMN_BMC && !with_bmc)))
 			column++;
 		if (column < COLUMNS && at[column])
 			sheet->repeated = columns[column].key;
@@ -95,7 +100,17 @@ static bool take_header(struct sheet *sheet)
 				role_show(sheet->row.items[i]).text);
 	}
 	return at[COLUMN_NAME] &&
-	       (at[COLUMN_MAC] || at[COLUMN_SERIAL] || at[COLUMN_UUID]);
+	       (at[COLUMN_BMC] || at[COLUMN_MAC] || at[COLUMN_SERIAL] || at[COLUMN_UUID]);
+}
+
+/* Many sheets list the BMCs just for reference. That column counts if the cluster file configures BMCs, or if there is no other. */
+static bool take_header(struct sheet *sheet)
+{
+	const struct tree_node *root = sheet->tree->root;
+	const bool is_wanted = tree_child(tree_child(root, "defaults"), "bmc") ||
+			       tree_child(tree_child(root, "serve"), "bmc");
+
+	return take_columns(sheet, is_wanted) || take_columns(sheet, true);
 }
 
 static bool find_header(struct sheet *sheet, const char *text)
@@ -150,12 +165,21 @@ static int add_cell(
 				"'%s': must be one line of ASCII text", key);
 			return add_node(sheet, map, key, TREE_REFUSED, NULL);
 		}
-		if (column != COLUMN_SERIAL)
+		if (column != COLUMN_SERIAL && column != COLUMN_BMC)
 			*at = (char)tolower((unsigned char)*at);
 	}
 	if (column == COLUMN_ROLE &&
 		role_has_word("controlplane master", fold(cell, word)))
 		return add_node(sheet, map, key, TREE_SCALAR, "control-plane");
+	if (column == COLUMN_BMC) {
+		const bool is_ipv6 = strchr(cell, ':') && !value_address(cell);
+
+		TRY(add_node(sheet, map, key, TREE_MAP, NULL));
+		return add_node(sheet, map->last, "url", TREE_SCALAR,
+			strstr(cell, "://")
+				? cell
+				: PATH(is_ipv6 ? "https://[%s]" : "https://%s", cell));
+	}
 	if (column == COLUMN_DESTROY) {
 		TRY(add_node(sheet, map, "os", TREE_MAP, NULL));
 		TRY(add_node(sheet, map->last, "install", TREE_MAP, NULL));
@@ -195,7 +219,7 @@ static int add_row(struct sheet *sheet, struct tree_node *machines)
 				     ? clean(sheet->row.items[position - 1])
 				     : NULL;
 
-		if (!cell || !*cell || (column >= COLUMN_MAC && is_placeholder(cell)))
+		if (!cell || !*cell || (column >= COLUMN_BMC && is_placeholder(cell)))
 			continue;
 		if (!machine) {
 			TRY(add_node(sheet, machines, NULL, TREE_MAP, NULL));
@@ -205,6 +229,8 @@ static int add_row(struct sheet *sheet, struct tree_node *machines)
 		TRY(add_cell(sheet, column >= COLUMN_MAC ? machine->first : machine,
 			column, cell));
 	}
+	if (tree_child(machine, "bmc") && !machine->first->first)
+		(void)tree_detach(machine, "match");
 	return 0;
 }
 
@@ -230,7 +256,7 @@ int inventory_add_machines(const struct buf *text, struct tree *tree,
 		    &sheet, start + (str_has_prefix(start, "\xef\xbb\xbf") ? 3 : 0))) {
 		sheet.place.line = 1;
 		return refuse(&sheet, E_ROLE,
-			"none of the first 50 lines is a header with the column 'name' and one of 'mac', 'serial' and 'uuid'");
+			"none of the first 50 lines is a header with the column 'name' and one of 'mac', 'serial', 'uuid' and 'bmc'");
 	}
 	if (sheet.repeated)
 		return refuse(&sheet, E_ROLE,

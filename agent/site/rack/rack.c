@@ -550,7 +550,9 @@ static const char *take_fetch(struct rack_machine *machine, const struct sender 
 	if (!machine->lacks_code)
 		machine->code_since = machine->heard;
 	if (str_has_prefix(sender->uri, "/sealed/"))
-		machine->lacks_code = !is_there && str_has_suffix(sender->uri, ".json");
+		machine->lacks_code =
+			!is_there &&
+			(str_has_suffix(sender->uri, ".json") || machine->bmc.may_prove);
 	if (!str_has_prefix(sender->uri, "/roles/") ||
 		!str_has_suffix(sender->uri, ".yaml"))
 		return NULL;

@@ -21,6 +21,8 @@ enum rack_key { RACK_UUID, RACK_MAC, RACK_SERIAL, RACK_KEYS };
 enum rack_state { RACK_UNSEEN, RACK_WORKING, RACK_WAITING, RACK_HELD, RACK_PREPARED };
 
 #define RACK_ID_SIZE 256
+#define RACK_UNKNOWN_UUID                                                                \
+	"ffffffff-0000-0000-0000-" /* begins the stand-in for a UUID that a BMC has yet to report */
 #define RACK_INSTANCES_MAX 2048U
 #define RACK_TEXT_SIZE 512
 /* A machine that waits is heard each minute (base/wait.c), but a kernel may take several to find its network. */
@@ -30,6 +32,16 @@ enum rack_state { RACK_UNSEEN, RACK_WORKING, RACK_WAITING, RACK_HELD, RACK_PREPA
 struct rack_nic {
 	char name[40], model[48], firmware[64];
 	char codes[64]; /* of the checks that warn or fail */
+};
+
+/* Set by the caller. */
+struct rack_bmc {
+	char power[12];           /* "": the machine has no BMC */
+	char code[24], text[320]; /* of its fault, or "" */
+	int64_t started;          /* when it was last powered on for a netboot, or 0 */
+	bool awaits_start;        /* `serve` will power it on */
+	bool has_console,
+		may_prove; /* the latter: a key on that console would be accepted now */
 };
 
 struct rack_machine {
@@ -67,6 +79,7 @@ struct rack_machine {
 	int64_t node_heartbeat; /* when its kubelet last reported to the cluster, or 0 */
 	struct expiry expiry;   /* of its certificate that expires first */
 	struct timeline timeline; /* of its last boot */
+	struct rack_bmc bmc;
 	struct rack_nic nics[24];
 	size_t nic_count;
 };

@@ -151,7 +151,7 @@ static json_t *view_machine(
 				      machine->nics[i].model, machine->nics[i].firmware,
 				      machine->nics[i].codes));
 	return json_pack(
-		"{s:s, s:s, s:o, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o, s:o}",
+		"{s:s, s:s, s:o, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o, s:o}",
 		"name", machine->name, "state", verdict->state, "text",
 		json_text(verdict->text), "code", text_if_any(verdict->code), "alert",
 		text_if_any(verdict->alert), "remedy", text_if_any(verdict->remedy),
@@ -164,7 +164,11 @@ static json_t *view_machine(
 		text_if_any(machine->product), "address", text_if_any(machine->address),
 		"mac", text_if_any(machine->ids[RACK_MAC]), "serial",
 		text_if_any(machine->ids[RACK_SERIAL]), "uuid",
-		text_if_any(machine->ids[RACK_UUID]), "behind",
+		str_has_prefix(machine->ids[RACK_UUID], RACK_UNKNOWN_UUID)
+			? NULL
+			: text_if_any(machine->ids[RACK_UUID]),
+		"power", text_if_any(machine->bmc.power), "bmc",
+		text_if_any(machine->bmc.text), "behind",
 		machine->is_behind ? json_true() : NULL, "nics", nics, "timeline",
 		view_timeline(machine, verdict));
 }

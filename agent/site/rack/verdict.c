@@ -8,6 +8,8 @@
 
 /* A healthy kubelet starts only when the container images are imported. */
 #define KUBELET_PATIENCE_S 60
+#define POWER_AGE_S 70 /* a BMC is asked every minute */
+#define NETBOOT_PATIENCE_S 900
 
 #define SET_LINE(verdict, ...)                                                           \
 	(void)snprintf((verdict)->line, sizeof((verdict)->line), __VA_ARGS__)
@@ -172,6 +174,92 @@ static void judge(const struct rack_machine *machine, const struct rack_scene *s
 	judge_by_log(machine, scene, is_silent, ret);
 }
 
+static const char *const bmc_remedies[][2] = {
+	{"BMC-PASSWORD",
+		"Give the password file a line NAME USER PASSWORD for this machine, and mode 0600."},
+	{"BMC-NO-ANSWER",
+		"Check bmc.url and the route to the BMC, and that Redfish or IPMI over LAN is enabled."},
+	{"BMC-LOGIN",
+		"Correct the password file, where quotes and trailing spaces are part of the password. The same password is not sent again, unless you run 'promenade bmc FILE retry NAME'."},
+	{"BMC-EXPIRED",
+		"Set a new password in the BMC's web interface, and put it into the password file."},
+	{"BMC-KEY",
+		"If you have renewed its certificate or replaced the BMC, run 'promenade bmc FILE trust NAME', or update bmc.pin."},
+	{"BMC-TLS",
+		"Update the BMC's firmware, and enable TLS 1.2 with ECDHE and AES-GCM, or use ipmi:// in bmc.url."},
+	{"BMC-IDENTITY",
+		"Check bmc.url and 'match'. After replacing the mainboard, run 'promenade bmc FILE trust NAME'."},
+	{"BMC-POST",
+		"Wait for the self-test to end. If it hangs, look at the machine's console."},
+	{"BMC-CONSOLE",
+		"Check bmc.console, and enable the serial console in the BMC and its redirection in the firmware."},
+	{"BMC-ERROR",
+		"If this continues, check the account's privileges, and restart the BMC."},
+	{"BMC-NO-DHCP",
+		"Enable PXE for the connected NIC in the firmware, check bmc.firmware and the cable, and run 'promenade serve --ask'."},
+	{"BMC-RUNNING",
+		"A running machine is never reset automatically. Run 'promenade bmc FILE netboot NAME'."},
+	{"BMC-OFF", "Run 'promenade bmc FILE netboot NAME' to power it on."},
+};
+
+const char *rack_bmc_remedy(const char *code)
+{
+	for (size_t i = 0; i < ARRAY_LEN(bmc_remedies); i++)
+		if (strcmp(bmc_remedies[i][0], code) == 0)
+			return bmc_remedies[i][1];
+	return "";
+}
+
+static void set_bmc_verdict(
+	struct verdict *verdict, const char *state, const char *code, const char *text)
+{
+	*verdict = (struct verdict){
+		state, code, rack_bmc_remedy(code), .since = verdict->since};
+	(void)str_copy(verdict->text, sizeof(verdict->text), text);
+	if (*code)
+		SET_LINE(verdict, "%s: %s. %s", code, text, verdict->remedy);
+}
+
+/* A boot that is in progress says more than the BMC does. */
+static void judge_by_bmc(
+	const struct rack_machine *machine, int64_t now, struct verdict *ret)
+{
+	const struct rack_bmc *bmc = &machine->bmc;
+	const bool is_unseen = strcmp(ret->state, "unseen") == 0,
+		   is_ready = strcmp(ret->state, "ready") == 0;
+	const bool is_starting = bmc->started > machine->heard && !is_ready,
+		   asks = strcmp(ret->code, "RELEASE") == 0;
+
+	if (*bmc->code && (is_unseen || is_ready || is_starting)) {
+		set_bmc_verdict(ret, "held", bmc->code,
+			PATH("%s%s", is_ready ? "Ready, but " : "", bmc->text));
+	} else if (is_unseen && bmc->awaits_start) {
+		set_bmc_verdict(ret, "working", "",
+			strcmp(bmc->power, "off") == 0 ? "waiting to be powered on"
+						       : "asking its BMC");
+	} else if (strcmp(bmc->power, "off") == 0 && now - machine->heard > POWER_AGE_S &&
+		   now - bmc->started > POWER_AGE_S) {
+		set_bmc_verdict(ret, is_unseen ? "unseen" : "silent", "BMC-OFF",
+			"the machine is powered off");
+	} else if (is_starting && now - bmc->started > NETBOOT_PATIENCE_S) {
+		set_bmc_verdict(ret, "held", "BMC-NO-DHCP",
+			"the machine was powered on, but has not asked for a network boot");
+	} else if (is_starting) {
+		set_bmc_verdict(
+			ret, "working", "", "powering on, to boot from the network");
+	} else if (is_unseen && strcmp(bmc->power, "on") == 0) {
+		set_bmc_verdict(ret, "held", "BMC-RUNNING",
+			"the machine is on, but has not booted from the network");
+	} else if (asks && *bmc->code) {
+		(void)snprintf(ret->text, sizeof(ret->text),
+			"Needs a typed code, because %s", bmc->text);
+		SET_LINE(ret, "type the code that its console shows, because %s. %s",
+			bmc->text, rack_bmc_remedy(bmc->code));
+	} else if (asks && bmc->may_prove) {
+		set_bmc_verdict(ret, "working", "", "reading its key from its console");
+	}
+}
+
 /* The code for promenade_held, or "". It outlasts the tries, and the moment in which a failure has no code yet. */
 static const char *find_alert(
 	const struct rack_machine *machine, const struct verdict *verdict)
@@ -188,6 +276,8 @@ void rack_judge(const struct rack_machine *machine, const struct rack_scene *sce
 {
 	if (machine->name[0]) {
 		judge(machine, scene, ret);
+		if (*machine->bmc.power)
+			judge_by_bmc(machine, scene->now, ret);
 	} else {
 		*ret = (struct verdict){"held", "", "", .since = machine->since};
 		describe_stranger(machine, ret->line, sizeof(ret->line));

@@ -29,4 +29,7 @@ struct verdict {
 void rack_judge(const struct rack_machine *machine, const struct rack_scene *scene,
 	struct verdict *ret);
 
+/* What to do about a code that begins with BMC; "" for any other. */
+const char *rack_bmc_remedy(const char *code) MUST_USE;
+
 #endif

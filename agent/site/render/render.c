@@ -212,6 +212,12 @@ static void add_warnings(const struct render *render)
 
 static int make_files(struct render *render)
 {
+	for (size_t i = 0;
+		i < render->input->document->machine_count && !render->input->complete;
+		i++)
+		if (render->input->document->machines[i].bmc.url)
+			return err_set(render->err, E_ROLE,
+				"'bmc' needs 'promenade serve', which also works with your own servers (how-to/own-servers.md)");
 	if (!render->input->document->version)
 		return render_roles(render);
 	TRY(check_document(render->input->document, render->err));

@@ -23,7 +23,7 @@
 
 /* Keys of a machine that are no keys of a role. */
 static const char *const machine_keys[] = {"name", "role", "groups", "bootstrap", "match",
-	"advertiseAddress", "archives", "leave", "instances"};
+	"advertiseAddress", "archives", "leave", "instances", "bmc"};
 
 /* Keys of the document that go into section cluster as they are. */
 static const char *const shared_keys[] = {"endpoints", "networking", "images", "archives",
@@ -206,6 +206,10 @@ static int fill_role(const struct render *render, const struct cluster_machine *
 			role, machine_keys[i]); /* fails when it is not there */
 
 	TRY(copy_entry(role, node, "match"));
+	if (machine->bmc.url && !machine->match.present)
+		TRY(json_put(role, "match",
+			json_pack("{s:s*, s:s*}", "uuid", machine->match.uuid, "serial",
+				machine->match.serial)));
 	TRY(copy_config(role, node, "kubelet"));
 	TRY(copy_config(role, node, "kubeProxy"));
 	TRY(json_object_update_new(role,

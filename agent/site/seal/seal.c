@@ -98,7 +98,11 @@ enum seal_state seal_look(const struct seal_folders *folders, struct seal_ask *a
 
 	ask->compared = false;
 	if (rc == -ENOENT)
-		return compare ? SEAL_COMPARE : SEAL_NEW;
+		return compare || (folders->needs_proof &&
+					  folders->needs_proof(
+						  folders->context, ask->name))
+			       ? SEAL_COMPARE
+			       : SEAL_NEW;
 	if (rc < 0 || !machine_key_parse(buf_text(&text), key) ||
 		fs_stat(folders->from_fd, path.text, true, &released) < 0)
 		return SEAL_OTHER_KEY; /* nobody knows for which */

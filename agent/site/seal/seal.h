@@ -26,6 +26,9 @@ struct seal_folders {
 	const struct sys_ops *sys;
 	int from_fd;
 	int out_fd;
+	/* True for a worker whose first key must be compared too. May be NULL. */
+	bool (*needs_proof)(const void *context, const char *name);
+	const void *context;
 };
 
 /* A machine that has asked for a secret. */

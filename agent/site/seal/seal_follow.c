@@ -74,7 +74,10 @@ static void note(
 {
 	const struct asked now = {*ask, state};
 	struct asked *same = NULL;
-	bool is_news = news[state] != NULL;
+	const struct seal_folders *folders = follow->folders;
+	bool is_news =
+		news[state] && !(state == SEAL_COMPARE && folders->needs_proof &&
+				       folders->needs_proof(folders->context, ask->name));
 	size_t keys = 0;
 
 	for (size_t i = 0; i < follow->asked_count; i++) {

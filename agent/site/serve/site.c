@@ -13,6 +13,7 @@
 #include "formats/json.h"
 #include "record/format.h"
 #include "role/role_decode.h"
+#include "site/bmc/bmc.h"
 #include "site/change/change.h"
 #include "site/change/inputs.h"
 #include "site/render/cluster_record.h"
@@ -265,6 +266,7 @@ int site_set_document(struct site *site, struct cluster_document *document, bool
 	TRY(check_netboot(site, document, err));
 	if (!is_dry)
 		TRY(site_find_link(site->env, document, &link, err));
+	TRY(OOM_IF(bmc_identify_machines(site, document) < 0, err));
 	TRY(site_choose_first(site, document, &first, err));
 	cluster_document_done(&site->document);
 	site->document = *document;

@@ -12,6 +12,7 @@
 #include "base/fs.h"
 #include "formats/boot_menu.h"
 #include "role/role_value.h"
+#include "site/bmc/bmc.h"
 #include "site/rack/rack.h"
 #include "site/render/render.h"
 #include "site/serve/site_parts.h"
@@ -230,13 +231,32 @@ static void reserve_others(const struct cluster_document *document, struct buf *
 		reserve(NULL, api, ret);
 }
 
+static bool reads_consoles(const struct cluster_document *document)
+{
+	for (size_t i = 0; i < document->machine_count; i++)
+		if (bmc_proves_key(&document->machines[i]))
+			return true;
+	return false;
+}
+
+static void add_address(
+	enum rack_key key, const char *value, const char *text, struct texts *ret)
+{
+	static const char *const settings[] = {
+		[RACK_UUID] = "uuid", [RACK_MAC] = "netX/mac", [RACK_SERIAL] = "serial"};
+
+	buf_printf(&ret->fixed,
+		"iseq ${%s} %s && set args ip=%s::${netX/gateway}:${netX/netmask}:::none:${dns} ${args} ||\n",
+		settings[key], value, text);
+	buf_printf(&ret->grub_fixed, "if [ \"is $%s\" = \"is %s\" ]; then fix %s; fi\n",
+		rack_key_name(key), value, text);
+}
+
 /* A control plane has the address that the document says, whatever the site's DHCP server leases. No text of a
  * machine is put into a script, and of the document only what iPXE takes as one plain word. */
 static void add_fixed(
 	const struct site *site, const struct cluster_machine *machine, struct texts *ret)
 {
-	static const char *const settings[] = {
-		[RACK_UUID] = "uuid", [RACK_MAC] = "netX/mac", [RACK_SERIAL] = "serial"};
 	const char *value, *text = machine->advertise_address;
 	enum rack_key key = rack_key_of(&machine->match, &value);
 	struct address address;
@@ -253,12 +273,9 @@ static void add_fixed(
 	if (*value != '-' &&
 		!value[strspn(value,
 			"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._:-")]) {
-		buf_printf(&ret->fixed,
-			"iseq ${%s} %s && set args ip=%s::${netX/gateway}:${netX/netmask}:::none:${dns} ${args} ||\n",
-			settings[key], value, text);
-		buf_printf(&ret->grub_fixed,
-			"if [ \"is $%s\" = \"is %s\" ]; then fix %s; fi\n",
-			rack_key_name(key), value, text);
+		add_address(key, value, text, ret);
+		if (key == RACK_UUID && !machine->match.present)
+			add_address(key, bmc_swap_uuid(value).text, text, ret);
 	} else {
 		screen_say_once(site->screen,
 			"warning: %s: have the DHCP server give it %s, or match it by uuid or mac",
@@ -376,6 +393,9 @@ static int write_texts(struct site *site, const struct texts *texts, struct err 
 {
 	const struct cluster_serve *serve = &site->document.serve;
 	const char *uefi = choose_uefi_loader(site), *source = str_base_name(site->path);
+	const struct str_path cmdline = str_path("%s%s",
+		reads_consoles(&site->document) ? "promenade.serial " : "",
+		serve->cmdline);
 	const struct hole holes[] = {{"folder", site->served_folder},
 		{"source", value_link_name(source) ? "the-cluster-file" : source},
 		{"link", site->link.name}, {"host", site->host},
@@ -392,7 +412,7 @@ static int write_texts(struct site *site, const struct texts *texts, struct err 
 				      ? "promenade.efi"
 				      : uefi},
 		{"roles", texts->roles}, {"grub_roles", texts->grub_roles},
-		{"cmdline", serve->cmdline}, {"fixed", texts->fixed.bytes},
+		{"cmdline", cmdline.text}, {"fixed", texts->fixed.bytes},
 		{"grub_fixed", texts->grub_fixed.bytes}, {NULL, NULL}};
 
 	TRY(write_configuration(

@@ -89,6 +89,18 @@ static int complete_os(struct site *site, json_t *role, struct err *err)
 	return set_default(os, "root", json_pack("{s:s}", "label", "root"), err);
 }
 
+static int add_approval(const struct site *site, json_t *role, struct err *err)
+{
+	const struct cluster_machine *machine =
+		cluster_document_find(&site->document, json_text_at(role, "name"));
+	json_t *install = json_find(role, "os.install");
+
+	return machine && install && *machine->bmc.approved
+		       ? set_default(install, "destroy",
+				 json_string(machine->bmc.approved), err)
+		       : 0;
+}
+
 static int add_archives(struct site *site, const struct cluster_params *params,
 	json_t *role, struct err *err)
 {
@@ -266,6 +278,7 @@ int site_complete_role(
 	TRY(set_default(map_at(role, "report"), "url", make_events_url(site, role), err));
 	if (!site_is_for_cloud(role)) {
 		TRY(complete_os(site, role, err));
+		TRY(add_approval(site, role, err));
 		check_login(site, json_object_get(map_at(role, "os"), "install"));
 	} else if (site->signing_key) {
 		screen_say_once(site->screen,

@@ -15,6 +15,7 @@
 #include "record/record.h"
 #include "site/addons/addons.h"
 #include "site/adopt/adopt.h"
+#include "site/bmc/bmc.h"
 #include "site/change/revisions.h"
 #include "site/cloud/enrollment.h"
 #include "site/loop.h"
@@ -42,6 +43,7 @@ struct watch {
 	struct nodes nodes;
 	struct addons_follower addons;
 	struct revisions revisions;
+	struct bmc_tender bmcs;
 	struct enrollment enrollment;
 	struct certificates certificates;
 	struct strlist readmitted; /* "NAME HEARTBEAT" for each call of readmit() */
@@ -70,6 +72,7 @@ static void watch_done(struct watch *watch)
 	nodes_done(&watch->nodes);
 	addons_follower_done(&watch->addons);
 	revisions_done(&watch->revisions);
+	bmc_tender_done(&watch->bmcs);
 	rack_done(&watch->rack);
 	strlist_done(&watch->readmitted);
 	fd_close(&watch->folders.out_fd);
@@ -192,6 +195,12 @@ static void readmit(struct watch *watch, const struct seal_ask *ask)
 	(void)flock(watch->folders.from_fd, LOCK_UN);
 }
 
+static bool needs_proof(const void *site, const char *name)
+{
+	return bmc_proves_key(
+		cluster_document_find(&((const struct site *)site)->document, name));
+}
+
 /* True for a request for the secret of a machine that is in the document. */
 static bool take_secret_request(
 	struct watch *watch, const json_t *request, const char *line, bool is_live)
@@ -203,7 +212,10 @@ static bool take_secret_request(
 		!rack_find(&watch->rack, ask.name))
 		return false;
 	state = seal_look(&watch->folders, &ask);
-	if (state == SEAL_OTHER_KEY && is_live && watch->keeps_folder)
+	if (is_live && state != SEAL_DONE && state != SEAL_CHANGED &&
+		needs_proof(watch->site, ask.name))
+		bmc_take_ask(&watch->bmcs, &ask);
+	else if (state == SEAL_OTHER_KEY && is_live && watch->keeps_folder)
 		readmit(watch, &ask);
 	if (state == SEAL_COMPARE || state == SEAL_OTHER_KEY)
 		screen_say_once(watch->site->screen,
@@ -254,6 +266,7 @@ static void track_machine(void *context, const char *line UNUSED, bool is_live)
 		return;
 	machine = rack_take(&watch->rack, request);
 	revisions_take(&watch->revisions, watch->site, request, machine);
+	bmc_take_request(&watch->bmcs, request, machine, is_live);
 	if (is_live && machine && machine->name[0] && machine->has_new_warning)
 		screen_say_once(watch->site->screen, "warning: %s: %s", machine->name,
 			machine->warning);
@@ -281,7 +294,9 @@ static void note_releases(struct watch *watch)
 
 		machine->lacks_code =
 			machine->lacks_code &&
-			!fs_exists(watch->folders.out_fd, PATH("%s.json", machine->name));
+			!fs_exists(
+				watch->folders.out_fd, PATH("%s.json", machine->name)) &&
+			!fs_exists(watch->folders.out_fd, PATH("%s.pem", machine->name));
 	}
 }
 
@@ -524,6 +539,12 @@ static int follow_file(void *context, struct err *err UNUSED)
 	return 0;
 }
 
+static int tend_bmcs(void *context, struct err *err UNUSED)
+{
+	bmc_tend(&((struct watch *)context)->bmcs);
+	return 0;
+}
+
 static int refresh_views(void *context, struct err *err UNUSED)
 {
 	struct watch *watch = context;
@@ -552,6 +573,7 @@ static const struct loop_part parts[] = {
 	{.line = take_page_code, .caught_up = answer_page},
 	{.line = take_page_adoption},
 	{.tick = update_folder},
+	{.tick = tend_bmcs},
 	{.tick = tend_servers},
 	{.tick = follow_file},
 	{.tick = refresh_views},
@@ -565,7 +587,9 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 		.keeps_folder = keeps_folder,
 		.read_document = read_document,
 		.folders = {site->env->sys, site->fd,
-			fs_open(site->fd, RECORD_SITE_SEALED, O_DIRECTORY)},
+			fs_open(site->fd, RECORD_SITE_SEALED, O_DIRECTORY), needs_proof,
+			site},
+		.bmcs = {site, &watch.rack, &watch.folders, .is_active = keeps_folder},
 		.changed = site->changed,
 		.enrollment = {.site = site, .nodes = &watch.nodes, .rack = &watch.rack},
 		.certificates.is_passive = !keeps_folder,

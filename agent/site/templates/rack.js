@@ -123,7 +123,7 @@ function detail(machine) {
     ["state", WORDS[machine.state] + (machine.since ? `, for ${duration(rack.now - machine.since)}` : "")],
     ["status", saying(machine) + (codeOf(machine) ? ` (${machine.code})` : "")], ["evidence", machine.evidence],
     ["what to do", machine.remedy], ["next attempt", machine.retry > rack.now && `in ${duration(machine.retry - rack.now)}`],
-    ["last message", machine.last], ["warning", machine.warning],
+    ["last message", machine.last], ["warning", machine.warning], ["power", machine.power], ["BMC", machine.bmc],
     ["last contact", machine.heard && `${duration(rack.now - machine.heard)} ago`], ["product", machine.product],
     ["serial", machine.serial], ["UUID", machine.uuid], ["address", [machine.address, machine.mac].filter(Boolean).join(", ")],
     ...machine.nics.map(([name, ...rest]) => [name, rest.filter(Boolean).join(", ")]),
