@@ -107,7 +107,7 @@ NS_PID1 := $(BUILD)/musl/ns/pid1
 $(NS_PID1): tests/ns/pid1.c $(OBJECTS_musl)
 	@mkdir -p $(@D)
 	$(Q)$(DEPS_CC_musl) $(CPPFLAGS_all) $(CFLAGS_all) -static -Wl,--wrap=sleep -o $@ $< \
-		$(filter %/init.o %/switch_root.o %/console.o %/spcr.o %/rescue.o $(BUILD)/musl/base/%,$(filter-out \
+		$(filter %/init.o %/switch_root.o %/pid1/console.o %/spcr.o %/rescue.o $(BUILD)/musl/base/%,$(filter-out \
 		%/sys_default.o,$(OBJECTS_musl)))
 test-programs: $(NS_PID1)
 

@@ -3,7 +3,7 @@
 """Speed and size as ratios of one run, in a table (BUILD/bench.txt and the terminal). No test: it
 fails only when something cannot be measured.
 
-usage: run.py [--build DIR] [--runs N] [--pairs N] [size|check|role|ports|download|memory|image|boot|cluster|upgrade]..."""
+usage: run.py [--build DIR] [--runs N] [--pairs N] [size|check|role|ports|download|memory|image|boot|cluster|upgrade|bmc]..."""
 import argparse
 import os
 import platform
@@ -17,6 +17,7 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 for folder in ("qemu", "initramfs"):
     sys.path.append(os.path.join(TOP, folder))
 
+import bmc_survey  # noqa: E402
 import boot  # noqa: E402
 import checks  # noqa: E402
 import contents  # noqa: E402
@@ -33,7 +34,7 @@ import upgrade  # noqa: E402
 AGENT_LIMIT = 4096 * 1024  # agent/gates.sh
 ROLE_LIMIT_S = 0.2
 UPGRADE_PAIRS = 3  # each takes minutes
-PARTS = ("size", "check", "role", "ports", "download", "memory", "image", "boot", "cluster", "upgrade")
+PARTS = ("size", "check", "role", "ports", "download", "memory", "image", "boot", "cluster", "upgrade", "bmc")
 ON_THE_RIG = {"download", "memory", "boot"}
 NOTES = """
 Ratios are medians of pairs measured in turns, with their least and greatest.
@@ -173,6 +174,8 @@ def main(arguments=None):
         result.append(role_row(build))
     if "ports" in parts:
         result += switch_ports.port_rows(build)
+    if "bmc" in parts:
+        result += bmc_survey.measure(os.path.join(build, "promenade"))
     if "cluster" in parts:
         result += kubernetes.cluster_rows(options.pairs, print)
     if "upgrade" in parts:

@@ -1,11 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
-# Installs the programs of requirements.txt into a virtual environment in the cache, and prints their folder.
+# Installs the programs of DIRECTORY/requirements.txt, by default the linters, into a virtual environment in the cache, and prints their folder.
 set -eu
 
-here=$(cd "$(dirname "$0")" && pwd)
+here=$(cd "${1:-$(dirname "$0")}" && pwd)
 key=$({ cat "$here/requirements.txt" && python3 --version; } | sha256sum | cut -c1-12)
-top=${XDG_CACHE_HOME:-$HOME/.cache}/promenade/linters-$key
+top=${XDG_CACHE_HOME:-$HOME/.cache}/promenade/python-$key
 
 mkdir -p "$top"
 exec 9>"$top/lock"

@@ -9,7 +9,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 apt=$here/../../agent/deps/apt.sh
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/promenade/clean
 suite=$1
-wanted=$(sed -n 's/^\(Depends\|Recommends\): //p' "$here/../../agent/package/"*control | sed 's/^promenade, //' | paste -sd,)
+wanted=$(sed -n 's/^\(Depends\|Recommends\): //p' "$here/../../agent/package/"*control | sed 's/^promenade, //' | paste -sd,),ipmitool
 
 tree=$cache/$suite-$(echo "$wanted" | cat - "$0" | sha256sum | cut -c1-12)
 mkdir -p "$cache"

@@ -142,8 +142,8 @@ def check_tools(host):
     assert re.search(r"RuntimeVersion: +v?2\.[^/]*/opt/promenade/(.|\n)*gitVersion", said), said
 
 
-def start_serving(options, inputs, host, work):
-    install, new, serve = SET_UP
+def set_up(options, inputs, host, work):
+    install, new, _ = SET_UP
     host.type(install, input="y\n")
     host.type(new)
     if options.stock:
@@ -155,7 +155,13 @@ def start_serving(options, inputs, host, work):
         shutil.copytree(inputs["released"], host.home / "lab/artifacts")
     else:
         upstream.start(work, host.root).publish(inputs["files"], inputs["images"])
-    return host.serve(serve)
+
+
+def used_server(inputs, work):
+    machine.make_overlay(inputs["old"], work / "server.qcow2")
+    run("qemu-img", "resize", work / "server.qcow2", "32G")
+    speed = {"accel": "kvm"} if inputs["accel"] == "kvm" else {"accel": "paced", "cpus": 1}
+    return {"disk": f"{work}/server.qcow2", "memory_mib": 4096, **speed}
 
 
 def follow_tutorial(options, inputs, work):
@@ -163,11 +169,9 @@ def follow_tutorial(options, inputs, work):
     logs = laptop.reset(TOP / "build/qemu" / ("quickstart-stock" if options.stock else "quickstart"))
     laptop.start_network(logs)
     host = laptop.Laptop(inputs["tree"], work, lambda text: screen.line(None, text))
-    terminal = start_serving(options, inputs, host, work)
-    machine.make_overlay(inputs["old"], work / "server.qcow2")
-    run("qemu-img", "resize", work / "server.qcow2", "32G")
-    speed = {"accel": "kvm"} if inputs["accel"] == "kvm" else {"accel": "paced", "cpus": 1}
-    with laptop.Server(logs, lambda text: screen.line(None, f"    console: {text}"), disk=f"{work}/server.qcow2", memory_mib=4096, **speed) as console:
+    set_up(options, inputs, host, work)
+    terminal = host.serve(SET_UP[-1])
+    with laptop.Server(logs, lambda text: screen.line(None, f"    console: {text}"), **used_server(inputs, work)) as console:
         console.says("step=role")
         terminal.says("new machine 1 ")
         (adopt_in_terminal if options.stock else adopt_on_page)(host, terminal, console, decisions)
@@ -181,8 +185,7 @@ def follow_tutorial(options, inputs, work):
     print(f"{figures}, {time.monotonic() - began:.0f} s in all")
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
+def main(parser, follow):
     parser.add_argument("--stock", action="store_true", help="install a cloud image without containerd, and adopt in the terminal")
     parser.add_argument("--built", action="store_true", help="do not try Kubernetes' download hosts")
     parser.add_argument("--prepare", action="store_true", help="only download or build")
@@ -190,9 +193,9 @@ def main():
     options = parser.parse_args()
     os.environ["PATH"] += ":/usr/sbin:/sbin"
     if namespace.is_entered():
-        follow_tutorial(options, options.inputs, Path(options.inputs["work"]))
+        follow(options, options.inputs, Path(options.inputs["work"]))
         tally.finish()
-    again = [sys.executable, "-B", __file__, *["--stock"] * options.stock, "--inputs"]
+    again = [sys.executable, "-B", *sys.argv, "--inputs"]
     inputs = options.inputs or prepare(options)
     if options.prepare:
         return 0
@@ -208,4 +211,4 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(argparse.ArgumentParser(description=__doc__), follow_tutorial))

@@ -19,7 +19,7 @@ BY_KIND = {"text": "b", "word": "b", "dns_name": "b", "host_name": "b", "image":
            "lv": "b/b", "content": "b", "cmdline": "root=b", "boot_words": "b", "disk_hash": "b" * 16, "cni_name": "b.conf", "syslog": "udp://b:1",
            "cidr": "10.8.0.0/24", "cidrs": "10.128.0.0/16", "address_or_name": "b", "certificate_name": "b", "module": "b", "taint": "b:NoSchedule",
            "kube_version": "1.34.3", "ssh_key": "ssh-ed25519 AAAAb", "denied_firmware": "tg3 1", "link_name": "boot", "ipv4_range": "10.9.0.100-10.9.0.120",
-           "uuid": "bbbbbbbb-bbbb-bbbb-bbbb-bbbbbbbbbbbb", "mac": "02:00:00:00:00:0b", "ca_hash": PIN, "name_template": "other-{instance-id}"}
+           "uuid": "bbbbbbbb-bbbb-bbbb-bbbb-bbbbbbbbbbbb", "mac": "02:00:00:00:00:0b", "ca_hash": PIN, "bmc_url": "https://b", "name_template": "other-{instance-id}"}
 # By the end of the path.
 VALUES = {"extraArgs": {"v": 2}, "extraVolumes": [{"name": "b", "hostPath": "/b", "mountPath": "/b"}], "extraEnvs": [{"name": "B", "value": "b"}],
           "files": [{"path": "/etc/kubernetes/b", "content": "b"}], "units": [{"name": "b.service", "mask": True}], "artifacts": [{**SOURCE, "path": "/b"}],
@@ -39,6 +39,7 @@ CONTEXTS = {"os.install": INSTALL, "os.root.partition": {"os.root": {"disk": {"w
             "recover.file": {"recover": {"id": 9, "on": "cp"}}, "recover": {"recover": {"id": 9, "on": "cp", **SOURCE}},
             "virtualAddress": {"virtualAddress.address": "10.9.0.98"}, "resolveEndpoint": {"endpoint": "https://a.example:6443"},
             **{f"serve.dhcp.{key}": {"serve.dhcp.range": "10.9.0.100-10.9.0.110"} for key in ("router", "dns")},
+            "bmc.consoleCommand": {"bmc": {"url": "https://a", "console": "ssh"}}, "bmc.firmware": {"bmc.url": "ipmi://a"}, "bmc": {"bmc.url": "https://a"},
             "serve.sources.cni": {"defaults.cni": None}, "serve.sources": {"serve.runtime": True}, "serve.image": {"defaults.os.root.label": "a"},
             "advertiseAddress": {"role": "control-plane"}, "bootstrap": {"role": "control-plane", "/endpoint": "https://a.example:6443"}}
 # These change no served file: the first ones affect only what `serve` does later, and the others get the value that was in effect.
@@ -113,7 +114,7 @@ def check_key(file, place, path, value):
     if line[1] == "live" and path.startswith(("addons", "images", "manifests", "node")) and path not in UNSERVED:
         assert path in ADDON_KEYS or f"defaults.{path}" in ADDON_KEYS, plan
     elif line[1] in ("live", "next boot"):
-        assert (files == before[1]) == (path in UNSERVED), plan
+        assert (files == before[1]) == (path in UNSERVED or "bmc" in path.split(".")), plan
     assert line[1] != "not applied" or ": " in line[3], plan
 
 
