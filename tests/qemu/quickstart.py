@@ -177,7 +177,7 @@ def follow_tutorial(options, inputs, work):
         (adopt_in_terminal if options.stock else adopt_on_page)(host, terminal, console, decisions)
         command = terminal.says("The cluster is up.*type: (.*)", unless="HELD")[1]
         figures = f"{len(host.typed)} commands, {len(decisions)} decisions ({'; '.join(decisions)}), {time.monotonic() - began:.0f} s to Ready"
-        tally.add("the printed command is the tutorial's", command != GET_NODES and command)
+        tally.add("the printed command is the tutorial's", command.replace(f"/{laptop.HOME}/", "") != GET_NODES and command)
         tally.add("the printed command lists the node", not re.search(r"node-01 +Ready +control-plane", host.type(command)) and "it does not")
         tally.call("a pod answers behind a Service", check_service, host, inputs)
         tally.call("crictl and kubectl work on the node", check_tools, host)
