@@ -28,7 +28,7 @@ def case_smallest_document():
     save(f"version: '1.34.2'\nmachines:\n- {{name: cp, match: {{mac: '{first.mac}'}}}}\n- {{name: w1, match: {{serial: CZ21}}}}\n")
     promenade("validate", DOCUMENT)
     assert not LAB.exists()
-    has(promenade("serve", DOCUMENT, status=3), "A site without internet")
+    has(promenade("serve", DOCUMENT, status=3), "how-to/offline.md")
     upstream.start(WORK)
     with Serve() as serve:
         has(serve.said(), "the cluster is made by cp", f"link boot, address {HOST}")

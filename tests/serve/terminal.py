@@ -110,7 +110,7 @@ def case_typing_while_it_draws():
     first, worker = pair()
     write(first, worker)
     screen = Terminal(24, 100)
-    screen.shows(r"ends this\n0 of 2 machines are Ready\ncp +never seen\nw1 +never seen\n_$")
+    screen.shows(r"to stop\n0 of 2 machines are Ready\ncp +never seen\nw1 +never seen\n_$")
     first.secret(".json")
     screen.shows(r"\ncp +10.9.0.11 +asks for the cluster's keys: type the code that its console shows\nw1 .*\n_$")
     screen.type(first.code()[:4])
