@@ -193,7 +193,7 @@ class Remains(unittest.TestCase):
             if remains == fixed:
                 subprocess.run(["chattr", "+i", w1.root / fixed], check=True)
                 self.addCleanup(subprocess.run, ["chattr", "-i", w1.root / fixed], check=True)
-            self.assertRegex(w1.apply(), "step=leave state=warn .*stays on the disk: remove '/var/lib/kubelet/pods'")
+            self.assertRegex(w1.apply(), "step=leave state=warn .*stay on the disk: remove '/var/lib/kubelet/pods'")
             self.assertFalse(w1.exists("var/lib/kubelet/pods/c") or w1.exists("var/lib/cni/lease"))
             self.assertIn("done: 0 step", w1.apply())
 

@@ -181,7 +181,8 @@ static void try_borrow(struct env *env)
 /* The name becomes a part of paths, and is that of a machine. */
 static void try_access_log(struct env *env)
 {
-	const struct seal_folders folders = {env->sys, env->run_fd, env->run_fd};
+	const struct seal_folders folders = {
+		.sys = env->sys, .from_fd = env->run_fd, .out_fd = env->run_fd};
 	struct buf log CLEANUP(buf_done) = BUF_INIT;
 	struct seal_ask ask;
 

@@ -152,7 +152,7 @@ class Release(unittest.TestCase):
 
     def test_the_source_archive_gives_the_same_package_elsewhere(self):
         top = WORK / f"promenade-{VERSION}-source"
-        run("tar", "-C", WORK, "-xf", RELEASE / f"{top.name}.tar.gz", "--exclude=tests")
+        run("tar", "-C", WORK, "-xf", RELEASE / f"{top.name}.tar.gz", "--exclude=tests/*/*")
         for name, file, digest in re.findall(r"^([a-z]\S*) \S+ (\S+) (\S+)", (top / "agent/deps/pins").read_text(), re.M):
             self.assertIn(digest, run("sha256sum", *top.glob(f"libraries/fetched/{name}/*/{file}")))
         package(make_build(top / "out"), "deb", "--kernel-source", WORK / "linux", top=top,

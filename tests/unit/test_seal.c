@@ -37,8 +37,9 @@ static int lab_open(void **state)
 
 	temp_root_open(&lab.from);
 	temp_root_open(&lab.out);
-	lab.folders = (struct seal_folders){
-		sys_real(), lab.from.env.run_fd, lab.out.env.run_fd};
+	lab.folders = (struct seal_folders){.sys = sys_real(),
+		.from_fd = lab.from.env.run_fd,
+		.out_fd = lab.out.env.run_fd};
 	temp_root_put(&lab.from, "credentials/w1.pem", "one", 3);
 	temp_root_put(&lab.from, "credentials/cp.lab.json", "{}", 2);
 	temp_root_put(&lab.from, "credentials/cp2.certificateKey", "5e", 2);

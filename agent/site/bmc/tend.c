@@ -178,7 +178,7 @@ void bmc_take_request(struct bmc_tender *tender, const json_t *request,
 		sscanf(json_text_at(request, "uri"), "/roles/uuid/%36[0-9a-f-]", uuid) ==
 			1)
 		correct_byte_order(tender, uuid);
-	if (!slot)
+	if (!sender || !slot)
 		return;
 	event = json_loads(json_text_at(request, "event"), 0, NULL);
 	if (is_live && machine->bmc.erases_once && json_object_get(event, "proposal")) {
