@@ -57,7 +57,7 @@ static struct bmc_slot *slot_of(
 
 	if (!machine || !machine->bmc.url)
 		return NULL;
-	for (size_t i = 0; i < tender->slot_count; i++)
+	for (size_t i = 0; tender->slots && i < tender->slot_count; i++)
 		if (strcmp(tender->slots[i].url, machine->bmc.url) == 0)
 			return &tender->slots[i];
 	(void)str_copy(slot.url, sizeof(slot.url), machine->bmc.url);
