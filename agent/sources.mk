@@ -2,10 +2,10 @@
 # The agent's sources by folder, lower layers first (tests/lint/layers.py): listed and not globbed,
 # the second map of the code.
 SRC_base := \
-	confine err fs fs_copy log proc str str_show sys sys_default wait
+	confine err fs fs_copy log proc random str str_show sys sys_default wait
 SRC_formats := \
-	boot_menu compression cpio daemon_json fstab gpt holes host_replace json json_text line_undo timeline \
-	toml toml_scan url version
+	boot_menu compression cpio daemon_json fstab gpt holes host_replace json json_text line_undo \
+	timeline toml toml_scan url version
 SRC_crypto := \
 	base64 certificate certificate_issuer certificate_read der hmac hpke jws key key_sign password pem \
 	pem_bundle secret sha256_x86 verify
@@ -21,19 +21,21 @@ SRC_role/rack := \
 SRC_role/tree := \
 	kube_yaml nodes syntax text
 SRC_model := \
-	cmdline cmdline_network cmdline_os facts facts_text install install_contents lvm nic_ids plan plan_root \
-	raid storage template
+	cmdline cmdline_network cmdline_os facts facts_text install install_contents lvm \
+	nic_ids plan plan_root raid storage template
+SRC_model/disk := \
+	disk_rule disk_search slot_state slots
 SRC_record := \
 	format record
 SRC_host := \
-	borrow credential env firmware machine_key mount nic_name policy policy_read sysfs systemd tpm
+	borrow credential env firmware machine_key mount nic_name os_run policy policy_read sysfs systemd tpm
 SRC_host/module := \
 	module module_alias module_insert module_uevent module_unpack
 SRC_host/probe := \
 	block block_by_path block_id block_volume probe probe_controllers probe_instance probe_layout \
 	probe_network probe_nic probe_target probe_unclaimed probe_unit
 SRC_host/volume := \
-	btrfs dm lvm md multipath volume volume_release
+	btrfs dm lvm md mirror multipath slot_store volume volume_release
 SRC_units := \
 	table units
 SRC_net := \
@@ -50,7 +52,7 @@ SRC_fetch/artifact := \
 SRC_fetch/unpack := \
 	unpack unpack_child unpack_confine unpack_member unpack_ring unpack_rules
 SRC_report := \
-	events inventory journal phone_home syslog wait_news
+	events inventory journal os_status phone_home syslog wait_news
 SRC_check := \
 	check codes inventory kernel machine report report_json source source_capture
 SRC_check/log := \
@@ -81,8 +83,9 @@ SRC_steps/containers := \
 SRC_steps/edit := \
 	edit exec_flags original own_units store trial unit_file
 SRC_steps/install := \
-	boot_entry grow install_disk install_peek install_slots install_step install_stream install_wipe \
-	own_identity own_labels
+	boot_entry data_claims data_mount data_step grow install_disk install_keep install_peek install_slots \
+	install_step install_stream install_wipe mirror_prepare mirror_step own_identity own_labels slot_carry \
+	slot_step slot_write
 SRC_steps/kernel := \
 	module_blocks sysctl_files
 SRC_steps/network := \
@@ -118,21 +121,21 @@ SRC_member/steps := \
 	agent cluster cluster_control_plane install_ready leave_step member_address member_guard pod_files \
 	settings steps virtual_address
 SRC_member/upgrade := \
-	drain member_version merge next rules settle survey turn update_source upgrade upgrade_check \
+	drain member_version merge next next_os rules settle survey turn update_source upgrade upgrade_check \
 	upgrade_objects upgrade_steps
 SRC_member/worker := \
 	join node_csr node_object registration
 SRC_pid1 := \
-	console init rescue spcr switch_root
+	console guard init rescue spcr switch_root
 SRC_boot := \
 	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network boot_options \
-	boot_role boot_watch
+	boot_progress boot_role boot_slots boot_watch
 SRC_site := \
 	cluster_file loop
 SRC_site/addons := \
 	apply build built_in follow generated helm pod_network
 SRC_site/adopt := \
-	adopt candidates terminal
+	adopt candidates erase terminal
 SRC_site/ask := \
 	ask ask_explain pxe
 SRC_site/bmc := \
@@ -151,17 +154,19 @@ SRC_site/seal := \
 SRC_site/serve := \
 	certificates nodes page screen servers site site_artifacts site_boot site_complete site_host site_link \
 	site_registries site_retry site_roles site_runtime site_trust site_versions watch
+SRC_command/os := \
+	command_report_os settle_os
 SRC_command := \
 	command_certificates command_check command_convert command_etcd command_first_boot command_leases \
-	command_network command_new command_node command_parts command_promote command_render command_role \
-	command_seal command_self_host command_serve command_settle command_status command_update \
+	command_network command_new command_node command_parts command_promote command_render \
+	command_role command_seal command_self_host command_serve command_settle command_status command_update \
 	first_boot_notice main node service
 FOLDERS := \
-	base formats crypto role role/cloud role/config role/rack role/tree model record host host/module host/probe host/volume units \
+	base formats crypto role role/cloud role/config role/rack role/tree model model/disk record host host/module host/probe host/volume units \
 	net net/ipv6 net/wire fetch fetch/artifact fetch/unpack report check check/log check/nic kube/api \
 	kube/assets kube/config kube/etcd kube/images kube/pki steps steps/containers steps/edit steps/install steps/kernel \
 	steps/network steps/root steps/swap member/bootstrap member/cloud member/config member/control member/data member/etcd \
 	member/identity member/kubelet member/running member/steps member/upgrade member/worker pid1 boot site \
-	site/addons site/adopt site/ask site/bmc site/change site/cloud site/rack site/render site/seal site/serve command
+	site/addons site/adopt site/ask site/bmc site/change site/cloud site/rack site/render site/seal site/serve command/os command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.
 OPERATOR := site/% command/command_convert.o command/command_new.o command/command_render.o command/command_seal.o command/command_serve.o

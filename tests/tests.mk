@@ -107,7 +107,7 @@ NS_PID1 := $(BUILD)/musl/ns/pid1
 $(NS_PID1): tests/ns/pid1.c $(OBJECTS_musl)
 	@mkdir -p $(@D)
 	$(Q)$(DEPS_CC_musl) $(CPPFLAGS_all) $(CFLAGS_all) -static -Wl,--wrap=sleep -o $@ $< \
-		$(filter %/init.o %/switch_root.o %/pid1/console.o %/spcr.o %/rescue.o $(BUILD)/musl/base/%,$(filter-out \
+		$(filter %/init.o %/pid1/guard.o %/switch_root.o %/pid1/console.o %/spcr.o %/rescue.o $(BUILD)/musl/base/%,$(filter-out \
 		%/sys_default.o,$(OBJECTS_musl)))
 test-programs: $(NS_PID1)
 
@@ -162,3 +162,12 @@ $(INSTALL_ONE): tests/install/install_one.c tests/fake/sys_fault.c $(HOST_LIB)
 		-Wl,--wrap=openat -o $@ $^ $(DEPS_LIBS_host)
 test-programs: $(INSTALL_ONE)
 long-programs: $(VOLUMES) $(BUILD)/musl/install/install_one
+
+# Static binaries with faults: the agent for boots on loop devices, and the mirror's code for a small VM.
+STATIC_FAULTS := $(BUILD)/musl/promenade-fault $(BUILD)/musl/mirror_one
+$(BUILD)/musl/promenade-fault: $(BUILD)/musl/command/main.o
+$(BUILD)/musl/mirror_one: tests/install/mirror_one.c
+$(STATIC_FAULTS): tests/fake/sys_fault.c $(filter-out %/command/main.o %/sys_default.o,$(OBJECTS_musl))
+	$(Q)$(DEPS_CC_musl) $(CPPFLAGS_all) $(DEPS_CPPFLAGS_musl) $(CFLAGS_all) $(CFLAGS_musl) $(LDFLAGS_musl) -s \
+		-Wl,--wrap=openat -o $@ $^ $(DEPS_LIBS_musl)
+long-programs: $(STATIC_FAULTS)

@@ -16,4 +16,11 @@ static inline uint64_t le_read(const unsigned char *at, size_t len)
 	return value;
 }
 
+/* Stores the low len bytes of value. */
+static inline void le_write(unsigned char *at, size_t len, uint64_t value)
+{
+	for (; len--; value >>= 8)
+		*at++ = (unsigned char)value;
+}
+
 #endif

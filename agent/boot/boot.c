@@ -5,9 +5,13 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/fs.h"
+#include "base/guard_names.h"
 #include "base/log.h"
 #include "boot/boot_fallback.h"
 #include "boot/boot_install.h"
+#include "boot/boot_progress.h"
+#include "boot/boot_slots.h"
 #include "build_info.h"
 #include "host/probe/probe.h"
 #include "member/steps/steps.h"
@@ -16,16 +20,14 @@
 #include "model/storage.h"
 #include "pid1/console.h"
 #include "pid1/init.h"
+#include "record/format.h"
 #include "report/syslog.h"
 #include "report/wait_news.h"
 #include "steps/behind.h"
 #include "steps/checks.h"
+#include "steps/install/data_parts.h"
 #include "steps/panic.h"
 #include "steps/run.h"
-
-/* How often the progress of a download is shown. */
-#define PROGRESS_EVERY_MS 2000U
-#define PROGRESS_EVENT_MS 10000U
 
 /* Pauses between attempts to prepare the machine, and before a fresh worker, which does
  * not know how many there were. */
@@ -68,16 +70,6 @@ struct boot {
 	} first_target;
 };
 
-struct progress {
-	struct boot_network *network;
-	struct report *report;
-	uint64_t next_ms, event_ms;
-	const char *what;
-	uint64_t since_ms, first,
-		last;  /* when it began, and how far it was then and is now */
-	bool complete; /* the last line said 100 % */
-};
-
 static void boot_done(struct boot *boot)
 {
 	wait_news_connect(&boot->env.waits, NULL);
@@ -93,59 +85,6 @@ static void boot_done(struct boot *boot)
 	checks_done(&boot->checks);
 	policy_done(&boot->policy);
 	env_done(&boot->env);
-}
-
-/* ", 1:05 left", by the pace so far; "" until there is one, and at the end. */
-static void estimate_rest(
-	const struct progress *progress, uint64_t now_ms, uint64_t total, char ret[32])
-{
-	uint64_t kib = (progress->last - progress->first) / 1024;
-	unsigned long long rest_s;
-
-	ret[0] = '\0';
-	if (!kib || progress->last >= total)
-		return;
-	rest_s = (total - progress->last) / 1024 * (now_ms - progress->since_ms) / kib /
-			 1000 +
-		 1;
-	(void)snprintf(ret, 32, ", %llu:%02llu left", rest_s / 60, rest_s % 60);
-}
-
-/* A bar that a person sees move and a machine can parse: "[#####.....]  50 % 6 of 12
- * MiB". */
-static void show_progress(void *context, const char *what, uint64_t done, uint64_t total)
-{
-	struct progress *progress = context;
-	char bar[21], rest[32];
-	struct env *env = progress->network->machine->env;
-	uint64_t now = env->now_ms();
-	size_t full = total ? (size_t)(done * 20 / total) : 0;
-	bool complete = total && done == total;
-
-	if (what != progress->what || done < progress->last)
-		*progress = (struct progress){.network = progress->network,
-			.report = progress->report,
-			.event_ms = now + PROGRESS_EVENT_MS,
-			.what = what,
-			.since_ms = now,
-			.first = done};
-	progress->last = done;
-	if (now >= progress->event_ms && env->waits.step) {
-		progress->event_ms = now + PROGRESS_EVENT_MS;
-		report_percent(progress->report, env->waits.step, what, done, total);
-	}
-	if (!total || (complete ? progress->complete : now < progress->next_ms))
-		return;
-	progress->complete = complete;
-	progress->next_ms = now + PROGRESS_EVERY_MS;
-	for (size_t i = 0; i < 20; i++)
-		bar[i] = i < full ? '#' : '.';
-	bar[20] = '\0';
-	estimate_rest(progress, now, total, rest);
-	log_event(LOG_LEVEL_INFO, "fetch", "progress",
-		"[%s] %3u %% %s, %llu of %llu KiB%s", bar,
-		(unsigned int)(done * 100 / total), what, (unsigned long long)done / 1024,
-		(unsigned long long)total / 1024, rest);
 }
 
 /* Plans and runs one stage: up to root while the target is not known, the rest after. */
@@ -321,6 +260,49 @@ static int install_os(struct boot *boot, struct run *run, size_t *from, struct e
 	return rc;
 }
 
+/* The decisions about the node depend on etcd's and kubelet's files, so a late or replaced disk is set up before them. */
+static int restore_data_disks(struct boot *boot, struct run *run, struct err *err)
+{
+	static const struct plan plan = {
+		.steps = {{.kind = STEP_KIND_DISKS, .reason = "a data disk is missing"}},
+		.count = 1};
+
+	if (!boot->asked.role.os.disk_count || !data_lacks_essential(&boot->env))
+		return 0;
+	TRY(record_check_format(boot->env.target_fd, RECORD_FORMAT, err));
+	run->context->plan = &plan;
+	return run_plan(run, 0, err);
+}
+
+/* Mounts the root, and applies the role to it. */
+static int prepare_root(struct boot *boot, struct run *run, size_t from, struct err *err)
+{
+	TRY(run_stage(boot, run, &from, err));
+	TRY(look_at_target(boot, err));
+	TRY(judge_target(boot, run->context, err));
+	TRY(restore_data_disks(boot, run, err));
+	TRY(version_choose(&boot->env, &boot->asked.role, &boot->asked.text.bytes,
+		boot->asked.is_stale, &boot->choice, err));
+	run->context->role = &boot->choice.role;
+	return run_stage(boot, run, &from, err);
+}
+
+/* The role was applied to the proven slot first, so that a rollback differs from the trial only in its OS. */
+static int prepare_new_slot(struct boot *boot, struct run *run, struct err *err)
+{
+	struct boot_machine *machine = &boot->machine;
+
+	journal_close_target(&boot->journal);
+	TRY(root_unmount(&boot->env, err));
+	machine->disks_known = machine->facts.kernel_refused = false;
+	machine->facts.target = (struct fact_target){.known = false};
+	machine->facts.tries_slot = true;
+	run->context->role = &boot->asked.role;
+	run->context->has_space = false;
+	TRY(boot_look(machine, err));
+	return prepare_root(boot, run, STEP_KIND_ROOT, err);
+}
+
 /* The steps up to the installed OS, then all others, which depend on what is in it. */
 static int run_stages(struct boot *boot, struct run *run, struct err *err)
 {
@@ -331,8 +313,11 @@ static int run_stages(struct boot *boot, struct run *run, struct err *err)
 	size_t from = 0;
 	int rc;
 
-	if (boot->asked.role.os.install.present)
+	if (boot->asked.role.os.install.present) {
+		TRY(boot_await_mirror(&boot->asked, err));
 		TRY(install_os(boot, run, &from, err));
+		TRY(boot_prepare_mirror(&boot->asked, err));
+	}
 	wait_enter(&boot->env.waits, "root");
 	/* What this very role has prepared needs no other disk: that was seen then. */
 	if (!prepared->found || prepared->needs_more_disks ||
@@ -357,19 +342,21 @@ static int run_stages(struct boot *boot, struct run *run, struct err *err)
 	/* Its disk may have come after the role. */
 	TRY(boot_find_named(&boot->machine, &boot->asked.role.os, err));
 	run->context->ran_before = prepared->found;
-	TRY(run_stage(boot, run, &from, err));
-	TRY(look_at_target(boot, err));
-	TRY(judge_target(boot, run->context, err));
-	TRY(version_choose(&boot->env, &boot->asked.role, &boot->asked.text.bytes,
-		boot->asked.is_stale, &boot->choice, err));
-	run->context->role = &boot->choice.role;
-	return run_stage(boot, run, &from, err);
+	rc = prepare_root(boot, run, from, err);
+	if (boot->choice.next.os != OS_WRITE)
+		return rc;
+	if (rc == 0)
+		rc = prepare_new_slot(boot, run, err);
+	if (rc < 0)
+		boot_fail_update(&boot->asked, err);
+	return rc;
 }
 
 /* From an accepted role to the moment before the pivot takes effect. */
 static int prepare(struct boot *boot, struct err *err)
 {
-	struct progress progress = {.network = &boot->network, .report = boot->report};
+	struct boot_progress progress = {
+		.network = &boot->network, .report = boot->report};
 	struct step_context context = {.steps = &all_steps,
 		.env = &boot->env,
 		.fetch = boot->client.fetch,
@@ -378,10 +365,11 @@ static int prepare(struct boot *boot, struct err *err)
 		.checks = &boot->checks,
 		.facts = &boot->machine.facts,
 		.role = &boot->asked.role,
+		.is_stale = boot->asked.is_stale,
 		.role_text = boot->asked.text.bytes.bytes,
 		.role_len = boot->asked.text.bytes.len,
 		.role_signature = &boot->asked.text.signature,
-		.progress = show_progress,
+		.progress = boot_show_progress,
 		.progress_context = &progress};
 	struct run run = {.context = &context,
 		.journal = &boot->journal,
@@ -543,7 +531,10 @@ static void clean_up(struct boot *boot)
 	journal_close_target(&boot->journal);
 	checks_done(&boot->checks); /* the next attempt looks anew */
 	boot->machine.disks_known = false;
-	boot->machine.facts.kernel_refused = false;
+	boot->machine.facts.kernel_refused = boot->machine.facts.tries_slot = false;
+	if (fs_exists(boot->env.run_fd, GUARD_FILE))
+		IGNORE_RESULT(
+			fs_remove(boot->env.sys, boot->env.run_fd, GUARD_FILE, NULL));
 	boot->machine.facts.target = (struct fact_target){.known = false};
 	if (root_unmount(&boot->env, &err) < 0)
 		log_event(LOG_LEVEL_WARN, "root", "warn", "%s, ignoring", err.text);

@@ -29,7 +29,8 @@ static unsigned int patience_ms(const struct boot_role *asked, int rc)
 {
 	if (rc == -E_ROOT)
 		return ABSENT_MS;
-	if (install_names_disk(&asked->role.os.install))
+	if (install_names_disk(&asked->role.os.install) &&
+		!asked->role.os.install.mirror.present)
 		return 0;
 	return fs_exists(
 		       asked->network->machine->env->run_fd, "sys/class/scsi_host/host0")

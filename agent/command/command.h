@@ -122,4 +122,7 @@ command_run command_convert;
 /* Runs the action options->key on the BMCs of options->target. Blocks. */
 command_run command_bmc;
 
+/* `promenade report-os`. */
+int command_report_os(const struct options *options, struct err *err) MUST_USE;
+
 #endif

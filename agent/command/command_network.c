@@ -17,6 +17,7 @@
 #include "record/format.h"
 #include "report/events.h"
 #include "report/journal.h"
+#include "report/os_status.h"
 #include "report/wait_news.h"
 #include "steps/network/network_watch.h"
 
@@ -81,7 +82,7 @@ static void tell(struct node *node, struct network_watch *watch, bool refused)
 	log_event(good ? LOG_LEVEL_NOTICE : LOG_LEVEL_WARN, "network", state, "%s", text);
 	journal_init(&journal, &node->env);
 	journal_add(&journal, "network", state, text);
-	if (!url || probe_machine(&node->env, &node->facts, NULL) < 0 ||
+	if (probe_machine(&node->env, &node->facts, NULL) < 0 ||
 		report_new(&node->env, &report, NULL) < 0)
 		return;
 	report_set_facts(report, &node->facts, node->role.name);
@@ -90,7 +91,10 @@ static void tell(struct node *node, struct network_watch *watch, bool refused)
 	else
 		report_finish(
 			report, "network", good ? REPORT_SUCCESS : REPORT_WARN, text);
-	if (report_open(report, &node->http.config, url, false, NULL) < 0)
+	if (url)
+		IGNORE_RESULT(report_open(report, &node->http.config, url, false, NULL));
+	report_os_status(&node->env, &node->facts, report, &journal);
+	if (!report_is_open(report))
 		return;
 	if (node->http.fetch && fs_exists(node->env.target_fd, JOIN_KUBELET_CONF))
 		tell_of_kubelet(node, report, &journal);

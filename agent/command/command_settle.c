@@ -4,6 +4,7 @@
 
 #include "command/command_update.h"
 #include "command/service.h"
+#include "command/os/settle_os.h"
 #include "member/upgrade/settle.h"
 #include "record/record.h"
 
@@ -69,8 +70,12 @@ static int settle(
 	const struct role *role = &service->node.role;
 	struct env *env = &service->node.env;
 	struct upgrade_next next;
+	int rc;
 
 	TRY(survey_read(env, role, &service->node.role_text, &survey, err));
+	rc = settle_os(service, &survey, err);
+	if (rc != 0)
+		return rc < 0 ? rc : 0;
 	next = survey_decide(env, &survey, role);
 	if (next.action == NEXT_RECORD_VERDICT) {
 		record->state = next.state;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The command line: a table of commands and a table of options. */
+#include <errno.h>
 #include <link.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -19,6 +20,7 @@
 #include "fetch/unpack/unpack_ring.h"
 #include "help.h"
 #include "net/net.h"
+#include "pid1/guard.h"
 #include "pid1/init.h"
 
 struct command {
@@ -66,6 +68,7 @@ static const struct command commands[] = {
 		{"--root", "--ca"}},
 	{"self-host", command_self_host, NAME_AND_KEY, JOURNAL, {"--root", "--ca"}},
 	{"release-leases", command_release_leases, NO_ROLE, NO_LOG, {"--root"}},
+	{"report-os", command_report_os, NO_ROLE, JOURNAL, {"--root", "--ca"}},
 	{"ready", command_ready, NO_ROLE, NO_LOG, {"--root"}},
 	{"network", command_network, NAME_AND_KEY, JOURNAL, {NULL}},
 };
@@ -243,6 +246,10 @@ static int run(int argc, char **argv, struct err *err)
 		unpack_ring_main();
 	if (argc >= 1 && strcmp(argv[0], WIRE_PROGRAM) == 0)
 		wire_child_main();
+	if (argc >= 1 && strcmp(argv[0], "/" GUARD_NAME) == 0 && getpid() == 1) {
+		guard_main(argv);
+		return err_errno(err, errno, "run /init of the new OS");
+	}
 	if (argc >= 1 &&
 		(is_init(argv[0]) || (argc >= 2 && strcmp(argv[1], "init") == 0))) {
 		if (getpid() == 1)

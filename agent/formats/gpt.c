@@ -267,3 +267,10 @@ bool gpt_widen_sectors(struct gpt *gpt)
 	memcpy(entry_of(gpt, 1), entries, sizeof(entries));
 	return true;
 }
+
+unsigned char *gpt_entry(const struct gpt *gpt, unsigned int number)
+{
+	return number && number <= le_read(header_of(gpt) + COUNT, 4)
+		       ? entry_of(gpt, number)
+		       : NULL;
+}

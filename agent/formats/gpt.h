@@ -62,4 +62,9 @@ void gpt_enlarge(struct gpt *gpt, unsigned int number, uint64_t by_bytes);
  * Returns false, and changes nothing, if the table does not have the usual size. */
 bool gpt_widen_sectors(struct gpt *gpt);
 
+#define GPT_ENTRY_BYTES 128U
+
+/* The raw entry with this number, used or not, or NULL. gpt_fit() must follow a change. */
+unsigned char *gpt_entry(const struct gpt *gpt, unsigned int number) MUST_USE;
+
 #endif

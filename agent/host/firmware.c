@@ -202,17 +202,17 @@ static bool make_option(
 
 /* That of the agent's earlier entry, else the first that is free, else NUMBERS. An empty file is
  * what a write that failed has left. */
-static unsigned int choose_number(const struct env *env)
+static unsigned int choose_number(const struct env *env, unsigned int half)
 {
 	unsigned int unused = NUMBERS;
 
-	for (unsigned int number = NUMBERS; number-- > 0;) {
+	for (unsigned int number = 0; number < NUMBERS; number++) {
 		struct buf old CLEANUP(buf_done) = BUF_INIT;
 		int rc = read_option(env, number, &old);
 
 		if (rc == -ENOENT || (rc == 0 && !old.len))
-			unused = number;
-		else if (is_own(env, number))
+			unused = number < unused ? number : unused;
+		else if (is_own(env, number) && half-- == 0)
 			return number;
 	}
 	return unused;
@@ -230,7 +230,7 @@ static void make_order(const struct env *env, unsigned int current, struct buf *
 }
 
 int firmware_add_entry(struct env *env, const struct gpt *gpt, unsigned int partition,
-	const char *loader, struct err *err)
+	const char *loader, unsigned int half, struct err *err)
 {
 	struct buf old CLEANUP(buf_done) = BUF_INIT, order CLEANUP(buf_done) = BUF_INIT;
 	struct buf option CLEANUP(buf_done) = BUF_INIT;
@@ -242,7 +242,7 @@ int firmware_add_entry(struct env *env, const struct gpt *gpt, unsigned int part
 	if (!old.len)
 		make_order(env, current, &old);
 	if (!make_option(gpt, partition, loader, &option) ||
-		(number = choose_number(env)) == NUMBERS)
+		(number = choose_number(env, half)) == NUMBERS)
 		return err_errno(
 			err, ENOSPC, "make an entry for the firmware's boot order");
 	(void)snprintf(name, sizeof(name), "Boot%04X", number);

@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "model/disk/slot_state.h"
+
 /* Room for /dev/mapper/NAME: device-mapper takes names of 127 bytes. */
 #define FACT_PATH_SIZE 144
 
@@ -60,6 +62,8 @@ struct fact_disk {
 	char signatures[96]; /* types that no partition shows: "gfs2, ext4" */
 	char given_up[17];   /* its hash before an installation began to clear it */
 	uint64_t size_bytes, sequence; /* diskseq: no later disk has it; 0: not known */
+	struct slots_state slots;
+	bool has_kept; /* an interrupted installation has yet to restore os.install.keepPartitions */
 	bool read_only;
 	bool removable; /* a stick, a card, a BMC's virtual medium */
 	struct fact_partition *partitions;

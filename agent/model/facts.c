@@ -20,6 +20,11 @@
 #member, FACT_TEXT, offsetof(owner, member),                             \
 			sizeof(((owner *)0)->member), NULL                               \
 	}
+#define SLOT(member, kind, size)                                                         \
+	{                                                                                \
+		"slots_" #member, FACT_##kind, offsetof(struct fact_disk, slots.member), \
+			size, NULL                                                       \
+	}
 #define END                                                                              \
 	{                                                                                \
 		NULL, FACT_TEXT, 0, 0, NULL                                              \
@@ -99,6 +104,11 @@ static const struct fact_field disk_fields[] = {
 	TEXT(struct fact_disk, content),
 	TEXT(struct fact_disk, signatures),
 	TEXT(struct fact_disk, given_up),
+	SLOT(format, UINT, 0),
+	SLOT(slot, UINT, 0),
+	SLOT(serial, UINT, 0),
+	SLOT(is_mirrored, UINT, 0),
+	SLOT(id, TEXT, sizeof(((struct slots_state *)0)->id)),
 	FIELD(struct fact_disk, size_bytes, U64),
 	FIELD(struct fact_disk, read_only, BOOL),
 	FIELD(struct fact_disk, removable, BOOL),

@@ -118,9 +118,10 @@ struct facts {
 	unsigned int cpus;
 	bool cgroup2;        /* the kernel has cgroup2 */
 	bool kernel_refused; /* by the checks; the installed OS's newer one is entered */
-	int overlay;         /* 1 in /proc/filesystems or loadable, 0 not, -1 unknown */
-	int64_t clock_unix;  /* CLOCK_REALTIME when probed */
-	bool clock_synced;   /* in this boot: NTP, or the role's server */
+	bool tries_slot; /* the root is the idle slot, to which this boot has written an update */
+	int overlay;        /* 1 in /proc/filesystems or loadable, 0 not, -1 unknown */
+	int64_t clock_unix; /* CLOCK_REALTIME when probed */
+	bool clock_synced;  /* in this boot: NTP, or the role's server */
 	bool has_rtc;
 	struct fact_nic *nics;
 	size_t nic_count;

@@ -73,7 +73,9 @@ static void render_field(const struct fact_field *field, const char *key,
 		buf_printf(ret, "%s=%d\n", key, *(const int *)value);
 		break;
 	case FACT_UINT:
-		buf_printf(ret, "%s=%u\n", key, *(const unsigned int *)value);
+		/* Most disks have no slots. */
+		if (*(const unsigned int *)value || !strstr(key, ".slots_"))
+			buf_printf(ret, "%s=%u\n", key, *(const unsigned int *)value);
 		break;
 	case FACT_HEX16:
 		buf_printf(

@@ -3,10 +3,13 @@
 
 #include <fnmatch.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "crypto/verify.h"
+#include "model/disk/disk_search.h"
 #include "model/install_contents.h"
+#include "model/disk/slots.h"
 #include "model/storage.h"
 
 /* The type of the partition in which GRUB keeps its code, and writes it anew at each update. */
@@ -41,6 +44,10 @@ int install_make_guid(const struct facts *facts, const struct fact_disk *written
 		const struct fact_partition *part = &written->partitions[i];
 		bool is_code = strcmp(part->part_type, TYPE_OF_BIOS_BOOT) == 0;
 
+		/* An update replaces the file system of a slot. */
+		if (written->slots.format &&
+			(part->number == SLOT_A || part->number == SLOT_B))
+			continue;
 		strlist_printf(&lines, "%u %s %s %s%s %u", part->number, part->partuuid,
 			part->type, part->uuid, is_code ? "" : part->content,
 			part->devices);
@@ -71,21 +78,21 @@ static struct mark read_mark(const struct facts *facts, const struct fact_disk *
 	return mark;
 }
 
+unsigned int install_generation_of(const char *guid)
+{
+	return strchr(guid, '-') ? (unsigned int)strtoul(strchr(guid, '-') + 1, NULL, 16)
+				 : 0;
+}
+
 bool install_is_own(const struct facts *facts, const struct fact_disk *disk)
 {
 	return read_mark(facts, disk).is_own;
 }
 
-static bool is_path_of_map(const struct fact_disk *disk)
-{
-	return disk->partition_count &&
-	       strcmp(disk->partitions->type, "mpath_member") == 0;
-}
-
 bool install_is_path(const struct fact_disk *disk, const struct fact_disk *other)
 {
 	return disk == other || storage_is_same_disk(disk, other) ||
-	       (is_path_of_map(other) &&
+	       (disk_is_path_of_map(other) &&
 		       strcmp(other->partitions->holder, disk->path) == 0);
 }
 
@@ -99,142 +106,58 @@ bool install_is_made_of(const struct fact_disk *other, const struct fact_partiti
 	return part->holder[0] && strcmp(other->path, part->holder) == 0;
 }
 
-static bool is_begun(const struct fact_disk *disk)
-{
-	return !disk->partition_count && strcmp(disk->content, FACT_CONTENT_BEGUN) == 0;
-}
-
-static bool is_blank(const struct fact_disk *disk)
-{
-	return is_begun(disk) ||
-	       (!disk->partition_count && strcmp(disk->content, FACT_CONTENT_BLANK) == 0);
-}
-
-static const char unreadable[] = "cannot be read";
-
-static bool is_medium(const struct fact_disk *disk)
-{
-	return disk->removable || strcmp(disk->kind, "usb") == 0;
-}
-
-/* The kernel keeps the partitions of a disk that has stopped answering. */
-static bool is_silent(const struct fact_disk *disk)
-{
-	for (size_t i = 0; i < disk->partition_count; i++)
-		if (disk->partitions[i].type[0])
-			return false;
-	return !disk->content[0] && !disk->table[0];
-}
-
-/* Why no role may have the disk written; NULL when one may. */
-static const char *find_obstacle(const struct fact_disk *disk)
-{
-	if (is_medium(disk))
-		return "is removable, on USB or a medium of the BMC";
-	if (disk->read_only)
-		return "is read-only";
-	return is_silent(disk) ? unreadable : NULL;
-}
-
-/* A path that is down or on standby, to a disk that answers on another one. */
-static bool is_dead_path(const struct facts *facts, const struct fact_disk *disk)
-{
-	for (size_t d = 0; d < facts->disk_count && disk->wwn[0] && is_silent(disk); d++)
-		if (strcmp(facts->disks[d].wwn, disk->wwn) == 0 &&
-			strcmp(facts->disks[d].serial, disk->serial) == 0 &&
-			!is_silent(&facts->disks[d]))
-			return true;
-	return false;
-}
-
-/* True for one path of each disk: its multipath map, else the first. */
-static bool is_candidate(const struct facts *facts, const struct fact_disk *disk)
-{
-	if (disk->id[0] || str_has_prefix(disk->path, "/dev/md") ||
-		str_has_prefix(disk->path, "/dev/mapper/"))
-		return str_has_prefix(disk->id, "dm-uuid-mpath-");
-	for (const struct fact_disk *earlier = facts->disks; earlier < disk; earlier++)
-		if (storage_is_same_disk(earlier, disk))
-			return false;
-	return !is_path_of_map(disk) && !is_dead_path(facts, disk);
-}
-
-/* The namespaces of an NVMe disk have one serial, as have the volumes of some RAID controllers. The
- * role takes no space in a name. */
-static bool is_named_by(const struct facts *facts, const char *id)
-{
-	size_t count = 0;
-
-	for (size_t d = 0; d < facts->disk_count; d++)
-		count += storage_has_id(&facts->disks[d], id) &&
-			 is_candidate(facts, &facts->disks[d]);
-	return count == 1 && !strpbrk(id, " '");
-}
-
-/* Returns the key of os.install.disk that names this disk alone; *ret_id is "" if there is none. */
-static const char *find_key(
-	const struct facts *facts, const struct fact_disk *disk, const char **ret_id)
-{
-	*ret_id = is_named_by(facts, disk->serial) ? disk->serial
-		  : is_named_by(facts, disk->wwn)  ? disk->wwn
-						   : disk->by_path;
-	return *ret_id == disk->serial ? "serial"
-	       : *ret_id == disk->wwn  ? "wwn"
-				       : "byPath";
-}
-
-/* With the key of the role that names it and no other. */
-static void name_disk(
-	const struct facts *facts, const struct fact_disk *disk, char *text, size_t size)
-{
-	bool is_small = disk->size_bytes >> 30 < 2;
-	char key[144] = "without a name of its own";
-	const char *id, *name = find_key(facts, disk, &id);
-
-	if (*id)
-		(void)snprintf(key, sizeof(key), "{%s: '%s'}", name, id);
-	(void)snprintf(text, size, "disk %s (%llu %s, %s)", key,
-		(unsigned long long)disk->size_bytes >> (is_small ? 20 : 30),
-		is_small ? "MiB" : "GiB", disk->path);
-}
-
 bool install_names_disk(const struct role_install *install)
 {
-	return install->wwn || install->serial || install->by_path;
+	return disk_given_name(&install->disk);
 }
 
-static const char *given_name(const struct role_install *install)
+bool install_keeps(const struct role_install *install, const struct fact_partition *part)
 {
-	return install->wwn      ? install->wwn
-	       : install->serial ? install->serial
-				 : install->by_path;
-}
+	for (size_t i = 0; i < install->keep_partitions.count; i++) {
+		const char *pattern = install->keep_partitions.items[i];
 
-static bool has_name(const struct facts *facts, const struct role_install *install,
-	const struct fact_disk *disk)
-{
-	if (!install->by_path)
-		return storage_has_id(disk, given_name(install));
-	for (size_t d = 0; d < facts->disk_count; d++)
-		if (storage_has_by_path(&facts->disks[d], install->by_path) &&
-			install_is_path(disk, &facts->disks[d]))
+		if ((part->partlabel[0] && fnmatch(pattern, part->partlabel, 0) == 0) ||
+			(part->label[0] && fnmatch(pattern, part->label, 0) == 0))
 			return true;
+	}
 	return false;
 }
 
-/* A disk of a SAN may be shown to many machines, all of which would find it blank. */
-static bool fits_rule(const struct role_install *install, const struct fact_disk *disk)
+/* The mark of the disk as if the partitions that the role keeps were not there. */
+static struct mark read_mark_without_kept(const struct facts *facts,
+	const struct role_install *install, const struct fact_disk *disk)
 {
-	static const char *const kinds[] = {[ROLE_DISK_ANY] = "hdd ssd nvme",
-		[ROLE_DISK_HDD] = "hdd",
-		[ROLE_DISK_SSD] = "ssd nvme",
-		[ROLE_DISK_NVME] = "nvme"};
-	uint64_t gib = disk->size_bytes >> 30;
+	struct fact_disk rest = *disk;
+	struct mark mark;
+	int rc = 0;
 
-	return !find_obstacle(disk) && strstr(kinds[install->kind], disk->kind) &&
-	       (!install->model ||
-		       fnmatch(install->model, disk->model, FNM_CASEFOLD) == 0) &&
-	       gib >= install->min_gib && (!install->max_gib || gib <= install->max_gib);
+	rest.partitions = NULL;
+	rest.partition_count = 0;
+	for (size_t i = 0; i < disk->partition_count && rc == 0; i++)
+		if (!install_keeps(install, &disk->partitions[i]))
+			rc = array_append(&rest.partitions, &rest.partition_count,
+				&disk->partitions[i], sizeof(*rest.partitions));
+	mark = read_mark(facts, rc < 0 ? disk : &rest);
+	free(rest.partitions);
+	return mark;
+}
+
+/* A rule leaves a disk to os.disks if it can take one that no entry there prefers. */
+static bool is_for_other_use(const struct facts *facts,
+	const struct role_install *install, const struct fact_disk *disk)
+{
+	if (disk_given_name(&install->mirror) &&
+		disk_has_name(facts, &install->mirror, disk))
+		return true;
+	for (size_t d = 0; d < facts->disk_count && install->data_disk_count; d++) {
+		const struct fact_disk *other = &facts->disks[d];
+
+		if (disk_is_reserved(facts, install, disk, other) &&
+			!disk_is_reserved(facts, install, other, disk) &&
+			disk_matches(facts, &install->disk, other))
+			return true;
+	}
+	return disk_is_reserved(facts, install, disk, NULL);
 }
 
 /* An installation that was cut off while it cleared the disk has changed the list itself. */
@@ -254,9 +177,10 @@ static bool is_inherited(const struct facts *facts, const struct role_install *i
 	const struct mark mark = read_mark(facts, disk);
 
 	return install->inherits && !mark.is_own &&
-	       mark.generation >= install->generation && !find_obstacle(disk) &&
+	       mark.generation >= install->generation && !disk_find_obstacle(disk) &&
 	       contents_read(facts, disk, &contents, NULL) == 0 && !contents.shared &&
 	       !is_given_up(install, disk, &contents) &&
+	       !disk_find_approval(facts, install, disk) &&
 	       str_copy(ret_hash, INSTALL_HASH_SIZE, contents.hash);
 }
 
@@ -274,33 +198,54 @@ enum rank {
 	RANK_OWN
 };
 
+/* Either half stands for the whole mirror. The named half may be gone, unless the name is that of another installation. */
+static bool is_named(const struct facts *facts, const struct role_install *install,
+	const struct fact_disk *disk)
+{
+	bool has_survived = disk->slots.is_mirrored && install_is_own(facts, disk);
+
+	for (size_t d = 0; d < facts->disk_count; d++) {
+		if (!disk_has_name(facts, &install->disk, &facts->disks[d]))
+			continue;
+		if (slots_is_half(disk, &facts->disks[d]))
+			return true;
+		has_survived = has_survived && !install_is_own(facts, &facts->disks[d]);
+	}
+	return has_survived;
+}
+
 static enum rank rank_disk(const struct facts *facts, const struct role_install *install,
 	const struct fact_disk *disk)
 {
 	struct contents contents CLEANUP(contents_done) = {.shared = NULL};
 	struct mark mark;
 
-	if (!is_candidate(facts, disk))
-		return RANK_NONE;
-	if (install_names_disk(install) && !has_name(facts, install, disk))
+	if (!disk_is_candidate(facts, disk))
 		return RANK_NONE;
 	mark = read_mark(facts, disk);
-	if (mark.is_own && !is_medium(disk))
+	if (slots_primary(facts, disk) != disk)
+		return RANK_NONE;
+	if (install_names_disk(install) && !is_named(facts, install, disk))
+		return RANK_NONE;
+	if (mark.is_own && !disk_is_medium(disk))
 		return RANK_OWN;
 	if (install_names_disk(install))
 		return RANK_NAMED;
-	if (find_obstacle(disk) == unreadable && disk->size_bytes >> 30 &&
+	if (disk_find_obstacle(disk) == disk_unreadable && disk->size_bytes >> 30 &&
 		strcmp(disk->kind, "san") != 0 && strcmp(disk->kind, "mmc") != 0)
 		return RANK_UNREADABLE;
-	if (!fits_rule(install, disk))
+	if (!disk_fits_rule(&install->disk, disk) ||
+		(!mark.generation && is_for_other_use(facts, install, disk)))
 		return RANK_NONE;
-	if (is_blank(disk) && disk->size_bytes < facts->image_bytes)
+	if (disk_is_blank(disk) && disk->size_bytes < facts->image_bytes)
 		return RANK_NONE;
-	if (is_blank(disk))
-		return is_begun(disk) ? RANK_BEGUN : RANK_BLANK;
+	if (disk_is_blank(disk))
+		return disk_is_begun(disk) ? RANK_BEGUN : RANK_BLANK;
 	if (install->destroy && contents_read(facts, disk, &contents, NULL) == 0 &&
 		is_given_up(install, disk, &contents))
 		return RANK_GIVEN_UP;
+	if (disk_find_approval(facts, install, disk))
+		return mark.generation ? RANK_GIVEN_UP : RANK_BLANK;
 	return mark.generation ? RANK_FOREIGN : RANK_USED;
 }
 
@@ -311,16 +256,17 @@ struct best {
 		picked; /* `pick` and `onTie` decide only among disks of the latter */
 };
 
-/* Device names depend on the order of probing, so they do not decide. */
+/* A mirror needs two disks, so a tie is expected. The search for the second one reports any that remains. */
 static void note_tie(const struct role_install *install, const struct fact_disk *disk,
 	struct best *best)
 {
-	const int order = strverscmp(disk->by_path, best->disk->by_path);
-
-	if (best->rank != best->picked || install->on_tie == ROLE_TIE_WAIT ||
+	if (best->rank != best->picked ||
+		(install->disk.on_tie == ROLE_TIE_WAIT &&
+			(!install->mirror.present ||
+				disk_given_name(&install->mirror))) ||
 		disk->size_bytes != best->disk->size_bytes)
 		best->rival = disk;
-	else if ((order ? order : strcmp(disk->serial, best->disk->serial)) < 0)
+	else if (disk_is_before(disk, best->disk))
 		best->disk = disk;
 }
 
@@ -336,11 +282,11 @@ static struct best pick_among(
 		if (rank == RANK_NONE || rank < best.rank)
 			continue;
 		if (rank == best.rank &&
-			(rank != picked || install->pick == ROLE_PICK_ONLY ||
+			(rank != picked || install->disk.pick == ROLE_PICK_ONLY ||
 				disk->size_bytes == best.disk->size_bytes))
 			note_tie(install, disk, &best);
 		else if (rank > best.rank ||
-			 (install->pick == ROLE_PICK_SMALLEST) ==
+			 (install->disk.pick == ROLE_PICK_SMALLEST) ==
 				 (disk->size_bytes < best.disk->size_bytes))
 			best = (struct best){disk, NULL, rank, picked};
 	}
@@ -353,14 +299,22 @@ static struct best find_best(
 	return pick_among(facts, install, RANK_BLANK);
 }
 
-bool install_propose(const struct facts *facts, const struct role_install *install,
+const struct fact_disk *install_propose(
+	const struct facts *facts, const struct role_install *install)
+{
+	struct best best = find_best(facts, install);
+
+	if (best.rank == RANK_USED)
+		best = pick_among(facts, install, RANK_USED);
+	return best.rival ? NULL : best.disk;
+}
+
+bool install_offer_used(const struct facts *facts, const struct fact_disk *disk,
 	struct install_offer *ret)
 {
-	const struct best best = pick_among(facts, install, RANK_USED);
-
-	return best.disk && !best.rival && !is_blank(best.disk) &&
-	       !read_mark(facts, best.disk).generation &&
-	       install_describe(facts, best.disk, ret) && !*ret->obstacle;
+	return disk && !disk_is_blank(disk) && !read_mark(facts, disk).generation &&
+	       !disk_is_data(disk) && install_describe(facts, disk, ret) &&
+	       !*ret->obstacle;
 }
 
 const struct fact_disk *install_find_own(const struct facts *facts,
@@ -387,7 +341,7 @@ static int refuse_absent(
 	const struct facts *facts, const struct role_install *install, struct err *err)
 {
 	struct buf unclaimed CLEANUP(buf_done) = BUF_INIT;
-	const char *name = given_name(install);
+	const char *name = disk_given_name(&install->disk);
 
 	TRY(OOM_IF(facts_add_unclaimed(facts, "storage", &unclaimed) < 0, err));
 	return err_set(err, E_ROOT,
@@ -421,8 +375,8 @@ static int refuse_several(
 			"both have the name in os.install.disk; name one by another key"};
 	char first[160], second[160];
 
-	name_disk(facts, best->disk, first, sizeof(first));
-	name_disk(facts, best->rival, second, sizeof(second));
+	disk_describe(facts, best->disk, first, sizeof(first));
+	disk_describe(facts, best->rival, second, sizeof(second));
 	return err_set(
 		err, E_INSTALL, "%s and %s %s", first, second, verdicts[best->rank]);
 }
@@ -443,7 +397,7 @@ static int check_guess(const struct facts *facts, const struct role_install *ins
 	for (size_t d = 0; d < facts->disk_count && install->destroy; d++) {
 		if (rank_disk(facts, install, &facts->disks[d]) != RANK_USED)
 			continue;
-		name_disk(facts, &facts->disks[d], name, sizeof(name));
+		disk_describe(facts, &facts->disks[d], name, sizeof(name));
 		return err_set(err, E_INSTALL,
 			"%s is blank, but os.install.destroy may be an earlier hash of %s; name the right one in os.install.disk",
 			blank, name);
@@ -475,12 +429,41 @@ static const char *why_by_hash(
 		       : NULL;
 }
 
+/* The operator must see a mistyped name before approving. */
+static int describe_kept(const struct role_install *install,
+	const struct install_choice *choice, struct str_path *ret, struct err *err)
+{
+	char kept[64] = "", lost[96] = "";
+
+	for (size_t i = 0; i < choice->disk->partition_count; i++) {
+		const struct fact_partition *part = &choice->disk->partitions[i];
+		const char *name = *part->partlabel ? part->partlabel : part->label;
+		const bool is_kept = install_keeps(install, part);
+
+		if (is_kept &&
+			(strlen(choice->disk->table) != GPT_GUID_SIZE - 1 ||
+				(choice->disk->slots.format && part->number <= SLOT_VAR)))
+			return err_set(err, E_INSTALL,
+				"os.install.keepPartitions matches '%s', but only partitions that follow the OS on a GPT disk can be kept",
+				name);
+		if (*name)
+			str_add_item(is_kept ? kept : lost,
+				is_kept ? sizeof(kept) : sizeof(lost), "'%s'", name);
+	}
+	*ret = str_path(" (keepPartitions keeps %s%s%s)", *kept ? kept : "NOTHING",
+		*lost ? ", and does not match " : "", lost);
+	return 0;
+}
+
 static int judge(const struct facts *facts, const struct role *role,
 	struct install_choice *choice, struct err *err)
 {
 	struct contents contents CLEANUP(contents_done) = {.shared = NULL};
-	const struct mark mark = read_mark(facts, choice->disk);
-	const char *why = find_obstacle(choice->disk), *given = role->os.install.destroy;
+	const struct mark mark =
+		read_mark_without_kept(facts, &role->os.install, choice->disk);
+	const char *why = disk_find_obstacle(choice->disk),
+		   *given = role->os.install.destroy;
+	struct str_path kept = {.text = ""};
 
 	choice->is_inherited = is_inherited(
 		facts, &role->os.install, choice->disk, choice->inherited_hash);
@@ -496,16 +479,46 @@ static int judge(const struct facts *facts, const struct role *role,
 			"%s has shared storage on %s, which other machines may be using; name another disk in os.install.disk, or, once none does, back up what you need and run `wipefs -a --backup` on this one in an OS",
 			choice->name, contents.shared);
 	(void)str_copy(choice->hash, sizeof(choice->hash), contents.hash);
-	choice->action = is_blank(choice->disk) ? INSTALL_WRITE : INSTALL_DESTROY;
+	choice->action = disk_is_blank(choice->disk) ? INSTALL_WRITE : INSTALL_DESTROY;
+	if (role->os.install.keep_partitions.count)
+		TRY(describe_kept(&role->os.install, choice, &kept, err));
 	why = why_by_hash(facts, role, &mark);
-	if (is_blank(choice->disk) || !why ||
-		is_given_up(&role->os.install, choice->disk, &contents))
+	choice->approval =
+		is_given_up(&role->os.install, choice->disk, &contents)
+			? given
+			: disk_find_approval(facts, &role->os.install, choice->disk);
+	if (disk_is_blank(choice->disk) || !why || choice->approval)
 		return 0;
 	return err_set(err, E_INSTALL,
-		"%s %s%s; back up what you need, then set os.install.destroy: '%s' to destroy all that is on it: %s",
+		"%s %s%s; back up what you need, then set os.install.destroy: '%s' to destroy all that is on it%s: %s",
 		choice->name, why,
 		given ? ", and the role's hash is of something else" : "", contents.hash,
-		contents.summary);
+		kept.text, contents.summary);
+}
+
+/* A half that survived would count as the installed OS, so an installation erases every half of an old mirror. */
+static int choose_mirror(const struct facts *facts, const struct role_install *install,
+	struct install_choice *choice, struct err *err)
+{
+	struct disk_search search =
+		disk_search_mirror(facts, install, choice->disk, true);
+
+	for (size_t d = 0; d < facts->disk_count; d++) {
+		const struct fact_disk *half = &facts->disks[d];
+
+		if (half != choice->disk && slots_is_half(choice->disk, half) &&
+			!disk_find_approval(facts, install, half))
+			return disk_ask_approval(
+				facts, half, "is the other half of the old mirror", err);
+	}
+	return install->mirror.present ? disk_search_run(&search, &choice->mirror, err)
+				       : 0;
+}
+
+bool install_replaces(const struct install_choice *choice, const struct fact_disk *other)
+{
+	return other != choice->disk && !disk_is_blank(other) &&
+	       (other == choice->mirror || slots_is_half(choice->disk, other));
 }
 
 int install_choose(const struct facts *facts, const struct role *role,
@@ -516,12 +529,17 @@ int install_choose(const struct facts *facts, const struct role *role,
 
 	if (!best.disk)
 		return refuse_absent(facts, &role->os.install, err);
+	if (best.rival && best.rank == RANK_USED && role->os.install.mirror.present)
+		return err_set(err, E_INSTALL,
+			"no disk for the mirror is blank; back up what you need, then add the hashes of two disks to os.erase");
 	if (best.rival)
 		return refuse_several(facts, &best, err);
-	name_disk(facts, best.disk, choice.name, sizeof(choice.name));
+	disk_describe(facts, best.disk, choice.name, sizeof(choice.name));
 	if (best.rank == RANK_BLANK)
 		TRY(check_guess(facts, &role->os.install, choice.name, err));
 	TRY(judge(facts, role, &choice, err));
+	if (choice.action != INSTALL_KEEP)
+		TRY(choose_mirror(facts, &role->os.install, &choice, err));
 	*ret = choice;
 	return 0;
 }
@@ -539,13 +557,13 @@ static void list_disk(
 	const struct facts *facts, const struct fact_disk *disk, struct strlist *ret)
 {
 	struct contents contents CLEANUP(contents_done) = {.shared = NULL};
-	const char *obstacle = find_obstacle(disk);
+	const char *obstacle = disk_find_obstacle(disk);
 	char name[160];
 
-	name_disk(facts, disk, name, sizeof(name));
+	disk_describe(facts, disk, name, sizeof(name));
 	if (obstacle)
 		strlist_printf(ret, "%s %s", name, obstacle);
-	else if (is_blank(disk))
+	else if (disk_is_blank(disk))
 		strlist_printf(ret, "%s is blank: kind=%s wwn=%s byPath=%s%s%s", name,
 			disk->kind, disk->wwn, disk->by_path,
 			disk->model[0] ? " model=" : "", disk->model);
@@ -573,8 +591,9 @@ void install_list(const struct facts *facts, const struct role_install *install,
 	for (size_t d = 0; d < facts->disk_count; d++) {
 		const struct fact_disk *disk = &facts->disks[d];
 
-		if (is_candidate(facts, disk) &&
-			((with_blank && is_blank(disk)) ||
+		if (disk_is_candidate(facts, disk) &&
+			((with_blank && disk_is_blank(disk)) ||
+				(best.disk && slots_is_half(best.disk, disk)) ||
 				rank_disk(facts, install, disk) == best.rank))
 			list_disk(facts, disk, ret);
 	}
@@ -586,12 +605,12 @@ bool install_describe(const struct facts *facts, const struct fact_disk *disk,
 	struct contents contents CLEANUP(contents_done) = {.shared = NULL};
 	const struct mark mark = read_mark(facts, disk);
 
-	if (!is_candidate(facts, disk) ||
-		(!is_blank(disk) && contents_read(facts, disk, &contents, NULL) < 0))
+	if (!disk_is_candidate(facts, disk) ||
+		(!disk_is_blank(disk) && contents_read(facts, disk, &contents, NULL) < 0))
 		return false;
-	*ret = (struct install_offer){.obstacle = find_obstacle(disk),
+	*ret = (struct install_offer){.obstacle = disk_find_obstacle(disk),
 		.generation = mark.is_own ? mark.generation : 0};
-	ret->key = find_key(facts, disk, &ret->id);
+	ret->key = disk_find_key(facts, disk, &ret->id);
 	if (!ret->obstacle)
 		ret->obstacle = contents.shared || strcmp(disk->kind, "san") == 0
 					? "may be shared with other machines"

@@ -32,6 +32,9 @@ enum install_action {
 
 struct install_choice {
 	const struct fact_disk *disk; /* one of the facts */
+	const struct fact_disk
+		*mirror;      /* the second disk of a new installation, or NULL */
+	const char *approval; /* the role's hash that allows erasing the disk, or NULL */
 	enum install_action action;
 	unsigned int generation; /* that the disk has; 0: none of this machine's */
 	/* KEEP of another mainboard's disk: member/steps/member_guard.h decides before any write. */
@@ -95,11 +98,26 @@ struct install_offer {
 bool install_describe(const struct facts *facts, const struct fact_disk *disk,
 	struct install_offer *ret) MUST_USE;
 
-/* The used disk that the role's name or rule selects. False if that is ambiguous, or if Promenade has installed the disk. */
-bool install_propose(const struct facts *facts, const struct role_install *install,
+/* The disk, used or not, that the role's name or rule selects. NULL if that is ambiguous. */
+const struct fact_disk *install_propose(
+	const struct facts *facts, const struct role_install *install) MUST_USE;
+
+/* Describes a used disk for bulk approval. False for NULL, and for a disk that Promenade has installed or formatted. */
+bool install_offer_used(const struct facts *facts, const struct fact_disk *disk,
 	struct install_offer *ret) MUST_USE;
+
+/* True if os.install.keepPartitions names the partition. */
+bool install_keeps(
+	const struct role_install *install, const struct fact_partition *part) MUST_USE;
 
 /* False for "", and for a system UUID that many mainboards share. */
 bool install_uuid_is_unique(const char *uuid) MUST_USE;
+
+/* True for the second disk of the new mirror or of the old one, which the installation erases too. */
+bool install_replaces(
+	const struct install_choice *choice, const struct fact_disk *other) MUST_USE;
+
+/* The generation in the GUID of an installed disk, or 0. */
+unsigned int install_generation_of(const char *guid) MUST_USE;
 
 #endif

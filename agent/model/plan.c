@@ -16,6 +16,9 @@ static const char *const kind_names[STEP_KIND_COUNT] = {
 	[STEP_KIND_INSTALL] = "install",
 	[STEP_KIND_ROOT] = "root",
 	[STEP_KIND_GROW] = "grow",
+	[STEP_KIND_MIRROR] = "mirror",
+	[STEP_KIND_DISKS] = "disks",
+	[STEP_KIND_SLOT] = "slot",
 	[STEP_KIND_IDENTITY] = "identity",
 	[STEP_KIND_BOOT_ENTRY] = "boot-entry",
 	[STEP_KIND_SETTINGS] = "settings",
@@ -186,6 +189,9 @@ static bool follows_newer_kernel(const struct facts *facts, const struct role *r
 
 static enum role_pivot pivot_now(const struct facts *facts, const struct role *role)
 {
+	/* The trial covers the kernel and initramfs that a boot from the disk will use. */
+	if (facts->tries_slot && role->os.pivot != ROLE_PIVOT_SWITCH_ROOT)
+		return ROLE_PIVOT_KEXEC;
 	/* switch_root would keep a kernel that the checks refuse. */
 	if (facts->kernel_refused && role_pivot_of(role) == ROLE_PIVOT_SWITCH_ROOT)
 		return ROLE_PIVOT_KEXEC;
@@ -346,7 +352,8 @@ static void add_pivot(
 	else if (plan->pivot == ROLE_PIVOT_KEXEC)
 		add_step(plan, STEP_KIND_PIVOT, "kexec into %s%s%s",
 			facts->target.newest_kernel,
-			facts->kernel_refused ? ", because the running one is too old"
+			facts->tries_slot       ? ", on trial"
+			: facts->kernel_refused ? ", because the running one is too old"
 			: role->os.pivot == ROLE_PIVOT_KEXEC || role->os.cmdline ? ""
 			: facts->target.has_modules || role->os.modules.url
 				? ", because it is newer than the running one"
@@ -364,17 +371,23 @@ static void add_install(const struct role *role, struct plan *plan)
 		add_step(plan, STEP_KIND_INSTALL, "%s has generation %u", choice->name,
 			choice->generation);
 	else
-		add_step(plan, STEP_KIND_INSTALL, "generation %u onto %s, %s",
+		add_step(plan, STEP_KIND_INSTALL, "generation %u onto %s, %s%s",
 			role->os.install.generation, choice->name,
-			choice->action == INSTALL_WRITE
-				? "which is blank"
-				: "in the place of all that is on it");
+			choice->action == INSTALL_WRITE ? "which is blank"
+			: role->os.install.keep_partitions.count
+				? "in the place of all but os.install.keepPartitions"
+				: "in the place of all that is on it",
+			choice->mirror ? PATH(", mirrored to %s", choice->mirror->path)
+				       : "");
 }
 
-static void add_new_os(const struct facts *facts, struct plan *plan)
+static void add_new_os(
+	const struct facts *facts, const struct role *role, struct plan *plan)
 {
 	add_step(plan, STEP_KIND_GROW, "the last file system fills its partition");
 	add_step(plan, STEP_KIND_IDENTITY, "machine ID, host keys, and who may log in");
+	if (role->os.install.mirror.present || plan->install.disk->slots.is_mirrored)
+		add_step(plan, STEP_KIND_MIRROR, "every usable disk is in the mirror");
 	if (strcmp(facts->firmware, "efi") == 0)
 		add_step(plan, STEP_KIND_BOOT_ENTRY,
 			"the disk, behind the network in the boot order");
@@ -387,7 +400,10 @@ static void add_os_steps(const struct facts *facts, const struct role *role,
 	const struct role_cluster *cluster = &role->cluster;
 
 	if (plan->install.disk)
-		add_new_os(facts, plan);
+		add_new_os(facts, role, plan);
+	if (role->os.disk_count)
+		add_step(plan, STEP_KIND_DISKS, "%zu rule(s) for data disks",
+			role->os.disk_count);
 	if (cluster->kept_networks[0] || cluster->kept_endpoint[0])
 		add_step(plan, STEP_KIND_SETTINGS, "compared with the running cluster");
 	if (cluster->leave.present || plan->next.leaves)
@@ -424,6 +440,13 @@ static void add_os_steps(const struct facts *facts, const struct role *role,
 		add_step(plan, STEP_KIND_STATE, "accepted role, without a serial");
 	add_step(plan, STEP_KIND_LEFTOVERS,
 		"what this role has made, and what an earlier one left");
+	if (plan->install.disk && plan->install.disk->slots.format &&
+		!role_root_is_named(&role->os.root)) {
+		add_step(plan, STEP_KIND_SLOT, "OS image %.16s",
+			role->os.install.image.sha256);
+		if (plan->next.os == OS_WRITE)
+			return; /* the boot continues with a plan for the new slot */
+	}
 	if (end == PLAN_END_SERVICES)
 		add_step(plan, STEP_KIND_SERVICES,
 			"the running system is as the files say");

@@ -26,9 +26,11 @@ enum step_kind {
 	STEP_KIND_MACHINE, /* gate: cgroup, overlay, memory, CPU, disk, clock */
 	STEP_KIND_INSTALL, /* os.install: the image onto its disk */
 	STEP_KIND_ROOT,    /* find, fsck, mount the installed OS */
-	STEP_KIND_GROW,    /* these three: once on an OS that was installed */
+	STEP_KIND_GROW, /* with identity and boot-entry: once on an OS that was installed */
 	STEP_KIND_IDENTITY,
+	STEP_KIND_MIRROR, /* adds the second disk */
 	STEP_KIND_BOOT_ENTRY,
+	STEP_KIND_DISKS,    /* os.disks */
 	STEP_KIND_SETTINGS, /* says which settings of the role a member does not apply */
 	STEP_KIND_LEAVE,
 	STEP_KIND_VERSION, /* begins an upgrade, goes back, or says why there is none */
@@ -55,6 +57,7 @@ enum step_kind {
 	STEP_KIND_UPGRADE,    /* static pods of the new version; its trial begins */
 	STEP_KIND_STATE,      /* the role, once all of it is done, and the serial */
 	STEP_KIND_LEFTOVERS,  /* what earlier roles had and this one does not name */
+	STEP_KIND_SLOT,       /* updates the node OS */
 	STEP_KIND_SERVICES,   /* what the pivot brings into effect elsewhere */
 	STEP_KIND_REPORT,
 	STEP_KIND_PIVOT,

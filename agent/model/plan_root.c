@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "model/disk/slots.h"
 #include "model/storage.h"
 
 static bool disk_matches(const struct role_root *root, const struct fact_disk *disk)
@@ -286,6 +287,10 @@ int plan_find_root(const struct facts *facts, const struct role_root *root,
 			found->type[0] ? found->type : "nothing known");
 	if (storage_check_devices(facts, found, &why) < 0)
 		return err_set(err, E_ROOT, "root %s is %s", asked, why.text);
+	if (slots_is_idle(facts, found))
+		return err_set(err, E_ROOT,
+			"root %s is the idle slot of the node OS, which holds an earlier or a failed OS; name the other slot in os.root",
+			asked);
 	/* Whichever device the role names: all who look for the root find the same one. */
 	*ret = found->devices > 1 ? storage_next_device(facts, found, NULL) : found;
 	return 0;
@@ -320,6 +325,15 @@ static int refuse_image(
 				     : "repair its partition table with gdisk");
 }
 
+static bool has_slots(const struct fact_disk *disk)
+{
+	const struct fact_partition *second = slots_partition(disk, SLOT_B);
+
+	return disk->slots.format ||
+	       (second && second->type[0] &&
+		       strcmp(second->partlabel, "promenade-b") == 0);
+}
+
 int plan_find_os(const struct facts *facts, const struct role_os *os,
 	const struct fact_partition **ret, struct err *err)
 {
@@ -334,6 +348,8 @@ int plan_find_os(const struct facts *facts, const struct role_os *os,
 	own = install_find_own(facts, &os->install, &number);
 	if (!own)
 		return err_set(err, E_ROOT, "this machine has installed no disk yet");
+	if (has_slots(own) && !role_root_is_named(&root))
+		return slots_find_root(facts, own, ret, err);
 	for (size_t i = 0; i < own->partition_count; i++)
 		if (!role_root_is_named(&root) && own->partitions[i].number == number)
 			root.partuuid = own->partitions[i].partuuid;

@@ -166,7 +166,8 @@ static int check_members(const struct members *members, struct err *err)
 					other->part->path, member->part->path);
 		if (went_on_alone(members, member))
 			return err_set(err, E_ROOT,
-				"%s and %s were each written without the other: take out the one whose data you do not want",
+				"%s and %s " RAID_DIVERGED
+				": take out the one whose data you do not want",
 				members->newest->part->path, member->part->path);
 	}
 	return 0;

@@ -15,6 +15,9 @@
 #include "base/err.h"
 #include "model/facts.h"
 
+/* In the error of raid_judge() about halves that have run separately. */
+#define RAID_DIVERGED "were each written without the other"
+
 #define RAID_SUPER_SIZE 4096U
 #define RAID_MEMBERS_MAX 64U  /* that one array may have here */
 #define RAID_NUMBERS_MAX 384U /* devices that an array has ever had, mdadm's limit */

@@ -46,6 +46,19 @@ enum upgrade_action {
 	NEXT_AWAIT_KURED
 };
 
+/* What happens to the slots of the node OS, in addition to the action. */
+enum os_action {
+	OS_NOTHING,
+	OS_POSTPONE, /* the role has another image, and `os_why` says why the machine keeps its own */
+	OS_WRITE,  /* write the idle slot, and apply the role to it */
+	OS_TRY,    /* that is done: start the slot once */
+	OS_TEST,   /* wait for the node, and ask again with the answer */
+	OS_COMMIT, /* the slot becomes the proven one */
+	OS_FAIL,   /* record `os_why` */
+	OS_REBOOT, /* into the proven slot */
+	OS_FORGET  /* the role no longer asks for the update that failed */
+};
+
 struct upgrade_next {
 	enum upgrade_action action;
 	/* The states after the action has succeeded. */
@@ -59,6 +72,9 @@ struct upgrade_next {
 	char version[16]; /* of Kubernetes, for NEXT_STAY and NEXT_KEEP; "" if unknown */
 	char lock_role[65]; /* the digest to store with `lock` */
 	struct err why;
+	enum os_action os;
+	char os_role[17]; /* the start of the role's digest, for OS_WRITE */
+	struct err os_why;
 };
 
 #endif

@@ -24,6 +24,7 @@
 #include "base/sys.h"
 #include "base/wait.h"
 #include "pid1/console.h"
+#include "pid1/guard.h"
 #include "pid1/rescue.h"
 #include "pid1/switch_root.h"
 
@@ -391,6 +392,8 @@ static int pivot(struct init *init, struct err *err)
 	log_event(LOG_LEVEL_NOTICE, "pivot", "switch", "switch_root to '%s', init '%s'",
 		request.bytes, newline + 1);
 	watchdog_disarm(init);
+	if (guard_seconds(init->root_fd))
+		guard_start(init->sys, "/dev", guard_seconds(init->root_fd));
 	set_log_rule(init, "ratelimit\n");
 	if (init->rcu[0])
 		fs_write_setting(init->sys, init->root_fd, RCU_FILE, init->rcu);
@@ -408,8 +411,13 @@ static int pivot(struct init *init, struct err *err)
 /* Returns only when it failed; err says why. */
 static int restart_machine(struct init *init, int command, struct err *err)
 {
+	const unsigned int trial_s = guard_seconds(init->root_fd);
+
 	sync();
-	watchdog_disarm(init);
+	/* A new kernel may hang before the guard runs. Intel's watchdog counts up to 613 s. */
+	if (!trial_s || init->sys->ioctl(init->watchdog_fd, WDIOC_SETTIMEOUT,
+				&(unsigned int){trial_s < 600 ? trial_s : 600}) < 0)
+		watchdog_disarm(init);
 	if (init->sys->reboot(command) == 0)
 		return 0;
 	return err_errno(err, errno, "%s",

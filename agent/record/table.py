@@ -56,6 +56,10 @@ NODE = [
     Row("INSTALL", f"{ETC}/install/", PUBLIC, "one value each", "",
         "The steps that have run once [after the OS was installed](install.md#what-is-written), with the disk's GUID, "
         "and the digest of the installed image."),
+    Row("SLOT", f"{ETC}/slot", PRIVATE, "KEY=VALUE", "", "Which slot of the node OS this is, and the ID of its [slot state](node-os.md#slot-state)."),
+    Row("OS_UPDATE", f"{ETC}/os-update", PUBLIC, "presence", "", "An OS update is in progress or has failed."),
+    Row("SLOT_STAMPS", f"{ETC}/artifacts/", PUBLIC, "lines", "", "After an OS update: the stamps of the artifacts in this slot."),
+    Row("DISKS", f"{ETC}/disks", PUBLIC, "lines", "", "The data disks and raw disks, and where they are connected."),
     Row("MADE", f"{ETC}/made", PRIVATE, "lines", "",
         "The files that roles have created or changed, with their digests. The `leftovers` step reverts only these."),
     Row("MADE_COPY", f"{ETC}/made.v2", PRIVATE, "lines", "",
@@ -103,6 +107,7 @@ SITE = [
     Row("SITE_SECRETS", "secrets/", PUBLIC, "sealed", "", "From `promenade render`: the files that are sealed to the control planes."),
     Row("SITE_BMC", "bmc/", PRIVATE, "JSON", "", "For each BMC: its keys, its machine's identity and power state, and digests of refused logins."),
     Row("SITE_BMC_NOTES", "bmc/machines.json", PRIVATE, "JSON", "", "Which machines with a BMC are prepared, and which disk `bmc.eraseOnce` has approved."),
+    Row("SITE_ERASE", "erase.json", PRIVATE, "JSON", "", "For each machine, the disk hashes that were approved with `erase` in the terminal."),
     Row("SITE_ADDONS", "addons/", PRIVATE, "various", "", "Downloaded manifests and charts, the rendered charts, and Helm."),
     Row("SITE_REGISTRIES", "registries/", PRIVATE, "various", "", "`registries`, in the formats of skopeo and Helm."),
     Row("SITE_SNAPSHOT", "served.json", PRIVATE, "JSON", "", "The cluster file as it was last served, for `promenade plan`."),

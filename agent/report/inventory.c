@@ -5,6 +5,7 @@
 
 #include "formats/json.h"
 #include "formats/json_text.h"
+#include "model/disk/disk_search.h"
 #include "model/install.h"
 
 /* The server's log may have been rotated. */
@@ -79,13 +80,33 @@ void report_inventory(struct report *report, const struct facts *facts, uint64_t
 	*last = (struct report_inventory){buf_move(&text), now_ms + REPEAT_MS};
 }
 
-void report_proposal(struct report *report, const struct facts *facts,
-	const struct role_install *install)
+void report_used_disk(struct report *report, const struct facts *facts,
+	const struct role_install *install, const struct fact_disk *disk)
 {
 	struct install_offer offer;
 
-	if (install_propose(facts, install, &offer))
-		report_add(report, REPORT_KIND_PROGRESS, "install",
-			PATH("the disk %s has %s", offer.id, offer.contents),
-			json_pack("{s:s}", "proposal", offer.hash));
+	if (!install_offer_used(facts, disk, &offer) ||
+		disk_find_approval(facts, install, disk))
+		return;
+	report_add(report, REPORT_KIND_PROGRESS, "install",
+		PATH("the disk %s has %s", offer.id, offer.contents),
+		json_pack("{s:s}",
+			install->present && disk == install_propose(facts, install)
+				? "proposal"
+				: "usedDisk",
+			offer.hash));
+}
+
+void report_proposal(struct report *report, const struct facts *facts,
+	const struct role_install *install)
+{
+	const struct fact_disk *disk = install_propose(facts, install);
+	struct disk_search search;
+
+	report_used_disk(report, facts, install, disk);
+	if (!disk || !install->mirror.present)
+		return;
+	search = disk_search_mirror(facts, install, disk, true);
+	if (disk_search_run(&search, &disk, NULL) < 0)
+		report_used_disk(report, facts, install, search.used);
 }

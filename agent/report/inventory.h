@@ -20,4 +20,8 @@ void report_inventory(struct report *report, const struct facts *facts, uint64_t
 void report_proposal(struct report *report, const struct facts *facts,
 	const struct role_install *install);
 
+/* Offers a disk for the operator's approval, unless Promenade has installed or formatted it. disk may be NULL. */
+void report_used_disk(struct report *report, const struct facts *facts,
+	const struct role_install *install, const struct fact_disk *disk);
+
 #endif

@@ -36,6 +36,7 @@ DEGRADED = choice("role_degraded", "ROLE_DEGRADED", "refuse allow")
 PICK = choice("role_pick", "ROLE_PICK", "only smallest largest")
 TIE = choice("role_tie", "ROLE_TIE", "wait first")
 DISK_KIND = choice("role_disk_kind", "ROLE_DISK", "any hdd ssd nvme")
+FILESYSTEM = choice("role_filesystem", "ROLE_FILESYSTEM", "ext4 xfs raw")
 GIB = number(1, 2**24)
 PIVOT = choice("role_pivot", "ROLE_PIVOT", "switch-root kexec reboot", absent="AUTOMATIC")
 SWAP = choice("role_swap", "ROLE_SWAP", "disabled keep")
@@ -347,11 +348,16 @@ ROLE = [
         An OS image that a netboot writes to a disk once. Default: no OS is installed."""),
     Key("os.install.image", map_with().required(), None, """
         A GPT disk image, raw or compressed with gzip, xz, zstd or bzip2. `make image FROM=`*FILE* converts a cloud
-        image. An installed machine ignores a new image until you raise `generation`."""),
+        image. If it changes, a machine with the node OS is updated; any other ignores it until you raise `generation`."""),
     *source("os.install.image", "image", "The image's URL."),
+    Key("os.install.keepImage", BOOL, "keep_image", """
+        A machine with the node OS keeps its installed image when `image` changes.""", since=3),
+    Key("os.install.trialSeconds", number(10, 86400).default(900), "trial_seconds", """
+        How long a node has to become Ready with a new OS before it rolls back. A hanging OS is restarted after twice
+        this time.""", since=3),
     Key("os.install.generation", number(1, 65535).default(1), "generation", """
         Recorded on the disk. If you raise it, the next netboot reinstalls the OS, and all data in the old OS is lost."""),
-    Key("os.install.disk", map_with(), None, """
+    Key("os.install.disk", map_with("role_disk", present=True), "disk", """
         The target disk. Default: the only blank disk.
 
         Set one of `wwn`, `serial` and `byPath`, or use the other keys as a rule that selects a blank disk not on a SAN.
@@ -371,6 +377,15 @@ ROLE = [
         The disk type. `ssd` includes `nvme`. A RAID controller may report all its volumes as `hdd`."""),
     Key("os.install.disk.minGiB", GIB, "min_gib", "Minimum size in GiB. A 480 GB disk has 447 GiB."),
     Key("os.install.disk.maxGiB", GIB, "max_gib", "Maximum size in GiB."),
+    Key("os.install.mirror", switch_with("role_disk", like="os.install.disk"), "mirror", """
+        Mirrors the node OS, including */var*, to a second disk. `true` selects a blank disk that matches the rule in
+        `disk`, is of the same kind as the first, and is at most 10% larger. A map with the keys of `disk` names the
+        second disk or gives it its own rule.""", since=3),
+    Key("os.install.keepPartitions", list_of(TEXT, 16), "keep_partitions", """
+        The partitions that an installation keeps, by GPT name or file system label. Shell wildcards are allowed.""", since=3),
+    Member("os.install", "struct strlist erase", "os.erase"),
+    Member("os.install", "const struct role_data_disk *data_disks", "os.disks, borrowed"),
+    Member("os.install", "size_t data_disk_count", "their number"),
     Key("os.install.destroy", DISK_HASH, "destroy", """
         Allows a disk that is not blank to be erased. The machine lists the disk's contents and prints this hash. The
         hash is valid only for that machine and that list."""),
@@ -381,9 +396,20 @@ ROLE = [
         SSH public keys for root. Each netboot updates these keys and keeps root's other keys."""),
     Key("os.install.userData", CONTENT, "user_data", """
         User-data that the image's cloud-init reads on first boot. Default: the agent gives cloud-init no data source."""),
+    Key("os.disks", maps("role_data_disk", 64), "disks", """
+        Data disks, which a netboot sets up. They survive OS updates and reinstallations.""", since=3),
+    Key("os.disks[].disk", map_with("role_disk", present=True, like="os.install.disk"), "disk", """
+        Names or selects the disk, with the keys of `os.install.disk`. Default: any disk that has no other use."""),
+    Key("os.disks[].filesystem", FILESYSTEM.default("ext4"), "filesystem", """
+        The OS must have the `mkfs` for it. `raw` reserves all remaining disks that match, and leaves them unformatted."""),
+    Key("os.disks[].mount", WORD_PATH, "mount", """
+        The mount point. Required unless the disk is raw. Files that are already there move to the new disk."""),
+    Key("os.erase", list_of(DISK_HASH, 1024), "install.erase", """
+        Hashes of used disks that may be erased, as the machine prints them. Such a disk counts as blank for
+        `install.disk`, `install.mirror` and `disks`. A hash is valid only for one machine and one list of contents.""", since=3),
     Key("os.degraded", DEGRADED.default("refuse"), "degraded", """
         Whether to start an md array whose missing disk may have newer data. With `allow`, one side's changes are lost
-        if that disk returns."""),
+        if that disk returns. The arrays of `install.mirror` always start."""),
     Key("os.pivot", PIVOT, "pivot", """
         How the installed OS is started. `switch-root` keeps the running kernel, `kexec` starts the installed kernel,
         and `reboot` uses the firmware and boot loader. `reboot` happens once per serial: if the prepared machine
@@ -601,7 +627,7 @@ ROLE = [
         For the node to become healthy after an upgrade, before it rolls back. Time while the cluster is unreachable
         does not count."""),
     Key("cluster.update", map_with("role_update", present=True), "update", """
-        Enables automatic updates; `{}` is enough. The machine polls for its role. If the version differs or
+        Enables automatic updates; `{}` is enough. The machine polls for its role. If the version or the node OS differs, or
         `generation` is higher, the machine takes the reboot lock, drains its node and reboots."""),
     Key("cluster.update.everyMinutes", number(1, 10080).default(30), "every_minutes", "The average polling interval."),
     Key("cluster.update.generation", number(0, 2**31 - 1).default(0), "generation", """

@@ -57,6 +57,8 @@ static int read_role(const char *bytes, size_t len, struct role *ret,
 	rc = parse(bytes, len, &role, unknown, mistakes);
 	if (rc < 0)
 		return role_mistakes_report(mistakes, "role", rc, err);
+	role.os.install.data_disks = role.os.disks;
+	role.os.install.data_disk_count = role.os.disk_count;
 	role.os.install.inherits = role.match.present &&
 				   role.cluster.action != ROLE_CLUSTER_NONE &&
 				   role.cluster.role == ROLE_NODE_CONTROL_PLANE;

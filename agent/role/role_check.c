@@ -91,9 +91,10 @@ static bool says(const struct checker *checker, const char *path, const char *wo
 	return is_text(find(checker, path), word);
 }
 
-static void check_install_disk(const struct checker *checker, const char *const *names)
+static void check_disk(const struct checker *checker, const struct tree_node *disk,
+	const char *const *names)
 {
-	const struct tree_node *disk = find(checker, "os.install.disk"), *name = NULL;
+	const struct tree_node *name = NULL;
 
 	for (; disk && *names && !name; names++)
 		name = tree_child(disk, *names);
@@ -101,8 +102,94 @@ static void check_install_disk(const struct checker *checker, const char *const 
 		node = node->next)
 		if (node != name)
 			role_mistake_add(checker->mistakes, node->key_place,
-				"'disk': '%s' and '%s' exclude each other", name->key,
-				node->key);
+				"'%s': '%s' and '%s' exclude each other", disk->key,
+				name->key, node->key);
+}
+
+/* The OS or the agent needs these before the data disks are mounted. */
+static bool is_system_directory(const char *path)
+{
+	static const char *const directories[] = {"/bin", "/boot", "/dev", "/etc", "/lib",
+		"/lib64", "/opt/promenade", "/proc", "/root", "/run", "/sbin", "/sys",
+		"/tmp", "/usr", "/var/lib/dpkg", "/var/run"};
+
+	for (size_t i = 0; i < ARRAY_LEN(directories); i++)
+		if (str_is_beneath(path, directories[i]) ||
+			str_is_beneath(directories[i], path))
+			return true;
+	return str_is_beneath(path, "/var/lib") && strstr(path, "/promenade");
+}
+
+static void check_data_disk(const struct checker *role, const struct tree_node *item)
+{
+	const struct checker checker = {item, role->role, role->mistakes};
+	const struct tree_node *mount = tree_child(item, "mount");
+
+	if (says(&checker, "filesystem", "raw")) {
+		forbid(&checker, "mount", "a raw disk is not mounted");
+		forbid(&checker, "disk.pick",
+			"a raw entry reserves all disks that match");
+		forbid(&checker, "disk.onTie",
+			"a raw entry reserves all disks that match");
+		return;
+	}
+	if (!mount && item->kind == TREE_MAP)
+		role_mistake_add(checker.mistakes, item->place,
+			"'disks': each entry needs 'mount', or 'filesystem: raw'");
+	if (!mount || mount->kind != TREE_SCALAR || mount->text[0] != '/')
+		return;
+	if (strlen(mount->text) > 200)
+		forbid(&checker, "mount", "must have at most 200 bytes");
+	else if (is_system_directory(mount->text))
+		forbid(&checker, "mount",
+			"the OS needs this directory; use one such as /var/lib/etcd or /var/mnt/data");
+	for (const struct tree_node *other = item->next; other; other = other->next) {
+		const struct tree_node *later = tree_child(other, "mount");
+
+		if (later && later->kind == TREE_SCALAR &&
+			(str_is_beneath(later->text, mount->text) ||
+				str_is_beneath(mount->text, later->text)))
+			role_mistake_add(checker.mistakes, later->key_place,
+				"'mount': overlaps '%s', the mount point of an earlier entry",
+				role_show(mount->text).text);
+	}
+}
+
+static void check_named_once(const struct checker *checker, const struct tree_node *disk,
+	const char *const *names, struct strlist *seen)
+{
+	check_disk(checker, disk, names);
+	for (; disk && *names; names++) {
+		const struct tree_node *name = tree_child(disk, *names);
+
+		if (!name || name->kind != TREE_SCALAR)
+			continue;
+		if (strlist_has(seen, name->text))
+			role_mistake_add(checker->mistakes, name->key_place,
+				"'%s': the disk '%s' is named twice", name->key,
+				role_show(name->text).text);
+		strlist_add(seen, name->text);
+	}
+}
+
+static void check_disks(const struct checker *checker, const char *const *names)
+{
+	const struct tree_node *list = find(checker, "os.disks");
+	struct strlist seen CLEANUP(strlist_done) = STRLIST_INIT;
+
+	check_named_once(checker, find(checker, "os.install.disk"), names, &seen);
+	check_named_once(checker, find(checker, "os.install.mirror"), names, &seen);
+	if (checker->role->os.install.mirror.present) {
+		forbid(checker, "os.install.keepPartitions",
+			"not supported with 'mirror'");
+		forbid(checker, "os.root",
+			"not with 'install.mirror', which finds the root itself");
+	}
+	for (const struct tree_node *item = list ? list->first : NULL; item;
+		item = item->next) {
+		check_named_once(checker, tree_child(item, "disk"), names, &seen);
+		check_data_disk(checker, item);
+	}
 }
 
 static void check_os(const struct checker *checker)
@@ -113,7 +200,7 @@ static void check_os(const struct checker *checker)
 
 	if (!find(checker, "os.install"))
 		demand(checker, "os", "root", "it says which file system holds the OS");
-	check_install_disk(checker, disks);
+	check_disks(checker, disks);
 	demand_one(checker, "os.root", names);
 	demand_one(checker, "os.root.disk", disks);
 	if (find(checker, "os.root.disk"))

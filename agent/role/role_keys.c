@@ -67,26 +67,36 @@ static const struct field_section map_os_install_image = {.fields = (const struc
 	{.key = NULL}}};
 
 static const struct field_section map_os_install_disk = {.fields = (const struct field[]){
-	{.key = "wwn", .type = FIELD_TEXT, .check = value_disk_id, .offset = offsetof(struct role_install, wwn)},
-	{.key = "serial", .type = FIELD_TEXT, .check = value_disk_id, .offset = offsetof(struct role_install, serial)},
-	{.key = "byPath", .type = FIELD_TEXT, .check = value_by_path, .offset = offsetof(struct role_install, by_path)},
-	{.key = "pick", .type = FIELD_CHOICE, .absent = ROLE_PICK_ONLY, .choices = (const struct field_choice[]){{"only", ROLE_PICK_ONLY}, {"smallest", ROLE_PICK_SMALLEST}, {"largest", ROLE_PICK_LARGEST}, {NULL, 0}}, .offset = offsetof(struct role_install, pick)},
-	{.key = "onTie", .type = FIELD_CHOICE, .absent = ROLE_TIE_WAIT, .since = 3, .choices = (const struct field_choice[]){{"wait", ROLE_TIE_WAIT}, {"first", ROLE_TIE_FIRST}, {NULL, 0}}, .offset = offsetof(struct role_install, on_tie)},
-	{.key = "model", .type = FIELD_TEXT, .check = value_text, .since = 3, .offset = offsetof(struct role_install, model)},
-	{.key = "kind", .type = FIELD_CHOICE, .absent = ROLE_DISK_ANY, .choices = (const struct field_choice[]){{"any", ROLE_DISK_ANY}, {"hdd", ROLE_DISK_HDD}, {"ssd", ROLE_DISK_SSD}, {"nvme", ROLE_DISK_NVME}, {NULL, 0}}, .offset = offsetof(struct role_install, kind)},
-	{.key = "minGiB", .type = FIELD_NUMBER, .min = 1, .max = 16777216, .offset = offsetof(struct role_install, min_gib)},
-	{.key = "maxGiB", .type = FIELD_NUMBER, .min = 1, .max = 16777216, .offset = offsetof(struct role_install, max_gib)},
-	{.key = NULL}}};
+	{.key = "wwn", .type = FIELD_TEXT, .check = value_disk_id, .offset = offsetof(struct role_disk, wwn)},
+	{.key = "serial", .type = FIELD_TEXT, .check = value_disk_id, .offset = offsetof(struct role_disk, serial)},
+	{.key = "byPath", .type = FIELD_TEXT, .check = value_by_path, .offset = offsetof(struct role_disk, by_path)},
+	{.key = "pick", .type = FIELD_CHOICE, .absent = ROLE_PICK_ONLY, .choices = (const struct field_choice[]){{"only", ROLE_PICK_ONLY}, {"smallest", ROLE_PICK_SMALLEST}, {"largest", ROLE_PICK_LARGEST}, {NULL, 0}}, .offset = offsetof(struct role_disk, pick)},
+	{.key = "onTie", .type = FIELD_CHOICE, .absent = ROLE_TIE_WAIT, .since = 3, .choices = (const struct field_choice[]){{"wait", ROLE_TIE_WAIT}, {"first", ROLE_TIE_FIRST}, {NULL, 0}}, .offset = offsetof(struct role_disk, on_tie)},
+	{.key = "model", .type = FIELD_TEXT, .check = value_text, .since = 3, .offset = offsetof(struct role_disk, model)},
+	{.key = "kind", .type = FIELD_CHOICE, .absent = ROLE_DISK_ANY, .choices = (const struct field_choice[]){{"any", ROLE_DISK_ANY}, {"hdd", ROLE_DISK_HDD}, {"ssd", ROLE_DISK_SSD}, {"nvme", ROLE_DISK_NVME}, {NULL, 0}}, .offset = offsetof(struct role_disk, kind)},
+	{.key = "minGiB", .type = FIELD_NUMBER, .min = 1, .max = 16777216, .offset = offsetof(struct role_disk, min_gib)},
+	{.key = "maxGiB", .type = FIELD_NUMBER, .min = 1, .max = 16777216, .offset = offsetof(struct role_disk, max_gib)},
+	{.key = NULL}}, .has_present = true};
 
 static const struct field_section map_os_install = {.fields = (const struct field[]){
 	{.key = "image", .type = FIELD_SECTION, .required = true, .section = &map_os_install_image},
+	{.key = "keepImage", .type = FIELD_BOOL, .since = 3, .offset = offsetof(struct role_install, keep_image)},
+	{.key = "trialSeconds", .type = FIELD_NUMBER, .min = 10, .max = 86400, .absent = 900, .since = 3, .offset = offsetof(struct role_install, trial_seconds)},
 	{.key = "generation", .type = FIELD_NUMBER, .min = 1, .max = 65535, .absent = 1, .offset = offsetof(struct role_install, generation)},
-	{.key = "disk", .type = FIELD_SECTION, .section = &map_os_install_disk},
+	{.key = "disk", .type = FIELD_SECTION, .section = &map_os_install_disk, .offset = offsetof(struct role_install, disk)},
+	{.key = "mirror", .type = FIELD_SECTION, .takes_bool = true, .since = 3, .section = &map_os_install_disk, .offset = offsetof(struct role_install, mirror)},
+	{.key = "keepPartitions", .type = FIELD_TEXTS, .check = value_text, .max = 16, .since = 3, .offset = offsetof(struct role_install, keep_partitions)},
 	{.key = "destroy", .type = FIELD_TEXT, .check = value_disk_hash, .lower = true, .offset = offsetof(struct role_install, destroy)},
 	{.key = "growToGiB", .type = FIELD_NUMBER, .min = 1, .max = 16777216, .offset = offsetof(struct role_install, grow_to_gib)},
 	{.key = "sshKeys", .type = FIELD_TEXTS, .check = value_ssh_key, .hidden = true, .scope = ROLE_SLIP_LINE, .max = 64, .offset = offsetof(struct role_install, ssh_keys)},
 	{.key = "userData", .type = FIELD_TEXT, .check = value_content, .hidden = true, .lines = true, .scope = ROLE_SLIP_FILE, .offset = offsetof(struct role_install, user_data)},
 	{.key = NULL}}, .has_present = true};
+
+static const struct field_section map_os_disks = {.fields = (const struct field[]){
+	{.key = "disk", .type = FIELD_SECTION, .section = &map_os_install_disk, .offset = offsetof(struct role_data_disk, disk)},
+	{.key = "filesystem", .type = FIELD_CHOICE, .absent = ROLE_FILESYSTEM_EXT4, .choices = (const struct field_choice[]){{"ext4", ROLE_FILESYSTEM_EXT4}, {"xfs", ROLE_FILESYSTEM_XFS}, {"raw", ROLE_FILESYSTEM_RAW}, {NULL, 0}}, .offset = offsetof(struct role_data_disk, filesystem)},
+	{.key = "mount", .type = FIELD_TEXT, .check = value_word_path, .offset = offsetof(struct role_data_disk, mount)},
+	{.key = NULL}}, .item_size = sizeof(struct role_data_disk)};
 
 static const struct field_section map_os_modules = {.fields = (const struct field[]){
 	{.key = "url", .type = FIELD_TEXT, .check = value_url, .hidden = true, .max = 8, .required = true, .offset = offsetof(struct role_os, modules.url)},
@@ -96,6 +106,8 @@ static const struct field_section map_os_modules = {.fields = (const struct fiel
 static const struct field_section map_os = {.fields = (const struct field[]){
 	{.key = "root", .type = FIELD_SECTION, .section = &map_os_root, .offset = offsetof(struct role_os, root)},
 	{.key = "install", .type = FIELD_SECTION, .section = &map_os_install, .offset = offsetof(struct role_os, install)},
+	{.key = "disks", .type = FIELD_ITEMS, .max = 64, .since = 3, .section = &map_os_disks, .offset = offsetof(struct role_os, disks)},
+	{.key = "erase", .type = FIELD_TEXTS, .check = value_disk_hash, .lower = true, .max = 1024, .since = 3, .offset = offsetof(struct role_os, install.erase)},
 	{.key = "degraded", .type = FIELD_CHOICE, .absent = ROLE_DEGRADED_REFUSE, .choices = (const struct field_choice[]){{"refuse", ROLE_DEGRADED_REFUSE}, {"allow", ROLE_DEGRADED_ALLOW}, {NULL, 0}}, .offset = offsetof(struct role_os, degraded)},
 	{.key = "pivot", .type = FIELD_CHOICE, .absent = ROLE_PIVOT_AUTOMATIC, .choices = (const struct field_choice[]){{"switch-root", ROLE_PIVOT_SWITCH_ROOT}, {"kexec", ROLE_PIVOT_KEXEC}, {"reboot", ROLE_PIVOT_REBOOT}, {NULL, 0}}, .offset = offsetof(struct role_os, pivot)},
 	{.key = "cmdline", .type = FIELD_TEXT, .check = value_cmdline, .scope = ROLE_SLIP_LINE, .offset = offsetof(struct role_os, cmdline)},

@@ -15,6 +15,7 @@ enum role_nic_policy { ROLE_NIC_REQUIRE_HEALTHY, ROLE_NIC_WARN, ROLE_NIC_IGNORE,
 enum role_pick { ROLE_PICK_ONLY, ROLE_PICK_SMALLEST, ROLE_PICK_LARGEST };
 enum role_tie { ROLE_TIE_WAIT, ROLE_TIE_FIRST };
 enum role_disk_kind { ROLE_DISK_ANY, ROLE_DISK_HDD, ROLE_DISK_SSD, ROLE_DISK_NVME };
+enum role_filesystem { ROLE_FILESYSTEM_EXT4, ROLE_FILESYSTEM_XFS, ROLE_FILESYSTEM_RAW };
 enum role_degraded { ROLE_DEGRADED_REFUSE, ROLE_DEGRADED_ALLOW };
 enum role_pivot { ROLE_PIVOT_SWITCH_ROOT, ROLE_PIVOT_KEXEC, ROLE_PIVOT_REBOOT, ROLE_PIVOT_AUTOMATIC /* no key */ };
 enum role_swap { ROLE_SWAP_DISABLED, ROLE_SWAP_KEEP };
@@ -55,10 +56,8 @@ struct role_root {
 	unsigned int partition; /* os.root.partition */
 };
 
-struct role_install {
+struct role_disk {
 	bool present;
-	struct role_source image; /* url and sha256 */
-	unsigned int generation; /* os.install.generation */
 	char *wwn; /* os.install.disk.wwn */
 	char *serial; /* os.install.disk.serial */
 	char *by_path; /* os.install.disk.byPath */
@@ -68,6 +67,20 @@ struct role_install {
 	enum role_disk_kind kind; /* os.install.disk.kind */
 	unsigned int min_gib; /* os.install.disk.minGiB */
 	unsigned int max_gib; /* os.install.disk.maxGiB */
+};
+
+struct role_install {
+	bool present;
+	struct role_source image; /* url and sha256 */
+	bool keep_image; /* os.install.keepImage */
+	unsigned int trial_seconds; /* os.install.trialSeconds */
+	unsigned int generation; /* os.install.generation */
+	struct role_disk disk; /* os.install.disk */
+	struct role_disk mirror; /* os.install.mirror */
+	struct strlist keep_partitions; /* os.install.keepPartitions */
+	struct strlist erase; /* os.erase */
+	const struct role_data_disk *data_disks; /* os.disks, borrowed */
+	size_t data_disk_count; /* their number */
 	char *destroy; /* os.install.destroy */
 	bool inherits; /* the role is that of one control plane, whose disk may outlive its mainboard */
 	unsigned int grow_to_gib; /* os.install.growToGiB */
@@ -75,9 +88,17 @@ struct role_install {
 	char *user_data; /* os.install.userData */
 };
 
+struct role_data_disk {
+	struct role_disk disk; /* os.disks[].disk */
+	enum role_filesystem filesystem; /* os.disks[].filesystem */
+	char *mount; /* os.disks[].mount */
+};
+
 struct role_os {
 	struct role_root root; /* os.root */
 	struct role_install install; /* os.install */
+	struct role_data_disk *disks; /* os.disks */
+	size_t disk_count;
 	enum role_degraded degraded; /* os.degraded */
 	enum role_pivot pivot; /* os.pivot */
 	char *cmdline; /* os.cmdline */

@@ -97,9 +97,9 @@ static int join_ranges(struct tree *tree, struct tree_node *list)
 
 static void respell_switch(struct tree_node *map, struct tree_node *entry)
 {
-	if (strcmp(entry->text, "true") == 0)
+	if (strcasecmp(entry->text, "true") == 0)
 		entry->kind = TREE_MAP;
-	else if (strcmp(entry->text, "false") == 0)
+	else if (strcasecmp(entry->text, "false") == 0)
 		(void)tree_detach(map, entry->key);
 }
 

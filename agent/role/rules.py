@@ -36,6 +36,8 @@ RULES = {
     "os.root.disk": exactly_one("wwn", "serial", "byPath"),
     "os": {"anyOf": [{"required": ["root"]}, {"required": ["install"]}]},
     "os.install.disk": {"dependentSchemas": {key: {"maxProperties": 1} for key in ("wwn", "serial", "byPath")}},
+    "os.disks[]": {"if": {"required": ["filesystem"], "properties": {"filesystem": {"const": "raw"}}},
+                   "then": {"properties": {"mount": False}}, "else": {"required": ["mount"]}},
     "node.engine": {"allOf": [
         when({"name": "containerd"}, properties={"storageDriver": False}),
         when({"name": "docker"}, properties={"snapshotter": False}),

@@ -37,4 +37,6 @@ extern const struct step_ops step_services_ops;
 extern const struct step_ops step_report_ops;
 extern const struct step_ops step_pivot_ops;
 
+extern const struct step_ops step_mirror_ops, step_disks_ops, step_slot_ops;
+
 #endif

@@ -61,7 +61,9 @@ struct step_context {
 	bool phoned;     /* report.phoneHome was posted to */
 	bool ran_before; /* prepared in an earlier boot: only rules that the role names
 			    may hold it */
-	bool has_space;  /* the file systems have room for all downloads of the plan */
+	bool is_stale; /* the role was kept from an earlier boot, so it may not erase or format a disk */
+	bool has_written_slot;
+	bool has_space; /* the file systems have room for all downloads of the plan */
 	/* From an apply to the check behind it: what has failed and can wait for the next boot. */
 	struct err put_off;
 	/* Where the role's engine will mount overlays; "": nowhere. Set by step engine. */

@@ -23,6 +23,11 @@ static bool has_long_leases(const struct role *role)
 	return role_runs_control_plane(role) && role->cluster.leases.duration > 60;
 }
 
+static bool has_more_disks(const struct role *role)
+{
+	return role->os.install.mirror.present || role->os.disk_count;
+}
+
 static bool has_archives(const struct role *role)
 {
 	return role->cluster.archive_count;
@@ -71,6 +76,10 @@ const struct unit unit_table[] = {
 	{"promenade-leases.service", STEP_KIND_AGENT, has_long_leases,
 		.why = "releases leader leases"},
 	{"promenade-leases.timer", STEP_KIND_AGENT, has_long_leases, "twice a minute",
+		.wanted_by = TIMERS, .start = UNIT_START_ONCE},
+	{"promenade-disks.service", STEP_KIND_AGENT, has_more_disks,
+		.why = "watches the disks"},
+	{"promenade-disks.timer", STEP_KIND_AGENT, has_more_disks, "every five minutes",
 		.wanted_by = TIMERS, .start = UNIT_START_ONCE},
 	{"keepalived.cfg", STEP_KIND_ADDRESS, has_virtual_address,
 		"cluster.virtualAddress", .path = VIRTUAL_ADDRESS_CONFIG},

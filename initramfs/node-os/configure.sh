@@ -33,8 +33,12 @@ dpkg-divert --quiet --rename --remove /usr/sbin/update-initramfs
 release=$(linux-version list | linux-version sort --reverse | head -n 1)
 update-initramfs -c -k "$release"
 
-# Two builds that differ can be in the two slots of one disk, so they need different UUIDs.
+# Without these, the initramfs would mount one half of a mirror as a plain file system, and corrupt the mirror.
 mkdir -p /usr/lib/sysimage /boot/grub
+if [ "$(lsinitramfs "/boot/initrd.img-$release" | grep -cE 'bin/mdadm$|/raid1\.ko|/64-md-raid-assembly\.rules$')" -ge 3 ]; then
+	touch /usr/lib/sysimage/raid
+fi
+
 dpkg-query -W -f '${Package} ${Version} ${source:Package} ${source:Version}\n' >/usr/lib/sysimage/packages
 uuid=$(cat /usr/lib/sysimage/packages "$0" | sha256sum | sed -E 's/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/\1-\2-8\3-8\4-\5/')
 echo "$uuid" >/usr/lib/sysimage/uuid
@@ -50,6 +54,10 @@ menuentry 'Promenade node OS' {
 	initrd /boot/initrd.img-$release
 }
 MENU
+
+# The default directory of the local-path provisioner, whose volumes must not be in a slot.
+mkdir /var/opt/local-path-provisioner
+ln -s ../var/opt/local-path-provisioner /opt/local-path-provisioner
 
 # The package database describes the slot, not /var.
 mv /var/lib/dpkg /usr/lib/sysimage

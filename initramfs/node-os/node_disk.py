@@ -21,6 +21,28 @@ VAR_MIB = 320
 # A slot has 4 GiB, of which the container runtime, kubelet and the CNI plugins need a part.
 ROOT_MAX_MIB = 3072
 LIBRARIES = f"usr/lib/{ARCH.machine}-linux-gnu"
+# agent/model/disk/slot_state.h
+STATE_SECTOR = 1024
+# The halves of a mirror have the same ID, and the one with the higher serial has the current state and kernel.
+SELECT_SLOT = f"""insmod regexp
+regexp --set=1:disk '^([^,]*)' "$root"
+load_env --skip-sig --file "($disk){STATE_SECTOR}+1" id serial slot mirror
+set own="$id"
+set newest="$serial"
+set root="$disk,gpt$slot"
+if [ "$mirror" = 1 ]; then
+  for partition in (hd*,gpt5); do
+    regexp --set=1:disk '^.([^,]*)' "$partition"
+    set id=none
+    load_env --skip-sig --file "($disk){STATE_SECTOR}+1" id serial slot
+    if [ "$id" = "$own" -a "$serial" -gt "$newest" ]; then
+      set newest="$serial"
+      set root="$disk,gpt$slot"
+    fi
+  done
+fi
+configfile /boot/grub/grub.cfg
+"""
 
 
 class Tree:
@@ -56,6 +78,10 @@ def split_var(tree: Tree) -> tuple[Path, Path, int]:
                 member.linkname = member.linkname.replace("/var/", "/", 1)
             member.pax_headers = {key: value for key, value in member.pax_headers.items() if key not in ("path", "linkpath")}
             var.addfile(member, data)
+        # mmdebstrap leaves out /dev along with its device nodes.
+        dev = tarfile.TarInfo("./dev")
+        dev.type, dev.mode = tarfile.DIRTYPE, 0o755
+        root.addfile(dev)
     return root_path, var_path, blocks * 4096 * 21 // 20 // MIB + 96
 
 
@@ -78,7 +104,7 @@ def make_esp(tree: Tree) -> Path:
     """Under both BIOS and UEFI, /grub/grub.cfg of this partition selects the slot."""
     top, image, lib = tree.work / "esp", tree.work / "esp.fat", tree.root / "usr/lib"
     shutil.copytree(lib / "grub/i386-pc", top / "grub/i386-pc")
-    (top / "grub/grub.cfg").write_text(f"search --no-floppy --fs-uuid --set=root {tree.uuid}\nconfigfile /boot/grub/grub.cfg\n")
+    (top / "grub/grub.cfg").write_text(SELECT_SLOT)
     # Without shim's fallback binary, which would put the disk before the network in the boot order.
     for directory, shim in ((top / "EFI/debian", f"shim{ARCH.efi}.efi"), (top / "EFI/BOOT", ARCH.efi_fallback)):
         directory.mkdir(parents=True)
@@ -113,6 +139,13 @@ def write_disk(disk: Path, esp: Path, root: Path, var: Path) -> None:
                     shutil.copyfileobj(source, out, MIB)
 
 
+def write_slot_state(disk: Path, has_raid: bool, slot_mib: int = 4096) -> None:
+    """Marks the image as one with slots. has_raid says that its initramfs assembles md arrays."""
+    with disk.open("r+b") as out:
+        out.seek(STATE_SECTOR * 512)
+        out.write(f"# GRUB Environment Block\nformat=1\nslot=3\nmib={slot_mib}\nraid={has_raid:d}\n".ljust(512, "#").encode())
+
+
 def install_bios_loader(tree: Tree, disk: Path) -> None:
     """Does the work of grub-install, which needs a block device."""
     modules, core = tree.root / "usr/lib/grub/i386-pc", tree.work / "core.img"
@@ -136,4 +169,5 @@ def assemble(tree: Tree) -> Path:
     write_disk(disk, make_esp(tree), make_ext4(tree, root, tree.uuid, root_mib, 32),
                make_ext4(tree, var, VAR_UUID, VAR_MIB + 2 * (var.stat().st_size // MIB), 128))
     install_bios_loader(tree, disk)
+    write_slot_state(disk, (tree.root / "usr/lib/sysimage/raid").exists())
     return disk

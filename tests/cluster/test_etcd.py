@@ -382,6 +382,20 @@ class Members(Three):
         self.come_back(self.cp1)
         self.whole({"since"}, self.cp1, self.cp2, self.cp3)
 
+    def test_3_etcd_on_a_data_disk_outlives_the_os(self):
+        cp3, data = self.cp3, self.cp3.root / "var/lib/etcd"
+        cp3.stop()
+        disk = data.rename(self.fleet.folder / "data-disk")
+        self.new_disk(cp3)
+        for directory in (data, cp3.root / "etc/promenade"):
+            directory.mkdir(parents=True, exist_ok=True)
+        (cp3.root / "etc/promenade/disks").touch()
+        subprocess.run(["mount", "--bind", disk, data], check=True)
+        self.addClassCleanup(subprocess.run, ["umount", "--lazy", data], check=True)
+        self.come_back(cp3)
+        self.whole({"since"}, self.cp1, self.cp2, cp3)
+        self.assertTrue(list(disk.glob("promenade/aside/**/db")))
+
     def test_4_another_name_and_down_to_one(self):
         cp1, cp2, cp4 = self.cp1, self.cp2, self.cp4
         self.write("since")

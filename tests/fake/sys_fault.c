@@ -6,7 +6,7 @@
  *
  *	FAULT_FAIL_AT=N    the N-th effect returns -1, errno FAULT_ERRNO (EIO)
  *	FAULT_KILL_AT=N    SIGKILL before the N-th effect
- *	FAULT_STOP_AT=N    SIGSTOP before the N-th effect
+ *	FAULT_STOP_AT=N    SIGSTOP before the N-th effect; with 0, before each
  *	FAULT_KILL_OPEN=N:TEXT  SIGKILL before the N-th opening to write of a file that
  *			   has TEXT in its path
  *	FAULT_KILL_LINE=N  SIGKILL after the N-th line written to a file named "journal"
@@ -30,6 +30,10 @@
 #include <sys/mount.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+
+#ifndef __GLIBC__
+#include <linux/mount.h> /* musl lacks struct mount_attr */
+#endif
 
 #include "base/str.h"
 #include "base/sys.h"
@@ -107,7 +111,7 @@ static bool strike(const char *name)
 		abort();
 	if (fault.effects == fault.kill_at)
 		(void)raise(SIGKILL);
-	if (fault.effects == fault.stop_at)
+	if (fault.effects == fault.stop_at || fault.stop_at == 0)
 		(void)raise(SIGSTOP);
 	if (fault.effects != fault.fail_at)
 		return false;

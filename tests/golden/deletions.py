@@ -60,7 +60,8 @@ HARMLESS = {
         "remove what a stopped run left", "remove the stamp of", "remove the stale etcd member",
         "remove what an earlier membership left", "wipe the etcd data of a broken bootstrap",
         "take this machine out of its cluster, and delete", "may destroy the cluster", "remove no member and no data",
-        "'etcd' needs one of", "a second, empty one"),
+        "'etcd' needs one of", "a second, empty one", "the OS has no mkfs."),
+    "the command only lists the disks, and asks for a confirmation": ("type: erase ", "erase all|NAME"),
     "it is an edit of the operator's own input, and the message quotes what is removed": (
         "remove pci=nomsi", "remove node.installAgent", "or remove that key", "remove it from the role",
         "^remove one", "an invisible character; delete it", "of a web page; delete this line",

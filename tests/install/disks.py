@@ -18,7 +18,7 @@ show_disk() {
     [ -d "$1/dev/real" ] || { mkdir -p "$1/dev/real"; mount -t devtmpfs none "$1/dev/real"; }
     mkdir -p "$own/device"; echo "S-$3" >"$own/serial"; cat "$real/size" >"$own/size"
     ln -sf "real/$2" "$1/dev/$3"; ln -sf "$real/diskseq" "$own"
-    for n in 1 2 3 4 5 14; do ln -s "$real/$2p$n" "$own/$3$n"; ln -s "real/$2p$n" "$1/dev/$3$n"; done
+    for n in 1 2 3 4 5 6 14; do ln -s "$real/$2p$n" "$own/$3$n"; ln -s "real/$2p$n" "$1/dev/$3$n"; done
 }
 """
 
@@ -93,7 +93,7 @@ def make_folder(folder, *disks):
     """For install_one.c: a running system that has these disks, vda and vdb."""
     run("sh", "-ec", 'mkdir -p "$1"; mount -t tmpfs none "$1"; mkdir -p "$1/sys/devices"; '
         'mount --bind /sys/devices "$1/sys/devices"' + SHOW +
-        "".join(disk.shown_as("vd" + letter) for disk, letter in zip(disks, "ab")), "sh", str(folder))
+        "".join(disk.shown_as("vd" + letter) for disk, letter in zip(disks, "abcdef")), "sh", str(folder))
 
 
 class Machine(netboot.Machine):
@@ -105,7 +105,7 @@ class Machine(netboot.Machine):
         os.mkdir(self.path("dmi"))
         pathlib.Path(self.path("dmi"), "product_uuid").write_text("4c4c4544-0042-3510-8052-b4c04f4a3132\n", "ascii")
         pathlib.Path(self.path("setup")).write_text(SHOW + "".join(
-            disk.shown_as("vd" + letter) for disk, letter in zip(all_disks, "ab")), "ascii")
+            disk.shown_as("vd" + letter) for disk, letter in zip(all_disks, "abcdef")), "ascii")
 
     def make_disk(self):
         self.loop = self.disks[0].loop

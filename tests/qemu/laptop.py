@@ -136,13 +136,17 @@ class Laptop:
 class Server(Transcript):
     """One boot of the VM, as a context manager."""
 
-    def __init__(self, logs, show, **hardware):
+    def __init__(self, logs, show, survives_panic=False, **hardware):
         super().__init__(show)
+        self.survives_panic = survives_panic
         self.vm = machine.Machine(machine.Spec(str(logs), taps=("m0",), **hardware))
         self.thread = threading.Thread(target=self.follow, daemon=True)
 
     def follow(self):
-        self.vm.run(86400, on_line=lambda _, line, transient: transient or not line.strip() or self.add(line))
+        def take(_, line, transient):
+            return transient or not line.strip() or self.add(line)
+        while self.vm.run(86400, on_line=take).kind == "panic" and self.survives_panic:
+            pass
         self.has_ended = True
 
     def __enter__(self):

@@ -54,6 +54,28 @@ def case_new():
     assert DOCUMENT.read_text() == text
 
 
+def case_erase_the_disks_of_listed_machines():
+    first, second, veteran = machines = [Machine(name, 40 + number) for number, name in enumerate(("a", "b", "veteran"))]
+    write(*machines, version=None, serve={"nodeOS": True, "runtime": False})
+    with Serve() as serve:
+        veteran.tells("os", "", os={"version": "Debian"})
+        for machine in machines:
+            machine.role()
+            machine.tells("install", "the disk S1 has vfat 'DellUtility'", proposal=machine.serial[2:] * 8)
+        first.tells("install", "the disk S2 has ntfs", usedDisk="a" * 16)
+        serve.settle()
+        serve.type("erase all\nyes")
+        serve.says("a: the disk S2 has ntfs\n  b: .*DellUtility.*\nveteran is left out.*\n.*2 machine.*\ncancelled")
+        assert not (LAB / "erase.json").exists()
+        serve.type("erase all")
+        serve.says("to ERASE")
+        second.tells("install", "a disk that was not shown", usedDisk="b" * 16)
+        serve.settle()
+        serve.type("erase")
+        serve.says("its roles are served")
+        assert [machine.role()["os"].get("erase") for machine in machines] == [["40" * 8, "a" * 16], ["41" * 8], None]
+
+
 def case_terminal():
     write_site()
     os.chown(DOCUMENT, 1000, 1000)

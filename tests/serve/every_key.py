@@ -21,7 +21,7 @@ BY_KIND = {"text": "b", "word": "b", "dns_name": "b", "host_name": "b", "image":
            "kube_version": "1.34.3", "ssh_key": "ssh-ed25519 AAAAb", "denied_firmware": "tg3 1", "link_name": "boot", "ipv4_range": "10.9.0.100-10.9.0.120",
            "uuid": "bbbbbbbb-bbbb-bbbb-bbbb-bbbbbbbbbbbb", "mac": "02:00:00:00:00:0b", "ca_hash": PIN, "bmc_url": "https://b", "name_template": "other-{instance-id}"}
 # By the end of the path.
-VALUES = {"bmc.firmware": "bios",
+VALUES = {"bmc.firmware": "bios", "os.disks": [{"mount": "/b"}],
           "extraArgs": {"v": 2}, "extraVolumes": [{"name": "b", "hostPath": "/b", "mountPath": "/b"}], "extraEnvs": [{"name": "B", "value": "b"}],
           "files": [{"path": "/etc/kubernetes/b", "content": "b"}], "units": [{"name": "b.service", "mask": True}], "artifacts": [{**SOURCE, "path": "/b"}],
           "archives": [SOURCE], "plugins": [SOURCE], "manifests": [{"file": "b.yaml"}], "registries": [{"host": "b"}], "labels": {"b": "b"}, "sysctl": {"b.b": 1},

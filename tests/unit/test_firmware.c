@@ -96,7 +96,7 @@ static void test_entry_is_added(void **state)
 	PUT(&root, "Boot0004", ENTRY("\x01", PCI MAC));
 	for (int i = 0; i < 2; i++)
 		assert_int_equal(
-			firmware_add_entry(&root.env, &gpt, 1, "/a.efi", NULL), 0);
+			firmware_add_entry(&root.env, &gpt, 1, "/a.efi", 0, NULL), 0);
 	assert_int_equal(
 		fs_read(root.env.run_fd, DIR "BootOrder" GLOBAL, 64, &order, NULL), 0);
 	assert_int_equal(order.len, sizeof(wanted) - 1);
@@ -121,7 +121,7 @@ static void test_no_order(void **state)
 	PUT(&root, "Boot0001", ENTRY("\x01", PCI SHELL));
 	PUT(&root, "Boot0002", ENTRY("\x01", PCI MAC));
 	assert_true(firmware_lacks_entry(&root.env));
-	assert_int_equal(firmware_add_entry(&root.env, &gpt, 1, "/a.efi", NULL), 0);
+	assert_int_equal(firmware_add_entry(&root.env, &gpt, 1, "/a.efi", 0, NULL), 0);
 	assert_false(firmware_lacks_entry(&root.env));
 	assert_int_equal(
 		fs_read(root.env.run_fd, DIR "BootOrder" GLOBAL, 64, &order, NULL), 0);
@@ -143,7 +143,7 @@ static void test_installed_os_is_next(void **state)
 	PUT(&root, "BootOrder", "\x07\0\0\0\x00\0\x01\0");
 	PUT(&root, "Boot0000", ENTRY("\x01", PCI PARTITION));
 	PUT(&root, "Boot0001", ENTRY("\x01", PCI MAC));
-	assert_int_equal(firmware_add_entry(&root.env, &gpt, 1, "/a.efi", NULL), 0);
+	assert_int_equal(firmware_add_entry(&root.env, &gpt, 1, "/a.efi", 0, NULL), 0);
 	assert_int_equal(firmware_boot_disk_next(&root.env, true, NULL), 0);
 	read_next(&root, next);
 	assert_int_equal(next[4], 2);

@@ -8,7 +8,9 @@ static const char *propose(const struct facts *facts, struct role_install instal
 {
 	struct install_offer offer;
 
-	return install_propose(facts, &install, &offer) ? offer.id : "";
+	return install_offer_used(facts, install_propose(facts, &install), &offer)
+		       ? offer.id
+		       : "";
 }
 
 static void only_an_unambiguous_foreign_disk(void **state UNUSED)
@@ -24,11 +26,11 @@ static void only_an_unambiguous_foreign_disk(void **state UNUSED)
 			.size_bytes = 4ULL << 30,
 			.content = "4567"}};
 	const struct facts facts = {.disks = disks, .disk_count = ARRAY_LEN(disks)};
-	const struct role_install smallest = {.pick = ROLE_PICK_SMALLEST},
-				  named = {.serial = disks[0].serial};
+	const struct role_install smallest = {.disk.pick = ROLE_PICK_SMALLEST},
+				  named = {.disk.serial = disks[0].serial};
 
 	assert_string_equal(
-		propose(&facts, (struct role_install){.pick = ROLE_PICK_ONLY}), "");
+		propose(&facts, (struct role_install){.disk.pick = ROLE_PICK_ONLY}), "");
 	assert_string_equal(propose(&facts, smallest), "small");
 	assert_string_equal(propose(&facts, named), "large");
 	(void)str_copy(disks[0].content, sizeof(disks[0].content), FACT_CONTENT_BLANK);

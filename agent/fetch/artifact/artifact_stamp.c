@@ -19,11 +19,15 @@
 
 /* The stamp of "/opt/cni/bin" is "opt_cni_bin". "_" and "%" of the path are escaped, so
  * that no two paths have one name. */
-static int stamp_path(const char *path, char *ret, size_t size)
+static int stamp_path(const struct env *env, const char *path, char *ret, size_t size)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	buf_add_str(&text, STAMP_DIR);
+	/* Both slots of the node OS share /var, and a rollback must find its own stamps. */
+	buf_add_str(&text, !str_is_beneath(path, "/var") &&
+					   fs_exists(env->target_fd, RECORD_SLOT_STAMPS)
+				   ? RECORD_SLOT_STAMPS "/"
+				   : STAMP_DIR);
 	for (path += strspn(path, "/"); *path; path++) {
 		if (*path == '/')
 			buf_add_str(&text, "_");
@@ -186,7 +190,7 @@ int artifact_stamp_read(
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char name[4096];
 
-	TRY(stamp_path(path, name, sizeof(name)));
+	TRY(stamp_path(env, path, name, sizeof(name)));
 	TRY(fs_read(env->target_fd, name, STAMP_BYTES_MAX, &text, NULL));
 	TRY(text.bytes ? parse(&stamp, text.bytes) : -ENOENT);
 	*ret = stamp;
@@ -199,7 +203,7 @@ int artifact_stamp_write(const struct env *env, const char *path,
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char name[4096];
-	int rc = stamp_path(path, name, sizeof(name));
+	int rc = stamp_path(env, path, name, sizeof(name));
 
 	buf_printf(&text, STAMP_HEAD "\nsha256 %s\n", stamp->sha256);
 	for (size_t i = 0; i < stamp->count; i++) {
@@ -221,7 +225,7 @@ int artifact_stamp_write(const struct env *env, const char *path,
 int artifact_stamp_remove(const struct env *env, const char *path, struct err *err)
 {
 	char name[4096];
-	int rc = stamp_path(path, name, sizeof(name));
+	int rc = stamp_path(env, path, name, sizeof(name));
 
 	return rc < 0 ? err_errno(err, -rc, "remove the stamp of '%s'", path)
 		      : env_remove(env, name, err);

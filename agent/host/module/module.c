@@ -180,7 +180,12 @@ static int insert_one(
 {
 	const char *name = kmod_module_get_name(module);
 	const char *path = kmod_module_get_path(module);
-	const char *options = kmod_module_get_options(module);
+	/* By default a kexec stops the watchdog, which must keep running for the trial of a new OS. */
+	const char *options =
+		!kmod_module_get_options(module) &&
+				strcmp(kmod_module_get_name(module), "watchdog") == 0
+			? "stop_on_reboot=0"
+			: kmod_module_get_options(module);
 
 	if (!path)
 		return err_set(

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
+#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +21,7 @@
 #include "host/sysfs.h"
 #include "host/volume/md.h"
 #include "host/volume/volume.h"
+#include "model/disk/slots.h"
 #include "model/storage.h"
 
 /* sysfs counts in units of 512 bytes whatever the device's sector is (block/genhd.c). */
@@ -366,6 +368,36 @@ static bool read_note(int fd, const char *uuid, struct fact_disk *disk)
 	return true;
 }
 
+static bool has_kept(int fd)
+{
+	char found[sizeof(BLOCK_KEPT_SIGNATURE)];
+
+	return pread(fd, found, sizeof(found), BLOCK_KEPT_OFFSET) == sizeof(found) &&
+	       memcmp(found, BLOCK_KEPT_SIGNATURE, sizeof(found)) == 0;
+}
+
+/* Both halves of a mirror go by the GUID of the disk that was installed. */
+static void probe_slots(int fd, struct fact_disk *disk)
+{
+	char sector[SLOT_STATE_BYTES];
+	struct slots_state state;
+
+	for (unsigned int number = SLOT_ESP; number <= SLOT_VAR; number++) {
+		const struct fact_partition *part = slots_partition(disk, number);
+
+		if (!part || (number != SLOT_ESP &&
+				     !str_has_prefix(part->partlabel, "promenade-")))
+			return;
+	}
+	if (pread(fd, sector, sizeof(sector), SLOT_STATE_OFFSET) != sizeof(sector))
+		return;
+	state = slot_state_parse(sector);
+	if (*state.id)
+		disk->slots = state;
+	if (disk->slots.is_mirrored)
+		(void)str_copy(disk->table, sizeof(disk->table), state.guid);
+}
+
 /* Fills in disk->content by both ends of the disk. Whoever uses a disk that has the note writes to its
  * first or its last MiB; a signature between the two is in the part of an image that nobody has verified. */
 static int probe_ends(int fd, struct fact_disk *disk)
@@ -406,6 +438,7 @@ static int probe_whole(int fd, const struct fact_partition *empty, struct fact_d
 {
 	struct fact_partition whole = *empty;
 
+	disk->has_kept = read_note(fd, "", disk) && has_kept(fd);
 	if (read_note(fd, "", disk) && probe_ends(fd, disk) == 0 &&
 		strcmp(disk->content, FACT_CONTENT_BEGUN) == 0)
 		return 0;
@@ -491,7 +524,9 @@ static int probe_disk(struct env *env, const char *name, struct fact_disk *disk)
 		part->size_bytes = size ? size : part->size_bytes;
 	}
 	add_signatures(fd, false, disk);
-	return probe_member(fd, probe_table(fd, disk), &whole, disk);
+	TRY(probe_member(fd, probe_table(fd, disk), &whole, disk));
+	probe_slots(fd, disk);
+	return 0;
 }
 
 /* True for real hardware with a medium and for volumes, but for the hidden devices that nvme
@@ -589,4 +624,28 @@ int block_probe(struct env *env, struct facts *facts, struct err *err)
 		TRY(list_disks(env, facts, err));
 	while (env->initramfs && round++ < ROUNDS_MAX && volume_assemble(env, facts));
 	return 0;
+}
+
+int block_probe_again(
+	struct env *env, const struct facts *known, struct facts *ret, struct err *err)
+{
+	memcpy(ret->uuid, known->uuid, sizeof(ret->uuid));
+	memcpy(ret->serial, known->serial, sizeof(ret->serial));
+	ret->image_bytes = known->image_bytes;
+	return block_probe(env, ret, err);
+}
+
+int block_write(const struct env *env, const char *path, const struct buf *bytes,
+	uint64_t offset, struct err *err)
+{
+	const struct open_how how = {
+		.flags = O_WRONLY | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT};
+	int fd CLEANUP(fd_close) = env->sys->open_write(env->run_fd, path, &how);
+	int rc = fd < 0 || lseek(fd, (off_t)offset, SEEK_SET) < 0
+			 ? -errno
+			 : fs_write_all(env->sys, fd, bytes->bytes, bytes->len);
+
+	if (rc == 0 && env->sys->fsync(fd) < 0)
+		rc = -errno;
+	return rc < 0 ? err_errno(err, -rc, "write to '%s'", path) : 0;
 }

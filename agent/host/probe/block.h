@@ -41,4 +41,16 @@ int block_probe_range(int fd, uint64_t start_bytes, uint64_t size_bytes,
  * by all for NULL. Part of block_probe(). */
 void block_find_logs(struct facts *facts, const struct fact_partition *log);
 
+/* While an installation has no partition table, the entries that it keeps are saved here, after this signature. */
+#define BLOCK_KEPT_OFFSET (516U << 10)
+#define BLOCK_KEPT_SIGNATURE "promenade kept partitions 1"
+
+/* Writes to a device, and flushes it. Blocks. Errors: errno. */
+int block_write(const struct env *env, const char *path, const struct buf *bytes,
+	uint64_t offset, struct err *err) MUST_USE;
+
+/* Fills the zeroed ret with the disks as they are now, and the machine's IDs from known. The caller frees ret, also on failure. */
+int block_probe_again(struct env *env, const struct facts *known, struct facts *ret,
+	struct err *err) MUST_USE;
+
 #endif

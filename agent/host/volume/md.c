@@ -21,6 +21,7 @@
 #include "host/sysfs.h"
 #include "host/volume/volume.h"
 #include "model/raid.h"
+#include "model/disk/slots.h"
 #include "model/storage.h"
 
 #define PARAMETERS "sys/module/md_mod/parameters/"
@@ -200,7 +201,11 @@ static bool try_array(struct env *env, const struct raid_member *members, size_t
 {
 	struct raid_start start;
 	struct err err = ERR_INIT;
-	bool started = raid_judge(members, count, env->raid_lack, &start, &err) == 0 &&
+	/* The mirror of the node OS starts with either half, once the other has had time to appear. */
+	const bool is_own = env->raid_lack != RAID_LACK_NOTHING &&
+			    str_has_prefix(members->name, SLOTS_ARRAY_PREFIX);
+	bool started = raid_judge(members, count, is_own ? RAID_LACK_ANY : env->raid_lack,
+			       &start, &err) == 0 &&
 		       start_array(env, members, &start, &err) == 0;
 
 	if (started && start.warning[0])

@@ -46,16 +46,22 @@ static const struct effect effects[] = {
 		EFFECT_NEXT_BOOT, false, NULL},
 	{"os.modules.url node.runtime.containerd.url node.runtime.runc.url node.runtime.crictl.url node.runtime.kubectl.url",
 		EFFECT_NEXT_BOOT, false, NULL},
-	{"serve.nodeOS", EFFECT_REBOOT, false,
-		"only for the container runtime; raise os.install.generation to reinstall"},
-	{"os.install.generation os.install.destroy", EFFECT_NEXT_BOOT, false,
+	{"serve.nodeOS serve.image os.install.image os.install.keepImage", EFFECT_REBOOT,
+		false,
+		"machines with the node OS update it, by themselves if the file has 'update'; any other OS stays until you raise os.install.generation, which ERASES it"},
+	{"os.install.image.url os.install.trialSeconds", EFFECT_NEXT_BOOT, false, NULL},
+	{"os.install.mirror", EFFECT_REBOOT, false,
+		"only for the node OS; an existing mirror stays"},
+	{"os.disks", EFFECT_REBOOT, false,
+		"blank disks are formatted; a disk that is already mounted stays as it is, even without its entry"},
+	{"os.install.generation os.install.destroy os.erase", EFFECT_NEXT_BOOT, false,
 		"a higher generation or a matching hash ERASES the disk"},
 	{"recover", EFFECT_NEXT_BOOT, true, "a higher id REPLACES etcd's data"},
 	{"role", EFFECT_REBOOT, false,
 		"a worker can become a control plane, but a control plane must leave first"},
 	{"advertiseAddress", EFFECT_NEXT_BOOT, true,
 		"only a sole control plane can move; any other must leave first"},
-	{"os.install serve.image", EFFECT_NONE, false,
+	{"os.install", EFFECT_NONE, false,
 		"it applies to new installations, such as on a blank disk; raise os.install.generation only to ERASE an installed one"},
 	{"node.kubelet.labels node.kubelet.taints schedulableControlPlanes", EFFECT_NONE,
 		false,
@@ -92,6 +98,9 @@ static int collect(const char *path, json_t *value, bool is_worker, json_t *ret)
 	json_t *inner;
 	size_t i;
 
+	/* upgrade_next() compares the OS image with the slot, so that an OS without slots is not rebooted in vain. */
+	if (role_has_word("os.install.image os.install.keepImage", path))
+		return 0;
 	/* The images that `serve` adds follow from other keys, or can be pulled. */
 	if ((effect && effect->is_for_control_planes && is_worker) ||
 		strstr(json_text_at(value, "url"), "/artifacts/image-"))

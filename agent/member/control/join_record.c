@@ -12,6 +12,15 @@
 #include "member/data/aside.h"
 #include "record/format.h"
 
+/* A data disk outlives the OS that had the member's record and keys. The machine joins as a new member. */
+static bool has_orphaned_data(const struct env *env)
+{
+	return fs_exists(env->target_fd, RECORD_DISKS) &&
+	       env_is_mounted(env, etcd_paths(env).data) &&
+	       !join_record_has_marker(env) &&
+	       !fs_exists(env->target_fd, "/etc/kubernetes/manifests/etcd.yaml");
+}
+
 int join_record_look(const struct env *env, const struct claim *claim,
 	struct join_record *ret, struct err *err)
 {
@@ -28,6 +37,7 @@ int join_record_look(const struct env *env, const struct claim *claim,
 	if (rc <= 0)
 		return rc;
 	TRY(claim_data_found(env, RECORD_JOIN_MARKER, &data, err));
+	data = data && !has_orphaned_data(env);
 	ret->state = data ? JOIN_BROKEN_OFF : JOIN_NEW;
 	if (!data)
 		return 0;
@@ -90,6 +100,8 @@ int join_record_set(
 
 int join_record_begin(const struct env *env, const struct claim *claim, struct err *err)
 {
+	if (has_orphaned_data(env))
+		TRY(aside_put(env, err));
 	return claim_data_begin(env, RECORD_JOIN_MARKER, claim, err);
 }
 

@@ -13,6 +13,7 @@
 	"the reboot has not applied the new role, and is not repeated: read 'promenade status', and check that the machine boots from the network first; then reboot it, or raise cluster.update.generation"
 
 struct input {
+	const struct upgrade_records *records;
 	const struct upgrade_record *upgrade;
 	const struct turn_note *lock;
 	bool has_copy;
@@ -256,6 +257,7 @@ static enum turn_state judge_lock(const struct input *in, struct upgrade_next *n
 	const struct upgrade_record *last = in->upgrade;
 	const struct turn_note *lock = in->lock;
 	const char *accepted = in->facts->role;
+	const bool wants_os = upgrade_wants_os(in->records, in->role);
 	const bool has_new_role =
 		strcmp(accepted, lock->role) == 0 || strcmp(accepted, lock->before) != 0;
 
@@ -267,8 +269,17 @@ static enum turn_state judge_lock(const struct input *in, struct upgrade_next *n
 				next->lock_role, sizeof(next->lock_role), last->role);
 		return TURN_KEPT;
 	}
+	if (wants_os && in->records->slots.phase == SLOT_FAILED &&
+		str_has_prefix(in->role->os.install.image.sha256,
+			in->records->slots.next_image) &&
+		last->state != UPGRADE_PROVEN) {
+		(void)str_copy(next->lock_role, sizeof(next->lock_role), accepted);
+		return TURN_KEPT;
+	}
+	/* A boot that has changed neither the role nor the OS must not be repeated. */
 	if (lock->state != TURN_REBOOTS || last->state == UPGRADE_PROVEN ||
-		(has_new_role && !in->facts->leave_is_due && !wants_trial(in)))
+		(has_new_role && !(wants_os && strcmp(accepted, lock->before) == 0) &&
+			!in->facts->leave_is_due && !wants_trial(in)))
 		return TURN_NONE;
 	if (has_new_role)
 		(void)str_copy(next->lock_role, sizeof(next->lock_role), accepted);
@@ -317,6 +328,9 @@ static enum upgrade_action at_timer(struct input *in, struct upgrade_next *next)
 {
 	const enum turn_state state = in->lock->state;
 
+	if (in->records->slots.phase == SLOT_TRIAL)
+		return refuse(next, E_NOT_YET,
+			"its OS is on trial: see 'journalctl -u " SETTLE_UNIT "'");
 	if ((state == TURN_BEGUN || state == TURN_REBOOTS) &&
 		strcmp(in->lock->boot, in->facts->boot) != 0)
 		return refuse(next, E_NOT_YET,
@@ -336,13 +350,20 @@ static enum upgrade_action at_offer(struct input *in, struct upgrade_next *next)
 	const enum turn_state of_role =
 		strcmp(in->lock->role, facts->role) == 0 ? in->lock->state : TURN_NONE;
 	const bool upgrades = !facts->leave_is_due && wants_trial(in);
+	const bool updates_os =
+		!facts->leave_is_due && upgrade_wants_os(in->records, in->role);
 	const bool is_due =
 		update->present &&
-		(wants_other_version(in) || (upgrades && in->lock->state == TURN_KEPT) ||
+		(updates_os || wants_other_version(in) ||
+			(upgrades && in->lock->state == TURN_KEPT) ||
 			(update->on_change && (upgrades || facts->has_other_revision)) ||
 			facts->leave_is_due || facts->answer.code ||
 			update->generation > facts->generation);
 
+	if (of_role == TURN_KEPT && updates_os && in->records->slots.phase == SLOT_FAILED)
+		return refuse(next, E_VERIFY,
+			PATH("it rolled back the OS update (%s), and keeps the reboot lock so that no other machine follows: change the image, or raise update.generation to try again",
+				in->records->slots.reason));
 	if (of_role == TURN_KEPT)
 		return refuse(next, E_VERIFY,
 			"it rolled back this change, and keeps the reboot lock so that no other machine follows: correct the cluster file or role, or raise update.generation to try again");
@@ -354,7 +375,9 @@ static enum upgrade_action at_offer(struct input *in, struct upgrade_next *next)
 	if (!is_due)
 		return NEXT_END_LOCK;
 	next->why = facts->answer;
-	if (next->why.code || (upgrades && check_upgrade(in, &next->why) < 0))
+	if (next->why.code || (upgrades && check_upgrade(in, &next->why) < 0) ||
+		(updates_os && !upgrades &&
+			upgrade_check_os(in->records, facts, in->role, &next->why) < 0))
 		return NEXT_END_LOCK;
 	next->upgrades = upgrades;
 	next->leaves = facts->leave_is_due;
@@ -374,12 +397,13 @@ struct upgrade_next upgrade_next(const struct upgrade_records *records,
 		[UPGRADE_AT_TIMER] = at_timer,
 		[UPGRADE_AT_OFFER] = at_offer,
 	};
-	struct input in = {&records->upgrade, &records->lock, records->has_copy, facts,
-		role, facts->member.kubernetes, facts->member.etcd};
+	struct input in = {records, &records->upgrade, &records->lock, records->has_copy,
+		facts, role, facts->member.kubernetes, facts->member.etcd};
 	struct upgrade_next next = {
 		.state = records->upgrade.state, .lock = records->lock.state};
 
 	(void)str_copy(next.lock_role, sizeof(next.lock_role), records->lock.role);
 	next.action = decide[facts->moment](&in, &next);
+	next.os = upgrade_next_os(records, facts, role, &next);
 	return next;
 }

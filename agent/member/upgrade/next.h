@@ -8,13 +8,16 @@
 #ifndef PROMENADE_MEMBER_UPGRADE_NEXT_H
 #define PROMENADE_MEMBER_UPGRADE_NEXT_H
 
+#include "model/disk/slot_state.h"
 #include "member/upgrade/turn.h"
 #include "member/upgrade/upgrade.h"
 
 struct upgrade_records {
 	struct upgrade_record upgrade;
 	struct turn_note lock;
-	bool has_copy; /* UPGRADE_FILES exists */
+	struct slots_state slots;
+	unsigned int slot; /* the one that is mounted; 0 without slots */
+	bool has_copy;     /* UPGRADE_FILES exists */
 };
 
 enum upgrade_moment {
@@ -52,5 +55,19 @@ bool upgrade_brings_kubelet(
 
 /* True if this boot was requested with the reboot lock, to apply a new role. */
 bool upgrade_boot_was_requested(const struct turn_note *lock, const char *boot) MUST_USE;
+
+/* The parts of upgrade_next() that concern the node OS, in next_os.c. True if the role asks for another image. */
+bool upgrade_wants_os(
+	const struct upgrade_records *records, const struct role *role) MUST_USE;
+
+/* Succeeds if the OS update may begin. Errors: E_ROLE, E_VERIFY, E_NOT_YET. */
+int upgrade_check_os(const struct upgrade_records *records,
+	const struct upgrade_facts *facts, const struct role *role,
+	struct err *err) MUST_USE;
+
+/* Decides about the slots, after the rest of next is decided. Sets next->os_why. */
+enum os_action upgrade_next_os(const struct upgrade_records *records,
+	const struct upgrade_facts *facts, const struct role *role,
+	struct upgrade_next *next) MUST_USE;
 
 #endif

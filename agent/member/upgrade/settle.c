@@ -161,6 +161,15 @@ static int look_at_control_plane(
 		env, "kube-scheduler", (char[]){"https://127.0.0.1:10259"}, err);
 }
 
+int settle_look(struct env *env, const struct role *role, struct err *err)
+{
+	if ((role->cluster.role != ROLE_NODE_WORKER &&
+		    look_at_control_plane(env, NULL, err) != 0) ||
+		look_at_node(env, role, NULL, err) != 0)
+		return err->code = -E_NOT_YET;
+	return 0;
+}
+
 int settle_await_node(struct env *env, const struct role *role,
 	const struct upgrade_record *record, struct err *err)
 {

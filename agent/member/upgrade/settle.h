@@ -37,4 +37,7 @@ int settle_cluster(struct env *env, const struct role *role,
 int settle_find_rest(
 	struct env *env, struct upgrade_record *ret, struct err *err) MUST_USE;
 
+/* Looks once at what settle_await_node() waits for. Errors: E_NOT_YET with what is wrong, also if the fault may be elsewhere. */
+int settle_look(struct env *env, const struct role *role, struct err *err) MUST_USE;
+
 #endif

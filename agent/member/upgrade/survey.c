@@ -10,6 +10,7 @@
 #include "formats/json.h"
 #include "formats/version.h"
 #include "host/probe/probe.h"
+#include "host/volume/slot_store.h"
 #include "kube/assets/manifests.h"
 #include "kube/config/overlay.h"
 #include "member/config/pod_settings.h"
@@ -145,6 +146,7 @@ int survey_read(struct env *env, const struct role *role, const struct buf *text
 			     facts->moment == UPGRADE_AT_STALE_BOOT;
 
 	TRY(survey_read_records(env, &survey->records, err));
+	TRY(slot_store_read(env, &survey->records.slots, &survey->records.slot, err));
 	if (!version_read_earlier(env, &survey->earlier) && is_boot)
 		log_event(LOG_LEVEL_WARN, "version", "warn",
 			"the last good role is damaged or from a newer release; only the keys that this agent can read count for the installed version");

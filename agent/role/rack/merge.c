@@ -57,7 +57,8 @@ static bool is_displaced(
 	if (strcmp(merge->path, ".os") == 0)
 		return strcmp(key, "install") == 0 && has_value(over, "root");
 	if (strcmp(merge->path, ".os.root") != 0)
-		return str_has_suffix(merge->path, ".disk");
+		return str_has_suffix(merge->path, ".disk") ||
+		       strcmp(merge->path, ".os.install.mirror") == 0;
 	for (const struct tree_node *entry = over->first; entry; entry = entry->next)
 		if (role_has_word(ROOT_NAMES, entry->key) && !is_null(entry))
 			return strcmp(key, "partition") != 0 ||

@@ -40,7 +40,8 @@ static struct str_path describe_contents(const struct site *site, const json_t *
 	for (size_t i = 0; i < site->document.machine_count; i++) {
 		const struct cluster_machine *machine = &site->document.machines[i];
 		const struct role_install *install = &machine->own.os.install;
-		const char *id = install->wwn ? install->wwn : install->serial;
+		const char *id =
+			install->disk.wwn ? install->disk.wwn : install->disk.serial;
 
 		if (id && strcmp(id, json_text_at(disk, "id")) == 0)
 			return str_path(

@@ -197,7 +197,7 @@ bool adopt_take_line(const struct site *site, const struct rack *rack, const cha
 	*pending = NULL;
 	if (role_has_word("help ?", text))
 		screen_say(site->screen,
-			"type the code from a machine's console, or " USAGE);
+			"type the code from a machine's console, erase all|NAME, or " USAGE);
 	if (str_has_prefix(text, "adopt"))
 		rc = propose(site, rack, text + strlen("adopt"), pending, &err);
 	else if (!choices)

@@ -109,6 +109,16 @@ static bool is_control_plane(const json_t *machine)
 	return strcmp(json_text_at(machine, "role"), "control-plane") == 0;
 }
 
+/* An OS update starts by itself, and a reboot does not apply an image to any other OS. */
+static bool is_os_image(const struct comparison *comparison, const char *key)
+{
+	return role_has_word(
+		       "serve.image os.install.image os.install.image.sha256 os.install.keepImage",
+		       key) ||
+	       (strcmp(key, "serve.nodeOS") == 0 &&
+		       json_object_get(comparison->changes, "serve.image"));
+}
+
 /* machines is NULL or empty for a key of the whole cluster. */
 static int say(struct comparison *comparison, const char *what, struct effect effect,
 	json_t *machines)
@@ -140,7 +150,7 @@ static int say(struct comparison *comparison, const char *what, struct effect ef
 		json_object_size(names) ? PATH(" (%s)", list_names(names).text) : "",
 		effect.note ? ": " : "", effect.note ? effect.note : "");
 	comparison->lines++;
-	return effect.kind == EFFECT_REBOOT
+	return effect.kind == EFFECT_REBOOT && !is_os_image(comparison, what)
 		       ? json_object_update(comparison->reboots, names)
 		       : 0;
 }

@@ -277,7 +277,7 @@ static void PRINTF(3, 4) set_state(
 static void begin_boot(struct rack_machine *machine)
 {
 	machine->lacks_role = machine->lacks_code = machine->has_fallen_back = false;
-	machine->warning[0] = machine->failure[0] = '\0';
+	machine->warning[0] = machine->failure[0] = machine->disk_problem[0] = '\0';
 	machine->update = RACK_UNSEEN;
 	machine->expiry.expires = 0; /* it may no longer be a control plane */
 	machine->timeline = (struct timeline){.count = 0};
@@ -334,6 +334,18 @@ static void take_nics(struct rack_machine *machine, const json_t *nics)
 		(void)str_show(
 			nic->codes, sizeof(nic->codes), json_text_at(from, "codes"));
 	}
+}
+
+static struct rack_machine *take_os(struct rack_machine *machine, const json_t *os)
+{
+	if (!machine)
+		return NULL;
+	(void)str_show(machine->os, sizeof(machine->os), json_text_at(os, "version"));
+	(void)str_show(
+		machine->mirror, sizeof(machine->mirror), json_text_at(os, "mirror"));
+	(void)str_show(machine->disk_problem, sizeof(machine->disk_problem),
+		json_text_at(os, "problem"));
+	return machine;
 }
 
 /* The name becomes the value of a label in the metrics, so it must need no escapes. */
@@ -597,6 +609,9 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 		return NULL;
 	}
 	read_sender(request, json_object_get(event, "node"), &sender);
+	if (json_object_get(event, "os"))
+		return take_os(*sender.address ? find_sender(rack, &sender) : NULL,
+			json_object_get(event, "os"));
 	/* The hourly report is no sign of a boot, and must not end the silence of a node that is NotReady. */
 	if (json_object_get(event, "certificates")) {
 		machine = *sender.address ? find_sender(rack, &sender) : NULL;

@@ -78,7 +78,8 @@ struct rack_machine {
 	int64_t node_since;
 	int64_t node_heartbeat; /* when its kubelet last reported to the cluster, or 0 */
 	struct expiry expiry;   /* of its certificate that expires first */
-	struct timeline timeline; /* of its last boot */
+	struct timeline timeline;                    /* of its last boot */
+	char os[160], mirror[16], disk_problem[200]; /* as its OS last reported them */
 	struct rack_bmc bmc;
 	struct rack_nic nics[24];
 	size_t nic_count;

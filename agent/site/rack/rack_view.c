@@ -151,7 +151,7 @@ static json_t *view_machine(
 				      machine->nics[i].model, machine->nics[i].firmware,
 				      machine->nics[i].codes));
 	return json_pack(
-		"{s:s, s:s, s:o, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o, s:o}",
+		"{s:s, s:s, s:o, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o, s:o}",
 		"name", machine->name, "state", verdict->state, "text",
 		json_text(verdict->text), "code", text_if_any(verdict->code), "alert",
 		text_if_any(verdict->alert), "remedy", text_if_any(verdict->remedy),
@@ -168,7 +168,8 @@ static json_t *view_machine(
 			? NULL
 			: text_if_any(machine->ids[RACK_UUID]),
 		"power", text_if_any(machine->bmc.power), "bmc",
-		text_if_any(machine->bmc.text), "behind",
+		text_if_any(machine->bmc.text), "os", text_if_any(machine->os), "mirror",
+		text_if_any(machine->mirror), "behind",
 		machine->is_behind ? json_true() : NULL, "nics", nics, "timeline",
 		view_timeline(machine, verdict));
 }

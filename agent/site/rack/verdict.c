@@ -260,6 +260,21 @@ static void judge_by_bmc(
 	}
 }
 
+/* A missing data disk is also the reason why kubelet does not start. */
+static void judge_by_disks(const struct rack_machine *machine, struct verdict *ret)
+{
+	const bool is_ready = strcmp(ret->state, "ready") == 0;
+
+	if (!is_ready && strcmp(ret->code, "KUBELET") != 0)
+		return;
+	*ret = (struct verdict){"held", "DISK",
+		"Reconnect the disk, or replace it with a blank one, and netboot the machine.",
+		.since = ret->since};
+	(void)snprintf(ret->text, sizeof(ret->text), "%s, but %s",
+		is_ready ? "Ready" : "The OS is running", machine->disk_problem);
+	SET_LINE(ret, "DISK: %s", ret->text);
+}
+
 /* The code for promenade_held, or "". It outlasts the tries, and the moment in which a failure has no code yet. */
 static const char *find_alert(
 	const struct rack_machine *machine, const struct verdict *verdict)
@@ -276,6 +291,8 @@ void rack_judge(const struct rack_machine *machine, const struct rack_scene *sce
 {
 	if (machine->name[0]) {
 		judge(machine, scene, ret);
+		if (*machine->disk_problem)
+			judge_by_disks(machine, ret);
 		if (*machine->bmc.power)
 			judge_by_bmc(machine, scene->now, ret);
 	} else {

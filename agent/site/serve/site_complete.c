@@ -8,6 +8,7 @@
 #include "role/cloud/groups.h"
 #include "role/yaml.h"
 #include "site/addons/addons.h"
+#include "site/adopt/erase.h"
 #include "site/serve/site_parts.h"
 
 #define KUBELET "/usr/local/bin/kubelet"
@@ -95,6 +96,7 @@ static int add_approval(const struct site *site, json_t *role, struct err *err)
 		cluster_document_find(&site->document, json_text_at(role, "name"));
 	json_t *install = json_find(role, "os.install");
 
+	TRY(erasure_add_to_role(site, role, err));
 	return machine && install && *machine->bmc.approved
 		       ? set_default(install, "destroy",
 				 json_string(machine->bmc.approved), err)

@@ -15,6 +15,7 @@
 #include "record/record.h"
 #include "site/addons/addons.h"
 #include "site/adopt/adopt.h"
+#include "site/adopt/erase.h"
 #include "site/bmc/bmc.h"
 #include "site/change/revisions.h"
 #include "site/cloud/enrollment.h"
@@ -58,6 +59,7 @@ struct watch {
 	bool is_proven;
 	json_t *proposal; /* an adoption that waits for its confirmation in the terminal */
 	json_t *adopted;  /* the answer to the page's last adoption */
+	struct erasure erasure;
 	struct page_state page;
 	sigset_t ending;
 };
@@ -69,6 +71,7 @@ static void watch_done(struct watch *watch)
 	json_done(&watch->proposal);
 	json_done(&watch->adopted);
 	json_done(&watch->page.view);
+	erasure_done(&watch->erasure);
 	nodes_done(&watch->nodes);
 	addons_follower_done(&watch->addons);
 	revisions_done(&watch->revisions);
@@ -131,7 +134,9 @@ static void take_typed_code(void *context, const char *line)
 	struct watch *watch = context;
 
 	screen_typed(watch->site->screen);
-	if (!adopt_take_line(watch->site, &watch->rack, line, &watch->proposal))
+	if (erasure_take_line(&watch->erasure, watch->site, &watch->rack, line))
+		json_done(&watch->proposal);
+	else if (!adopt_take_line(watch->site, &watch->rack, line, &watch->proposal))
 		seal_take_code(&watch->seals, line);
 }
 
@@ -266,6 +271,7 @@ static void track_machine(void *context, const char *line UNUSED, bool is_live)
 		return;
 	machine = rack_take(&watch->rack, request);
 	revisions_take(&watch->revisions, watch->site, request, machine);
+	erasure_take_request(&watch->erasure, watch->site, request, machine, is_live);
 	bmc_take_request(&watch->bmcs, request, machine, is_live);
 	if (is_live && machine && machine->name[0] && machine->has_new_warning)
 		screen_say_once(watch->site->screen, "warning: %s: %s", machine->name,

@@ -125,6 +125,7 @@ function detail(machine) {
     ["what to do", machine.remedy], ["next attempt", machine.retry > rack.now && `in ${duration(machine.retry - rack.now)}`],
     ["last message", machine.last], ["warning", machine.warning], ["power", machine.power], ["BMC", machine.bmc],
     ["last contact", machine.heard && `${duration(rack.now - machine.heard)} ago`], ["product", machine.product],
+    ["OS", machine.os], ["mirror", machine.mirror],
     ["serial", machine.serial], ["UUID", machine.uuid], ["address", [machine.address, machine.mac].filter(Boolean).join(", ")],
     ...machine.nics.map(([name, ...rest]) => [name, rest.filter(Boolean).join(", ")]),
   ];

@@ -14,9 +14,13 @@
 #include "base/log.h"
 #include "host/firmware.h"
 #include "host/mount.h"
+#include "host/probe/block.h"
+#include "model/disk/slots.h"
+#include "record/record.h"
 #include "steps/install/install_parts.h"
 #include "steps/ops.h"
 
+#define MIRROR_RECORD RECORD_INSTALL "/boot-disks"
 #define LOOK_DIR "/run/promenade/esp"
 #define REMOVABLE_DIR "/EFI/BOOT/"
 
@@ -78,19 +82,60 @@ static bool is_missing(struct env *env, const struct fact_disk *disk)
 	return false;
 }
 
+/* The disks that need an entry. The step before may have added one. */
+struct boot_disks {
+	struct facts now;
+	const struct fact_disk *items[2];
+	char ids[160]; /* of their EFI system partitions; "" without a mirror */
+};
+
+static void boot_disks_done(struct boot_disks *disks)
+{
+	facts_done(&disks->now);
+}
+
+static int find_disks(
+	struct step_context *context, struct boot_disks *ret, struct err *err)
+{
+	const struct fact_disk *own = context->plan->install.disk;
+	size_t count = 0;
+
+	ret->items[0] = own;
+	if (!own->slots.is_mirrored)
+		return 0;
+	TRY(block_probe(context->env, &ret->now, err));
+	for (size_t i = 0; i < ret->now.disk_count && count < ARRAY_LEN(ret->items);
+		i++) {
+		const struct fact_disk *disk = &ret->now.disks[i];
+
+		if (strcmp(disk->slots.id, own->slots.id) != 0 ||
+			!slots_partition(disk, SLOT_VAR)->holder[0])
+			continue;
+		ret->items[count++] = disk;
+		str_add_item(ret->ids, sizeof(ret->ids), "%s",
+			slots_partition(disk, SLOT_ESP)->partuuid);
+	}
+	return 0;
+}
+
 /* The record is on the disk, and outlasts a reset of the firmware's memory. */
 static int boot_entry_check(struct step_context *context, const struct step *step,
 	struct step_report *ret, struct err *err)
 {
+	struct boot_disks disks CLEANUP(boot_disks_done) = {.ids = ""};
+
+	TRY(find_disks(context, &disks, err));
 	if (context->put_off.code ||
-		!is_missing(context->env, context->plan->install.disk))
+		(!is_missing(context->env, context->plan->install.disk) &&
+			(!*disks.ids || fs_line_is(context->env->target_fd, MIRROR_RECORD,
+						disks.ids))))
 		return install_check_once(context, step, ret, err);
 	strlist_add(&ret->changes, step->reason);
 	return 0;
 }
 
 static int add_entry(struct env *env, const struct fact_disk *disk, const struct gpt *gpt,
-	struct err *err)
+	unsigned int half, struct err *err)
 {
 	char loader[128];
 
@@ -101,7 +146,8 @@ static int add_entry(struct env *env, const struct fact_disk *disk, const struct
 			continue;
 		TRY(look_into(env, part, loader, err));
 		if (loader[0])
-			return firmware_add_entry(env, gpt, part->number, loader, err);
+			return firmware_add_entry(
+				env, gpt, part->number, loader, half, err);
 	}
 	log_event(LOG_LEVEL_WARN, "boot-entry", "warn",
 		"the image has no boot loader for UEFI, so that this machine starts its OS by a netboot only");
@@ -111,16 +157,24 @@ static int add_entry(struct env *env, const struct fact_disk *disk, const struct
 static int boot_entry_apply(
 	struct step_context *context, const struct step *step, struct err *err)
 {
-	const struct fact_disk *disk = context->plan->install.disk;
-	struct gpt gpt = {.head = NULL};
+	struct boot_disks disks CLEANUP(boot_disks_done) = {.ids = ""};
 	struct err why = ERR_INIT;
-	int rc = install_read_table(context->env, disk, &gpt, &why);
+	int rc = find_disks(context, &disks, &why);
 
-	if (rc == 0)
-		rc = add_entry(context->env, disk, &gpt, &why);
-	if (rc == 0 && is_missing(context->env, disk))
+	for (unsigned int half = 0;
+		half < ARRAY_LEN(disks.items) && disks.items[half] && rc == 0; half++) {
+		struct gpt gpt = {.head = NULL};
+
+		rc = install_read_table(context->env, disks.items[half], &gpt, &why);
+		if (rc == 0)
+			rc = add_entry(context->env, disks.items[half], &gpt, half, &why);
+		free(gpt.head);
+	}
+	if (rc == 0 && is_missing(context->env, context->plan->install.disk))
 		rc = err_set(&why, E_UNSUPPORTED, "the firmware has no entry for the OS");
-	free(gpt.head);
+	if (rc == 0 && *disks.ids)
+		TRY(env_write_record(
+			context->env, MIRROR_RECORD, BUF_OF(disks.ids), err));
 	return install_record(context, step, rc < 0 ? &why : NULL, err);
 }
 

@@ -12,6 +12,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "host/mount.h"
+#include "model/disk/slots.h"
 #include "steps/install/install_parts.h"
 #include "steps/ops.h"
 
@@ -43,8 +44,7 @@ static void warn_of_groups(const struct fact_partition *part, uint64_t group_byt
 		XFS_GROUPS_MAX * group_bytes >> 30);
 }
 
-/* Returns what ioctl(2) does. */
-static int resize(const struct sys_ops *sys, int fd, const struct fact_partition *part)
+int install_resize(const struct sys_ops *sys, int fd, const struct fact_partition *part)
 {
 	struct btrfs_ioctl_vol_args all = {.fd = 0};
 	struct btrfs_ioctl_fs_info_args info = {.flags = 0};
@@ -82,7 +82,7 @@ static int grow_partition(
 			strcmp(part->type, "vfat") == 0 || !points.items[i].writable)
 			continue;
 		fd = fs_open(env->run_fd, points.items[i].path, O_RDONLY | O_DIRECTORY);
-		if (fd >= 0 && resize(env->sys, fd, part) == 0)
+		if (fd >= 0 && install_resize(env->sys, fd, part) == 0)
 			return 0;
 		return err_errno(err, fd < 0 ? -fd : errno,
 			"grow the %s on '%s' to %llu MiB", part->type, part->path,
@@ -96,6 +96,21 @@ static int grow_partition(
 	return 0;
 }
 
+/* The image's last partition. Those that were kept follow it. */
+static unsigned int find_last(const struct step_context *context, const struct gpt *gpt)
+{
+	const struct role_install *install = &context->role->os.install;
+	const struct fact_disk *disk = context->plan->install.disk;
+	const struct fact_partition *last = NULL;
+
+	for (size_t i = 0; i < disk->partition_count && install->keep_partitions.count;
+		i++)
+		if (!install_keeps(install, &disk->partitions[i]) &&
+			(!last || disk->partitions[i].start_bytes > last->start_bytes))
+			last = &disk->partitions[i];
+	return last ? last->number : gpt->last;
+}
+
 static int grow_apply(
 	struct step_context *context, const struct step *step, struct err *err)
 {
@@ -105,15 +120,29 @@ static int grow_apply(
 	int rc = install_read_table(context->env, disk, &gpt, &why);
 
 	for (size_t i = 0; i < disk->partition_count && rc == 0; i++) {
-		struct fact_partition part = disk->partitions[i];
+		const unsigned int number = disk->partitions[i].number;
+		const struct fact_partition *inside =
+			disk->slots.format
+				? slots_filesystem(context->facts, disk, number)
+				: &disk->partitions[i];
+
+		if (!inside ||
+			(disk->slots.format &&
+				number ==
+					(context->facts->tries_slot
+							? disk->slots.slot
+							: slot_state_idle(&disk->slots))))
+			continue;
+
+		struct fact_partition part = *inside;
 		struct gpt_partition entry;
-		const bool is_slot = gpt_partition(&gpt, part.number, &entry) &&
+		const bool is_slot = gpt_partition(&gpt, number, &entry) &&
 				     install_is_slot(&entry) && part.type[0] &&
 				     part.size_bytes > INSTALL_SLOT_RESERVE_BYTES;
 
 		if (is_slot)
 			part.size_bytes -= INSTALL_SLOT_RESERVE_BYTES;
-		if (is_slot || part.number == gpt.last)
+		if (is_slot || number == find_last(context, &gpt))
 			rc = grow_partition(context->env, &part, &why);
 	}
 	free(gpt.head);

@@ -19,6 +19,7 @@
 
 #include "arch.h"
 #include "base/fs.h"
+#include "base/random.h"
 #include "host/probe/block.h"
 #include "host/volume/volume.h"
 #include "model/storage.h"
@@ -69,7 +70,8 @@ int install_disk_open(struct install_disk *disk, struct err *err)
 	disk->path = seen->path;
 	if (!disk->is_rehearsal) {
 		volume_release(env);
-		buf_done(&env->multipath); /* that was the wish of the old OS */
+		if (env->target_fd < 0)
+			buf_done(&env->multipath); /* that was the wish of the old OS */
 		how.flags = O_RDWR | O_EXCL | O_DIRECT | O_CLOEXEC;
 	}
 	disk->fd = env->sys->open_write(env->run_fd, disk->path, &how);
@@ -107,10 +109,18 @@ static int fail(const struct install_disk *disk, int code, struct err *err)
 int install_disk_put(const struct install_disk *disk, const unsigned char *bytes,
 	size_t len, uint64_t offset, struct err *err)
 {
-	int rc = lseek(disk->fd, (off_t)offset, SEEK_SET) < 0
-			 ? -errno
-			 : fs_write_all(disk->env->sys, disk->fd, bytes, len);
+	int rc = 0;
 
+	for (size_t at = 0, span; at < len && rc >= 0; at += span) {
+		bool is_kept;
+
+		span = install_keep_span(disk, offset + at, len - at, &is_kept);
+		if (!is_kept)
+			rc = lseek(disk->fd, (off_t)(offset + at), SEEK_SET) < 0
+				     ? -errno
+				     : fs_write_all(disk->env->sys, disk->fd, bytes + at,
+					       span);
+	}
 	return rc < 0 ? fail(disk, -rc, err) : 0;
 }
 
@@ -165,6 +175,8 @@ static int check_twins(const struct install_disk *disk, struct err *err)
 
 		for (size_t p = 0; p < other->partition_count; p++)
 			if (!install_is_path(disk->choice->disk, other) &&
+				!(disk->is_rehearsal &&
+					install_replaces(disk->choice, other)) &&
 				gpt_partition(
 					&disk->gpt, other->partitions[p].number, &part) &&
 				strcasecmp(part.uuid, other->partitions[p].partuuid) == 0)
@@ -177,6 +189,15 @@ static int check_twins(const struct install_disk *disk, struct err *err)
 
 static int check_fit(const struct install_disk *disk, struct err *err)
 {
+	if (disk->role->mirror.present && !disk->slots.has_raid)
+		return err_set(err, E_INSTALL,
+			"os.install.mirror: %s; use the node OS, or remove that key",
+			disk->slots.format
+				? "the image's initramfs cannot assemble a mirror"
+				: "only the node OS and images built like it can be mirrored");
+	if (disk->slots.format > SLOT_FORMAT)
+		return err_set(err, E_INSTALL,
+			"the image's slots need a newer release of Promenade");
 	if (disk->gpt.sector_bytes != (size_t)disk->sector_bytes)
 		return err_set(err, E_INSTALL,
 			"the image is made for sectors of %zu bytes, and %s has %d; take an image for these, or another disk",
@@ -194,24 +215,27 @@ static int write_note(struct install_disk *disk, const char *hash, struct err *e
 	const struct fact_disk *old = disk->choice->disk;
 	char *note = (char *)disk->memory + SPARE;
 
-	memset(note, 0, disk->gpt.sector_bytes);
+	memset(note, 0, (size_t)disk->sector_bytes);
 	(void)snprintf(note, BLOCK_NOTE_BYTES, BLOCK_BEGUN "%s", hash);
 	for (size_t i = 0; i < old->partition_count && hash[0]; i++)
 		str_add_item(note, BLOCK_NOTE_BYTES, "%.8s", old->partitions[i].uuid);
-	TRY(install_disk_put(disk, disk->memory + SPARE, disk->gpt.sector_bytes, 0, err));
+	TRY(install_disk_put(
+		disk, disk->memory + SPARE, (size_t)disk->sector_bytes, 0, err));
 	return flush(disk, err);
 }
 
 /* Old signatures show until the zeros are written, and the role's hash must count that long. It must
  * not for what anybody puts onto the disk later. */
-static int make_blank(struct install_disk *disk, struct err *err)
+int install_disk_blank(struct install_disk *disk, struct err *err)
 {
-	size_t sector = disk->gpt.sector_bytes;
+	size_t sector = (size_t)disk->sector_bytes;
 	size_t len = least(INSTALL_CLEAR_BYTES, disk->size_bytes - sector);
-	const char *hash = disk->choice->action == INSTALL_DESTROY && disk->role->destroy
-				   ? disk->role->destroy
-				   : "";
+	const char *hash =
+		disk->choice->action == INSTALL_DESTROY && disk->choice->approval
+			? disk->choice->approval
+			: "";
 
+	TRY(install_keep_save(disk, err));
 	TRY(write_note(disk, hash, err));
 	tell_kernel(disk, NULL);
 	/* The end goes last: a mirror's superblock there hides the file system at the front. */
@@ -261,11 +285,13 @@ int install_disk_begin(
 {
 	memcpy(disk->memory + HEAD, head, GPT_HEAD_BYTES);
 	TRY(gpt_parse(disk->memory + HEAD, &disk->gpt, err));
+	disk->slots = slot_state_parse(head + SLOT_STATE_OFFSET);
 	disk->spread = install_spread(&disk->gpt, disk->sector_bytes);
 	TRY(check_fit(disk, err));
+	TRY(install_keep_find(disk, err));
 	if (disk->is_rehearsal)
 		return keep_samples(disk, head, GPT_HEAD_BYTES, 0, err);
-	TRY(make_blank(disk, err));
+	TRY(install_disk_blank(disk, err));
 	/* The device makes the zeros itself, or this fails (block/fops.c, blkdev_fallocate). A
 	 * discard would promise none. */
 	disk->is_zeroed =
@@ -346,6 +372,7 @@ static int read_layout(
 	int rc = fd;
 
 	ret->disk = *disk->choice->disk;
+	ret->disk.slots = disk->slots;
 	ret->disk.partitions = NULL;
 	ret->disk.partition_count = 0;
 	for (unsigned int number = 1; rc >= 0 && number <= GPT_NUMBER_MAX; number++) {
@@ -433,12 +460,26 @@ static int clear_grown_end(struct install_disk *disk, struct err *err)
 	return install_disk_put(disk, disk->memory + ZEROS, len, end - len, err);
 }
 
+static int start_slots(struct install_disk *disk, const char *guid, struct err *err)
+{
+	struct slots_state state = {.format = SLOT_FORMAT,
+		.slot = disk->slots.slot,
+		.serial = 1,
+		.has_raid = disk->slots.has_raid};
+
+	TRY(random_hex(state.id, sizeof(state.id), err));
+	(void)str_copy(state.guid, sizeof(state.guid), guid);
+	(void)str_copy(state.image, sizeof(state.image), disk->role->image.sha256);
+	slot_state_format(&state, disk->memory + HEAD + SLOT_STATE_OFFSET);
+	return 0;
+}
+
 /* A partition may begin within the head, so that is on the disk before they are looked at. */
 int install_disk_finish(struct install_disk *disk, struct err *err)
 {
 	struct layout layout CLEANUP(layout_done) = {.root = 0};
 	const unsigned char *head = disk->memory + HEAD;
-	size_t sector = disk->gpt.sector_bytes, len;
+	size_t sector = disk->gpt.sector_bytes;
 	char guid[GPT_GUID_SIZE];
 	struct gpt_disk fit = {.size_bytes = disk->size_bytes, .guid = guid};
 	/* libblkid cannot read with O_DIRECT. */
@@ -449,7 +490,7 @@ int install_disk_finish(struct install_disk *disk, struct err *err)
 	TRY(install_spread_finish(disk, disk->memory + SPARE, err));
 	if (read_layout(disk, fd, &layout, err) < 0) {
 		/* The head of an ISO has a signature, with which the disk is not blank. */
-		IGNORE_RESULT(make_blank(disk, NULL));
+		IGNORE_RESULT(install_disk_blank(disk, NULL));
 		return err->code;
 	}
 	TRY(install_make_guid(disk->facts, &layout.disk, disk->role->generation,
@@ -462,7 +503,19 @@ int install_disk_finish(struct install_disk *disk, struct err *err)
 		fit.grow_bytes = disk->role->grow_to_gib
 					 ? (uint64_t)disk->role->grow_to_gib << 30
 					 : UINT64_MAX;
-	len = gpt_fit(&disk->gpt, &fit, disk->memory + SPARE);
+	install_keep_restore(disk, &fit);
+	if (disk->slots.format)
+		TRY(start_slots(disk, guid, err));
+	return install_disk_commit(disk, &fit, err);
+}
+
+int install_disk_commit(
+	struct install_disk *disk, const struct gpt_disk *fit, struct err *err)
+{
+	const unsigned char *head = disk->memory + HEAD;
+	const size_t sector = disk->gpt.sector_bytes,
+		     len = gpt_fit(&disk->gpt, fit, disk->memory + SPARE);
+
 	TRY(clear_grown_end(disk, err));
 	/* The image is durable before any header of a table is written. */
 	TRY(flush(disk, err));

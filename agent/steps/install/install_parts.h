@@ -30,6 +30,17 @@ struct install_spread {
 	bool is_widened; /* to 4096-byte sectors */
 };
 
+#define INSTALL_KEPT_BYTES 4096U
+
+/* The partitions of os.install.keepPartitions. */
+struct install_kept {
+	uint64_t start_bytes, end_bytes; /* of all of them; 0 without any */
+	unsigned char block
+		[INSTALL_KEPT_BYTES]; /* their entries, as saved at BLOCK_KEPT_OFFSET */
+};
+
+struct slot_writer;
+
 /* The disk that an image goes to. The first block is the caller's, and borrowed. */
 struct install_disk {
 	struct env *env;
@@ -37,6 +48,8 @@ struct install_disk {
 	const struct role_install *role;
 	const struct install_choice *choice;
 	bool is_rehearsal; /* the image is judged, and nothing is written */
+	struct slot_writer
+		*slot; /* not NULL: only the image's root is written, to a slot */
 
 	int fd;
 	const char *path;
@@ -45,6 +58,8 @@ struct install_disk {
 	unsigned char *memory; /* NULL: not open */
 	struct gpt gpt;        /* of the image, once it has begun */
 	struct install_spread spread;
+	struct slots_state slots; /* of the image */
+	struct install_kept kept;
 	bool is_zeroed; /* where the image will be */
 };
 
@@ -63,7 +78,7 @@ int install_disk_begin(
 int install_disk_write(struct install_disk *disk, const unsigned char *bytes, size_t len,
 	uint64_t offset, struct err *err) MUST_USE;
 
-/* Writes whole sectors from page-aligned memory. Blocks. Errors: errno. */
+/* Writes whole sectors from page-aligned memory, except to partitions that are kept. Blocks. Errors: errno. */
 int install_disk_put(const struct install_disk *disk, const unsigned char *bytes,
 	size_t len, uint64_t offset, struct err *err) MUST_USE;
 
@@ -142,5 +157,34 @@ uint64_t install_spread_offset(
  * install_wipe(). Blocks. Errors: errno. */
 int install_spread_finish(
 	const struct install_disk *disk, unsigned char *buffer, struct err *err) MUST_USE;
+
+/* Finds the partitions to keep, and checks that the image ends before them. Errors: E_INSTALL, errno. */
+int install_keep_find(struct install_disk *disk, struct err *err) MUST_USE;
+
+/* Saves their entries on the disk, before its partition table is destroyed. Errors: errno. */
+int install_keep_save(const struct install_disk *disk, struct err *err) MUST_USE;
+
+/* Adds them to the new table, and limits the growth of the image's last partition. */
+void install_keep_restore(struct install_disk *disk, struct gpt_disk *fit);
+
+/* How many of the len bytes at offset are alike in being kept or not. */
+size_t install_keep_span(const struct install_disk *disk, uint64_t offset, size_t len,
+	bool *ret_is_kept) MUST_USE;
+
+/* Makes the open disk count as blank. Blocks. Errors: errno. */
+int install_disk_blank(struct install_disk *disk, struct err *err) MUST_USE;
+
+/* Writes the table in disk->gpt, fitted to the disk, and its first sector last. Blocks. Errors: errno. */
+int install_disk_commit(
+	struct install_disk *disk, const struct gpt_disk *fit, struct err *err) MUST_USE;
+
+/* Erases a disk that is blank or approved by os.erase. Blocks. Errors: E_INSTALL, errno. */
+int install_erase(struct env *env, const struct facts *facts,
+	const struct role_install *role, const struct fact_disk *target,
+	struct err *err) MUST_USE;
+
+/* Grows the mounted file system fd to part->size_bytes. Returns what ioctl(2) does. */
+int install_resize(
+	const struct sys_ops *sys, int fd, const struct fact_partition *part) MUST_USE;
 
 #endif

@@ -27,6 +27,8 @@ bool install_is_slot(const struct gpt_partition *part)
 struct install_spread install_spread(struct gpt *gpt, int sector_bytes)
 {
 	const struct install_spread none = {.image_end_bytes = gpt->end_bytes};
+	const unsigned int mib = slot_state_parse(gpt->head + SLOT_STATE_OFFSET).size_mib;
+	const uint64_t slot_bytes = mib ? (uint64_t)mib << 20 : SLOT_BYTES;
 	struct install_spread spread = none;
 	unsigned int numbers[INSTALL_SLOTS], count = 0;
 	struct gpt_partition part;
@@ -40,7 +42,7 @@ struct install_spread install_spread(struct gpt *gpt, int sector_bytes)
 			continue;
 		spread.gaps[count].at_bytes = part.start_bytes + part.size_bytes;
 		spread.gaps[count].size_bytes =
-			part.size_bytes < SLOT_BYTES ? SLOT_BYTES - part.size_bytes : 0;
+			part.size_bytes < slot_bytes ? slot_bytes - part.size_bytes : 0;
 		numbers[count++] = number;
 	}
 	if (count < INSTALL_SLOTS)

@@ -18,10 +18,7 @@
 static int choose_again(struct step_context *context, struct facts *ret_facts,
 	struct install_choice *ret, struct err *err)
 {
-	memcpy(ret_facts->uuid, context->facts->uuid, sizeof(ret_facts->uuid));
-	memcpy(ret_facts->serial, context->facts->serial, sizeof(ret_facts->serial));
-	ret_facts->image_bytes = context->facts->image_bytes;
-	TRY(block_probe(context->env, ret_facts, err));
+	TRY(block_probe_again(context->env, context->facts, ret_facts, err));
 	return install_choose(ret_facts, context->role, ret, err);
 }
 
@@ -60,6 +57,29 @@ static int pass_image(struct step_context *context, bool is_rehearsal, struct er
 			    : install_disk_finish(&disk, err);
 }
 
+static bool replaces_other(const struct step_context *context)
+{
+	for (size_t i = 0; i < context->facts->disk_count; i++)
+		if (install_replaces(&context->plan->install, &context->facts->disks[i]))
+			return true;
+	return false;
+}
+
+static int erase_others(struct step_context *context, struct err *err)
+{
+	const struct facts *facts = context->facts;
+
+	for (size_t i = 0; i < facts->disk_count; i++) {
+		if (!install_replaces(&context->plan->install, &facts->disks[i]))
+			continue;
+		TRY(install_erase(context->env, facts, &context->role->os.install,
+			&facts->disks[i], err));
+		/* The hash of the first disk covers its arrays, so they must start without this one. */
+		context->env->raid_lack = RAID_LACK_ANY;
+	}
+	return 0;
+}
+
 /* A digest is known only at the end of a download. So where that would be too late for an old OS,
  * the image is fetched twice. So it is after an attempt that has failed, or a bad image would be
  * written every few minutes until the disk is worn out. */
@@ -67,13 +87,19 @@ static int install_apply(
 	struct step_context *context, const struct step *step UNUSED, struct err *err)
 {
 	const struct install_choice *choice = &context->plan->install;
-	bool has_data = choice->action == INSTALL_DESTROY;
-	bool is_first = strcmp(choice->disk->content, FACT_CONTENT_BLANK) == 0;
+	bool has_data = choice->action == INSTALL_DESTROY || replaces_other(context);
+	bool is_first =
+		!has_data && strcmp(choice->disk->content, FACT_CONTENT_BLANK) == 0;
 
 	if (context->steps->check_install(context, has_data, err) < 0 ||
 		(!is_first && pass_image(context, true, err) < 0))
 		return err_wrap(err, "nothing was written");
-	return pass_image(context, false, err);
+	const enum raid_lack lack = context->env->raid_lack;
+	const int rc = erase_others(context, err) < 0 ? err->code
+						      : pass_image(context, false, err);
+
+	context->env->raid_lack = lack;
+	return rc;
 }
 
 const struct step_ops step_install_ops = {

@@ -17,6 +17,7 @@
 #include "fetch/fetch.h"
 #include "fetch/unpack/unpack_ring.h"
 #include "steps/install/install_parts.h"
+#include "steps/install/slot_parts.h"
 
 _Static_assert(UNPACK_CHUNK_BYTES == GPT_HEAD_BYTES, "the first chunk is the head");
 
@@ -64,7 +65,7 @@ static int write_chunks(struct flow *flow, struct err *err)
 		return len;
 	if (flow->ret_bytes)
 		return measure_head(flow, chunk, err);
-	TRY(install_disk_begin(disk, chunk, err));
+	TRY((disk->slot ? slot_write_begin : install_disk_begin)(disk, chunk, err));
 	flow->total_bytes = disk->spread.image_end_bytes;
 	flow->done_bytes = (uint64_t)len;
 	while (len == UNPACK_CHUNK_BYTES) {
@@ -74,7 +75,7 @@ static int write_chunks(struct flow *flow, struct err *err)
 		len = unpack_ring_next(&flow->ring, &chunk, err);
 		if (len < 0)
 			return len;
-		TRY(install_disk_write(disk, chunk,
+		TRY((disk->slot ? slot_write_chunk : install_disk_write)(disk, chunk,
 			(size_t)(len - len % disk->sector_bytes), flow->done_bytes, err));
 		flow->done_bytes += (uint64_t)len;
 	}

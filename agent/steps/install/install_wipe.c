@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "host/probe/block.h"
+#include "model/disk/disk_search.h"
 #include "steps/install/install_parts.h"
 
 #define GIB (1ULL << 30)
@@ -35,11 +37,13 @@ static int wipe_range(
 	const uint64_t end =
 		from + INSTALL_CLEAR_BYTES < limit ? from + INSTALL_CLEAR_BYTES : limit;
 
-	for (uint64_t at = from ? from : (uint64_t)disk->sector_bytes; at < end;
-		at += GPT_HEAD_BYTES) {
-		const size_t len = end - at < GPT_HEAD_BYTES ? end - at : GPT_HEAD_BYTES;
+	for (uint64_t at = from ? from : (uint64_t)disk->sector_bytes, len; at < end;
+		at += len) {
+		bool is_kept;
 
-		if (reads_as_zeros(wipe, at, len))
+		len = install_keep_span(disk, at,
+			end - at < GPT_HEAD_BYTES ? end - at : GPT_HEAD_BYTES, &is_kept);
+		if (is_kept || reads_as_zeros(wipe, at, len))
 			continue;
 		if (wipe->is_read_back)
 			return err_set(err, EIO,
@@ -75,4 +79,23 @@ int install_wipe(const struct install_disk *disk, unsigned char *buffer,
 			TRY(wipe_device(&wipe, old->partitions[i].start_bytes,
 				old->partitions[i].size_bytes, err));
 	return wipe_device(&wipe, 0, disk->size_bytes, err);
+}
+
+int install_erase(struct env *env, const struct facts *facts,
+	const struct role_install *role, const struct fact_disk *target, struct err *err)
+{
+	static const char zeros[512];
+	struct install_choice choice = {.disk = target,
+		.action = INSTALL_DESTROY,
+		.approval = disk_find_approval(facts, role, target)};
+	struct install_disk disk CLEANUP(install_disk_done) = {
+		.env = env, .facts = facts, .role = role, .choice = &choice};
+
+	if (!choice.approval && !disk_is_blank(target))
+		return disk_ask_approval(facts, target, "is not blank", err);
+	disk_describe(facts, target, choice.name, sizeof(choice.name));
+	TRY(install_disk_open(&disk, err));
+	TRY(install_disk_blank(&disk, err));
+	/* With the note, a rule for the OS would prefer this disk to all others. */
+	return block_write(env, disk.path, BUF_VIEW(zeros, sizeof(zeros)), 0, err);
 }

@@ -184,9 +184,11 @@ static void compare_image(const struct step_context *context, struct edits *ret)
 			ret, IMAGE_RECORD, &record, "the digest of the installed image");
 		return;
 	}
-	if (!str_has_suffix(line, digest))
+	if (!str_has_suffix(line, digest) && !context->role->os.install.keep_image &&
+		(!choice->disk->slots.format ||
+			role_root_is_named(&context->role->os.root)))
 		strlist_printf(&ret->warnings,
-			"the OS image has changed, but this machine keeps the one that it has installed; to install the new image, which erases this OS, raise os.install.generation to %u",
+			"the OS image has changed, but this machine keeps the one that it has installed, because only the node OS, without os.root, has slots for updates; to install the new image, which erases this OS, raise os.install.generation to %u",
 			choice->generation + 1);
 }
 

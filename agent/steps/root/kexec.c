@@ -14,6 +14,7 @@
 #include "host/mount.h"
 #include "model/cmdline.h"
 #include "model/storage.h"
+#include "steps/install/slot_trial.h"
 #include "steps/root/root_parts.h"
 
 #define INITRD_BYTES_MAX (1LL << 30)
@@ -209,6 +210,10 @@ int kexec_find(
 		*dashes = '\0';
 		cmdline.len = strlen(cmdline.bytes);
 	}
+	/* Each update gives the root another UUID. */
+	if (words && root && context->plan->install.disk &&
+		context->plan->install.disk->slots.format)
+		buf_printf(&cmdline, " root=UUID=%s", root->uuid);
 	if (!words && ret->initrd[0])
 		name_by_place(facts, root, &cmdline);
 	if (!words)
@@ -316,20 +321,25 @@ int kexec_load(const struct step_context *context, const struct kexec_plan *plan
 	struct env *env = context->env;
 	int kernel CLEANUP(fd_close) = open_kernel(env, plan->kernel, err);
 	int initrd CLEANUP(fd_close) = -1;
+	struct buf guard CLEANUP(buf_done) = BUF_INIT;
+	const struct buf *more = context->facts->tries_slot ? &guard : context->behind;
+	char cmdline[sizeof(plan->cmdline)];
 	unsigned long flags = 0;
 
 	if (kernel < 0)
 		return err_wrap(err, "kexec");
-	if (context->behind || strchr(plan->initrd, ' ') ||
-		strcmp(plan->initrd, plan->kernel) == 0)
-		initrd = join_initrds(env, plan, context->behind, err);
+	(void)str_copy(cmdline, sizeof(cmdline), plan->cmdline);
+	if (context->facts->tries_slot)
+		TRY(slot_trial_pack(context, &guard, cmdline, sizeof(cmdline), err));
+	if (more || strchr(plan->initrd, ' ') || strcmp(plan->initrd, plan->kernel) == 0)
+		initrd = join_initrds(env, plan, more, err);
 	else if (plan->initrd[0])
 		initrd = fs_open_file(env->target_fd, plan->initrd, 0, err);
 	else
 		flags = KEXEC_FILE_NO_INITRAMFS;
 	if (initrd < 0 && !flags)
 		return err_wrap(err, "kexec");
-	if (env->sys->kexec_file_load(kernel, initrd, plan->cmdline, flags) == 0)
+	if (env->sys->kexec_file_load(kernel, initrd, cmdline, flags) == 0)
 		return 0;
 	if (errno == EPERM || errno == ENOKEY || errno == EKEYREJECTED ||
 		errno == ENODATA)

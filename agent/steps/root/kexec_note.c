@@ -146,6 +146,11 @@ int kexec_prepare(const struct step_context *context, bool must, enum role_pivot
 	struct stat st = {.st_size = 0};
 	int rc = kexec_find(context, &plan, err);
 
+	/* The firmware would start the proven slot, and the trial is never repeated. */
+	if (context->facts->tries_slot)
+		return rc < 0 || kexec_check_drivers(context, &plan, err) < 0
+			       ? err->code
+			       : kexec_load(context, &plan, err);
 	IGNORE_RESULT(
 		fs_stat(fd, plan.kernel, true, &st)); /* kexec_load() says why not */
 	(void)snprintf(same, sizeof(same), " %s %s %lld", context->facts->kernel,

@@ -6,6 +6,7 @@
  */
 #include <elf.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -19,12 +20,13 @@
 #include "host/sysfs.h"
 #include "host/volume/volume.h"
 #include "model/cmdline.h"
+#include "model/disk/slots.h"
 #include "net/clock.h"
 #include "net/net.h"
 #include "steps/artifact_step.h"
-#include "steps/root/kexec.h"
 #include "steps/network/network_map.h"
 #include "steps/ops.h"
+#include "steps/root/kexec.h"
 #include "steps/root/root.h"
 #include "steps/root/selinux.h"
 #include "units/units.h"
@@ -199,6 +201,25 @@ static int leave_links(const struct step_context *context, struct err *err)
 	return net_down(context->env, &kept, err);
 }
 
+/* The OS would wait for a mirror's missing half again, so its arrays are held open, and keep running. */
+static void release_volumes(const struct step_context *context, enum role_pivot pivot)
+{
+	const struct fact_disk *disk = context->plan->install.disk;
+	int fds[SLOT_VAR + 1];
+
+	for (unsigned int number = SLOT_A; number <= SLOT_VAR; number++) {
+		const char *array =
+			pivot == ROLE_PIVOT_SWITCH_ROOT && disk && disk->slots.is_mirrored
+				? slots_device(context->facts, disk, number)
+				: NULL;
+
+		fds[number] = array ? fs_open(context->env->run_fd, array, O_RDONLY) : -1;
+	}
+	volume_release(context->env);
+	for (unsigned int number = SLOT_A; number <= SLOT_VAR; number++)
+		fd_close(&fds[number]);
+}
+
 /* In this order: the counters of written sectors are read after the last write, and the
  * links go down last, after the reports. */
 static int leave_machine_clean(
@@ -220,7 +241,7 @@ static int leave_machine_clean(
 					     : root_unmount(env, err);
 	if (rc < 0)
 		return rc;
-	volume_release(env);
+	release_volumes(context, pivot);
 	keep_disk_writes(context);
 	machine_key_forget(env);
 	if (leave_links(context, &minor) < 0)
@@ -301,7 +322,8 @@ static int pivot_apply(
 	struct step_context *context, const struct step *step, struct err *err)
 {
 	enum role_pivot pivot = context->plan->pivot;
-	bool must = context->behind || !may_keep_kernel(context) || !has_modules(context);
+	bool must = context->behind || context->facts->tries_slot ||
+		    !may_keep_kernel(context) || !has_modules(context);
 	struct strlist known CLEANUP(strlist_done) = STRLIST_INIT;
 	struct err why = ERR_INIT;
 

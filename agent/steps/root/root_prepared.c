@@ -11,6 +11,7 @@
 #include "host/probe/probe.h"
 #include "host/volume/multipath.h"
 #include "model/plan.h"
+#include "model/disk/slots.h"
 #include "model/storage.h"
 #include "record/record.h"
 #include "role/role.h"
@@ -64,7 +65,8 @@ static bool wants(void *context, const struct fact_disk *disk,
 	const struct search *search = context;
 
 	return search->ask->named ? search->ask->named == partition
-				  : search->on_removable == disk->removable;
+				  : search->on_removable == disk->removable &&
+					    !slots_is_idle(search->ask->facts, partition);
 }
 
 /* True for the root of an OS that the pivot can enter, in folders of root's. */

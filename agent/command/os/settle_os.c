@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: MIT */
+#include "command/os/settle_os.h"
+
+#include <signal.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "base/fs.h"
+#include "base/guard_names.h"
+#include "command/service.h"
+#include "fetch/fetch.h"
+#include "model/disk/slot_state.h"
+#include "host/env.h"
+#include "host/volume/slot_store.h"
+#include "member/data/local_etcd.h"
+#include "member/upgrade/next.h"
+#include "member/upgrade/settle.h"
+#include "record/record.h"
+#include "steps/network/uplink.h"
+
+#define PAUSE_MS 2000U
+#define STABLE_MS 5000U
+#define SERVER_MS 5000U
+
+static bool server_answers(struct node *node, const char *urls)
+{
+	const struct str_path url = str_path("%.*s", (int)strcspn(urls, " \n"), urls);
+	const struct fetch_request request = {.url = url.text,
+		.method = "HEAD",
+		.limit = FS_TEXT_MAX,
+		.allow_http = true,
+		.stay = true,
+		.max_ms = SERVER_MS};
+	struct fetch_answer answer = {.status = 0};
+
+	return fetch_status(node->http.fetch, &request, &answer, NULL) == -E_TLS ||
+	       answer.status;
+}
+
+static bool has_peers(struct node *node)
+{
+	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
+
+	return node->role.cluster.role == ROLE_NODE_WORKER ||
+	       (local_etcd_open(&node->env, &local, &(struct err)ERR_INIT) == 0 &&
+		       local.urls.count > 1);
+}
+
+/* A Ready worker has a network, but a sole control plane can be Ready without one. */
+static int check_network(struct node *node, struct err *err)
+{
+	const struct role_cluster *cluster = &node->role.cluster;
+	struct uplink uplink = {.answers = false};
+
+	if (cluster->action != ROLE_CLUSTER_NONE && has_peers(node))
+		return 0;
+	for (const char *url = node->role.os.install.image.url; url;
+		url = strpbrk(url + 1, " \n"))
+		if (server_answers(node, url + strspn(url, " \n")))
+			return 0;
+	/* Its own network configuration may have no route to that server. */
+	if (node->role.network.present &&
+		uplink_look(node->env.sys, AF_UNSPEC, &uplink, NULL) == 0 &&
+		uplink.answers)
+		return 0;
+	return err_set(
+		err, E_NOT_YET, "it has no network: the image's server does not answer");
+}
+
+/* All time counts, because an OS without a network cannot tell that from an outage of the cluster. */
+static int await_node(struct node *node, struct err *err)
+{
+	struct env *env = &node->env;
+	const unsigned int seconds = node->role.os.install.trial_seconds;
+	const struct wait wait = {.what = "the node to work with its new OS",
+		.since_ms = env->now_ms(),
+		.seen = err->text,
+		.end = "the machine rolls back",
+		.end_ms = env->now_ms() + 1000ULL * seconds};
+	bool has_network = false;
+
+	for (uint64_t bad_ms = wait.since_ms;; env_wait(env, PAUSE_MS, &wait)) {
+		has_network = has_network || check_network(node, err) == 0;
+		if (!has_network || (node->role.cluster.action != ROLE_CLUSTER_NONE &&
+					    settle_look(env, &node->role, err) < 0))
+			bad_ms = env->now_ms();
+		else if (env->now_ms() - bad_ms >= STABLE_MS)
+			return 0;
+		if (bad_ms >= wait.end_ms)
+			return err_wrap(err, "not Ready after %u s", seconds);
+	}
+}
+
+static void stop_guard(const struct env *env)
+{
+	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
+	uint64_t pid;
+
+	IGNORE_RESULT(fs_list(env->run_fd, "proc", &names));
+	for (size_t i = 0; i < names.count; i++)
+		if (str_to_u64(names.items[i], INT32_MAX, &pid) &&
+			fs_line_is(env->run_fd, PATH("proc/%s/comm", names.items[i]),
+				GUARD_NAME))
+			(void)kill((pid_t)pid, SIGUSR1);
+}
+
+static int commit(struct service *service, struct slots_state *state, struct err *err)
+{
+	struct node *node = &service->node;
+
+	state->slot = slot_state_idle(state);
+	state->phase = SLOT_UNUSED;
+	state->has_raid = state->next_has_raid;
+	memcpy(state->image, state->next_image, sizeof(state->image));
+	TRY(slot_store_write(&node->env, state, err));
+	service_tell(service, REPORT_SUCCESS, "the node works with its new OS, image %s",
+		state->image);
+	return 0;
+}
+
+int settle_os(struct service *service, struct survey *survey, struct err *err)
+{
+	struct node *node = &service->node;
+	struct slots_state *state = &survey->records.slots;
+	struct upgrade_facts facts = survey->facts;
+	struct upgrade_next next = upgrade_next(&survey->records, &facts, &node->role);
+
+	if (next.os == OS_TEST) {
+		facts.answer.code = await_node(node, &facts.answer);
+		facts.has_answer = true;
+		next = upgrade_next(&survey->records, &facts, &node->role);
+	}
+	if (next.os == OS_COMMIT)
+		TRY(commit(service, state, err));
+	if (next.os == OS_FAIL)
+		TRY(slot_store_fail(&node->env, state, next.os_why.text, err));
+	if (upgrade_next(&survey->records, &facts, &node->role).os == OS_REBOOT) {
+		service_tell(service, REPORT_FAIL,
+			"the machine reboots into its previous OS: %s", state->reason);
+		TRY(service_reboot(service, err));
+		return 1;
+	}
+	if (!survey->records.slot)
+		return 0;
+	stop_guard(&node->env);
+	if (state->phase != SLOT_FAILED)
+		return env_remove(&node->env, RECORD_OS_UPDATE, err);
+	service_tell_fallback(service,
+		PATH("this machine rolled back the update to the OS image %s: %s",
+			state->next_image, state->reason));
+	return 0;
+}

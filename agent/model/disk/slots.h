@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* Finds the slots of the node OS, and the halves of its mirror, among the disks. */
+#ifndef PROMENADE_MODEL_DISK_SLOTS_H
+#define PROMENADE_MODEL_DISK_SLOTS_H
+
+#include "model/facts.h"
+
+/* The names of the mirror's arrays begin with this. mdadm assembles those of the host "any" everywhere. */
+#define SLOTS_ARRAY_PREFIX "any:promenade-"
+
+/* The partition with this number, or NULL. */
+const struct fact_partition *slots_partition(
+	const struct fact_disk *disk, unsigned int number) MUST_USE;
+
+/* True if other is the disk itself, or another half of its mirror. */
+bool slots_is_half(const struct fact_disk *disk, const struct fact_disk *other) MUST_USE;
+
+/* The half whose state counts. For a disk that is not mirrored, that is the disk itself. */
+const struct fact_disk *slots_primary(
+	const struct facts *facts, const struct fact_disk *disk) MUST_USE;
+
+/* The path of the partition, or of the running array that it belongs to. NULL if that array does not run. */
+const char *slots_device(const struct facts *facts, const struct fact_disk *disk,
+	unsigned int number) MUST_USE;
+
+/* The file system on that device, or NULL. */
+const struct fact_partition *slots_filesystem(const struct facts *facts,
+	const struct fact_disk *disk, unsigned int number) MUST_USE;
+
+/* True for the file system in a slot that is not the proven one. */
+bool slots_is_idle(const struct facts *facts, const struct fact_partition *part) MUST_USE;
+
+/* The root of this boot. Errors: E_ROOT. */
+int slots_find_root(const struct facts *facts, const struct fact_disk *disk,
+	const struct fact_partition **ret, struct err *err) MUST_USE;
+
+#endif

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: MIT */
+#include "steps/install/mirror_prepare.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/fs.h"
+#include "base/le.h"
+#include "host/module/module.h"
+#include "host/volume/mirror.h"
+#include "host/volume/slot_store.h"
+#include "model/disk/disk_rule.h"
+#include "model/install.h"
+#include "model/raid.h"
+#include "model/disk/slots.h"
+#include "steps/install/install_parts.h"
+
+bool mirror_is_assembled(const struct facts *facts, const struct fact_disk *disk)
+{
+	for (unsigned int number = SLOT_A; number <= SLOT_VAR && disk->slots.is_mirrored;
+		number++)
+		if (!slots_device(facts, disk, number))
+			return false;
+	return true;
+}
+
+static bool has_diverged(const struct fact_disk *disk)
+{
+	return strstr(slots_partition(disk, SLOT_VAR)->why, RAID_DIVERGED) ||
+	       strstr(slots_partition(disk, disk->slots.slot)->why, RAID_DIVERGED);
+}
+
+static int resolve(struct env *env, const struct facts *facts,
+	const struct role_install *install, const struct fact_disk *own, struct err *err)
+{
+	const struct fact_disk *approved = NULL;
+	unsigned int approvals = 0;
+	char choices[300] = "";
+
+	for (size_t i = 0; i < facts->disk_count; i++) {
+		const struct fact_disk *half = &facts->disks[i];
+		struct install_offer offer;
+
+		if (!slots_is_half(own, half) || !install_describe(facts, half, &offer))
+			continue;
+		str_add_item(choices, sizeof(choices), "'%s' for %s (%s)", offer.hash,
+			offer.id, half->path);
+		if (disk_find_approval(facts, install, half)) {
+			approved = half;
+			approvals++;
+		}
+	}
+	if (approvals != 1)
+		return err_set(err, E_INSTALL,
+			"the halves of the mirror have run separately; back up what you need, then add exactly one hash to os.erase, to discard that half: %s",
+			choices);
+	TRY(install_erase(env, facts, install, approved, err));
+	return 1;
+}
+
+/* Somebody may have grown the ext4 into the room for the superblock (Documentation/filesystems/ext4/super.rst). */
+static bool has_room(const struct env *env, const struct fact_partition *part)
+{
+	int fd CLEANUP(fd_close) = fs_open(env->run_fd, part->path, O_RDONLY);
+	unsigned char super[1024];
+
+	if (strcmp(part->type, "linux_raid_member") == 0)
+		return true;
+	return strcmp(part->type, "ext4") == 0 &&
+	       pread(fd, super, sizeof(super), 1024) == sizeof(super) &&
+	       super[0x18] <= 6 &&
+	       (le_read(super + 0x04, 4) | le_read(super + 0x150, 4) << 32) <=
+		       (part->size_bytes - MIRROR_TAIL_BYTES) >> (10 + super[0x18]);
+}
+
+static bool can_convert(struct env *env, const struct fact_disk *own)
+{
+	return own->slots.has_raid &&
+	       has_room(env, slots_partition(own, own->slots.slot)) &&
+	       has_room(env, slots_partition(own, SLOT_VAR)) &&
+	       (fs_exists(env->run_fd, "sys/module/raid1") ||
+		       module_load(env, "raid1", NULL) == 0);
+}
+
+int mirror_prepare(struct env *env, const struct facts *facts,
+	const struct role_install *install, const struct fact_disk *own, struct err *err)
+{
+	struct slots_state state = own->slots;
+	int changed = 0;
+
+	if (state.is_mirrored && has_diverged(own))
+		return resolve(env, facts, install, own, err);
+	if (!install->mirror.present || !can_convert(env, own) ||
+		!slots_device(facts, own, state.slot) ||
+		!slots_device(facts, own, SLOT_VAR))
+		return 0;
+	state.is_mirrored = true;
+	if (!own->slots.is_mirrored)
+		TRY(slot_store_write(env, &state, err));
+	for (unsigned int number = SLOT_A; number <= SLOT_VAR; number++) {
+		const struct fact_partition *part = slots_partition(own, number);
+		const char *device = slots_device(facts, own, number);
+
+		/* Only the idle slot can lack a device here: its source was lost during a rebuild. */
+		if (device && strcmp(device, part->path) != 0)
+			continue;
+		TRY(mirror_create(env, part, err));
+		changed = 1;
+	}
+	return changed;
+}

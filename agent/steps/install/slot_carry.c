@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: MIT */
+/* What a new slot takes over from the old one (how-to/update-the-os.md#what-survives). */
+#include "steps/install/slot_parts.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/fs.h"
+#include "base/fs_copy.h"
+#include "base/log.h"
+#include "formats/fstab.h"
+#include "host/env.h"
+#include "host/os_run.h"
+#include "model/disk/slots.h"
+#include "record/record.h"
+#include "role/role_decode.h"
+#include "steps/install/data_parts.h"
+#include "steps/install/install_parts.h"
+#include "steps/made.h"
+#include "steps/root/root_parts.h"
+#include "units/units.h"
+
+/* These come from the image, or are not in a slot. Every other top-level entry may hold data, such as a hostPath volume. */
+#define OF_THE_OS                                                                        \
+	"bin boot dev etc initrd.img initrd.img.old lib lib32 lib64 libx32 lost+found opt proc run sbin sys tmp usr var vmlinuz vmlinuz.old"
+
+static const char *const identity[] = {"/etc/cni", "/etc/fstab",
+	"/etc/iscsi/initiatorname.iscsi", "/etc/kubernetes", "/etc/machine-id",
+	"/etc/nvme/host*", RECORD_ETC_DIR, "/etc/ssh/ssh_host_*"};
+/* Here, a file of the new image takes precedence. */
+static const char *const additions[] = {"/opt", "/usr/libexec/kubernetes", "/usr/local"};
+static const char *const pending_units[] = {SETTLE_UNIT, PROMOTE_UNIT, MOVE_UNIT};
+
+struct carry {
+	struct step_context *context;
+	const struct slot_writer *slot;
+	const struct buf *record;
+};
+
+/* cp keeps owners, links, holes and extended attributes. */
+static int copy(
+	struct env *env, const struct strlist *paths, const char *option, struct err *err)
+{
+	const char *const start[] = {"/bin/cp", "--archive", "--one-file-system",
+		"--parents", option, ("--target-directory=" OS_RUN_DIR)};
+	const char **argv = calloc(ARRAY_LEN(start) + paths->count + 1, sizeof(*argv));
+	size_t count = ARRAY_LEN(start);
+	int rc;
+
+	if (!argv)
+		return ERR_OOM(err);
+	memcpy(argv, start, sizeof(start));
+	for (size_t i = 0; i < paths->count; i++)
+		if (!env_is_mounted(env, paths->items[i]))
+			argv[count++] = paths->items[i];
+	rc = count > ARRAY_LEN(start) ? os_run(env, argv, err) : 0;
+	free(argv);
+	return rc;
+}
+
+static int copy_files(struct env *env, struct strlist *paths, struct err *err)
+{
+	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT,
+			     added CLEANUP(strlist_done) = STRLIST_INIT;
+	int rc = fs_list(env->target_fd, "/", &names);
+
+	for (size_t i = 0; i < names.count && rc == 0; i++)
+		if (!role_has_word(OF_THE_OS, names.items[i]))
+			rc = strlist_printf(paths, "/%s", names.items[i]);
+	for (size_t i = 0; i < ARRAY_LEN(identity) && rc == 0; i++)
+		rc = fs_glob(env->target_fd, identity[i], paths);
+	for (size_t i = 0; i < ARRAY_LEN(additions) && rc == 0; i++)
+		rc = fs_glob(env->target_fd, additions[i], &added);
+	if (rc < 0)
+		return err_errno(err, -rc, "list the files that the new OS gets");
+	for (size_t i = 0; i < added.count; i++) {
+		struct stat status;
+
+		/* A link, such as one into /var, takes the place of the image's directory. */
+		if (fs_stat(env->target_fd, added.items[i], false, &status) == 0 &&
+			S_ISLNK(status.st_mode))
+			TRY(env_remove_tree(
+				env, PATH(OS_RUN_DIR "%s", added.items[i]), err));
+	}
+	TRY(copy(env, paths, "--remove-destination", err));
+	TRY(copy(env, &added, "--no-clobber", err));
+	strlist_add_all(paths, &added);
+	return OOM_IF(strlist_add(paths, "/var") < 0, err);
+}
+
+/* The role creates everything else anew, and then records it. */
+static int filter_made(
+	const struct env *fresh, const struct strlist *carried, struct err *err)
+{
+	struct made all CLEANUP(made_done) = {NULL, 0, ""},
+			kept CLEANUP(made_done) = {NULL, 0, ""};
+
+	TRY(made_read(fresh, &all, err));
+	for (size_t i = 0; i < all.count; i++)
+		for (size_t k = 0; k < carried->count; k++)
+			if (str_is_beneath(all.things[i].path, carried->items[k]))
+				TRY(OOM_IF(made_add(&kept, &all.things[i]) < 0, err));
+	return made_write(fresh, &kept, err);
+}
+
+static int replace_uuid(const struct env *fresh, const char *path, const char *from,
+	const char *to, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	TRY(env_read_optional(fresh, path, &text, err));
+	if (strlen(from) != strlen(to) || !strstr(buf_text(&text), from))
+		return 0;
+	for (char *at = text.bytes; (at = strstr(at, from)); at++)
+		memcpy(at, to, 36);
+	return env_write(fresh, path, &text, 0644, err);
+}
+
+static int seal_mount_points(const struct env *fresh, struct err *err)
+{
+	struct fstab fstab CLEANUP(fstab_done) = {NULL, 0};
+
+	TRY(root_read_fstab(fresh, &fstab, err));
+	for (size_t i = 0; i < fstab.count; i++)
+		if (fstab_has_option(&fstab.items[i], DISK_FSTAB_OPTION) &&
+			!str_is_beneath(fstab.items[i].file, "/var"))
+			TRY(data_seal(
+				fresh->sys, fresh->target_fd, fstab.items[i].file, err));
+	return 0;
+}
+
+static int fill_slot(void *context, int fd, struct err *err)
+{
+	const struct carry *carry = context;
+	const struct slot_writer *slot = carry->slot;
+	const struct fact_partition *old = NULL;
+	struct strlist carried CLEANUP(strlist_done) = STRLIST_INIT;
+	struct env *env = carry->context->env, fresh = *env;
+
+	fresh.target_fd = fd;
+	if (install_resize(env->sys, fd,
+		    &(struct fact_partition){
+			    .type = "ext4", .size_bytes = slot->size_bytes}) < 0)
+		log_event(LOG_LEVEL_WARN, "slot", "warn",
+			"grow the file system on '%s': %s", slot->path, strerror(errno));
+	TRY(copy_files(env, &carried, err));
+	TRY(filter_made(&fresh, &carried, err));
+	TRY(env_remove_tree(&fresh, RECORD_NETWORK, err));
+	/* Without its stamp, an unpacked archive counts as somebody else's directory. */
+	if (!fs_exists(fd, RECORD_SLOT_STAMPS))
+		TRY(fs_copy(env->sys, env->target_fd, RECORD_STAMPS,
+			OS_RUN_DIR RECORD_SLOT_STAMPS, err));
+	TRY(fs_make_dirs(env->sys, fd, RECORD_SLOT_STAMPS, err));
+	for (size_t i = 0; i < ARRAY_LEN(pending_units); i++)
+		if (fs_exists(env->target_fd, PATH(UNIT_DIR "/%s", pending_units[i])))
+			TRY(unit_install(&fresh, pending_units[i], err));
+	TRY(slots_find_root(
+		carry->context->facts, carry->context->plan->install.disk, &old, err));
+	TRY(replace_uuid(&fresh, "/etc/fstab", old->uuid, slot->uuid, err));
+	TRY(replace_uuid(
+		&fresh, "/boot/grub/grub.cfg", slot->image_uuid, slot->uuid, err));
+	TRY(seal_mount_points(&fresh, err));
+	return env_write_record(&fresh, RECORD_SLOT, carry->record, err);
+}
+
+int slot_carry(struct step_context *context, const struct slot_writer *slot,
+	const struct buf *record, struct err *err)
+{
+	return os_with_mounted(context->env,
+		&(struct mount_wish){.source = slot->path, .type = "ext4"}, fill_slot,
+		&(struct carry){context, slot, record}, err);
+}

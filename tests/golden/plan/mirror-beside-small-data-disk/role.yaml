@@ -1,0 +1,9 @@
+apiVersion: promenade/v1
+kind: Role
+name: worker-01
+os:
+  install:
+    image: {url: "http://boot.example/os", sha256: "abababababababababababababababababababababababababababababababab"}
+    disk: {pick: smallest}
+    mirror: true
+  disks: [{disk: {kind: nvme}, mount: /var/lib/etcd}, {filesystem: raw}]

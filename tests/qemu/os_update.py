@@ -1,0 +1,108 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""A control plane with etcd on a data disk updates its OS after one changed line, and rolls back an OS whose node is never Ready."""
+import argparse
+import base64
+import json
+import re
+import sys
+import time
+from pathlib import Path
+
+import quickstart
+import slot_images
+from quickstart import laptop, machine
+from testrig import TOP, tally, wait
+from testrig.commands import run
+
+POD = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "writer"}, "spec": {
+    "hostNetwork": True, "volumes": [{"name": "data", "hostPath": {"path": "/var/volume", "type": "DirectoryOrCreate"}}],
+    "terminationGracePeriodSeconds": 1,
+    "containers": [{"name": "writer", "image": "busybox:1.37", "imagePullPolicy": "Never", "volumeMounts": [{"name": "data", "mountPath": "/data"}],
+                    "command": ["sh", "-c", "echo start >>/data/log; exec busybox sleep 99999"]}]}}
+
+
+class Story:
+    def __init__(self, options, inputs, work):
+        self.inputs, self.work, self.console, self.identity = inputs, work, None, None
+        self.logs, self.began = laptop.reset(TOP / "build/qemu/os-update"), time.monotonic()
+        laptop.start_network(self.logs)
+        self.host = host = laptop.Laptop(inputs["tree"], work, self.show)
+        quickstart.set_up(options, inputs, host, work)
+        host.edit("^defaults:$", "update: {everyMinutes: 1440}\ndefaults:")
+        host.edit("^    install:$", "    disks: [{disk: {maxGiB: 8}, mount: /var/lib/etcd}]\n    install:\n      trialSeconds: 3600")
+        host.edit(r"^machines:.*", f"machines: [{{name: one, role: control-plane, advertiseAddress: {laptop.SERVER}, match: {{mac: '{machine.DEFAULT_MAC}'}}}}]")
+        for name, size in (("os", "32G"), ("etcd", "4G")):
+            run("truncate", "-s", size, work / name)
+        self.terminal = host.serve(quickstart.SET_UP[-1])
+
+    def show(self, line):
+        print(f"{time.monotonic() - self.began:5.0f} {line}", flush=True)
+
+    def boot(self):
+        if self.console:
+            wait.until("the machine reboots", lambda: self.console.has_ended, 2400, pause=1)
+            self.console.__exit__()
+        speed = {"accel": "kvm"} if self.inputs["accel"] == "kvm" else {"accel": "paced", "cpus": 1}
+        self.console = laptop.Server(self.logs, lambda line: self.show(f"    console: {line}"), disk=f"{self.work}/os", memory_mib=4096,
+                                     extra=["-drive", f"if=virtio,file={self.work}/etcd,format=raw,cache=unsafe"], **speed).__enter__()
+
+    def get(self, path):
+        def ask():
+            return self.host.run(f"sudo lab/kubectl get --raw /api/v1/{path}", status=None)
+        wait.until(ask, lambda: ask().startswith("{"), 900, pause=10)
+        return json.loads(ask())
+
+    def read_identity(self):
+        node = self.get("nodes/one")
+        assert not node["spec"].get("unschedulable"), node
+        return (node["metadata"]["uid"], node["status"]["nodeInfo"]["machineID"], self.get("namespaces/default/secrets/kept")["data"],
+                self.host.ssh("findmnt -no UUID /var/lib/etcd; sha256sum /etc/kubernetes/pki/etcd/peer.key"))
+
+    def await_starts(self, count):
+        wait.until("the pod has written", lambda: self.host.ssh("cat /var/volume/log", status=None).count("start\n") >= count, 1200, pause=20)
+
+    def change_image(self, name, files=None):
+        slot_images.serve(self.host, self.terminal, name, files)
+        self.host.ssh("systemctl start --no-block promenade-update")  # as its timer does
+        self.boot()
+        self.console.says("kexec into .* on trial", unless="state=failed")
+
+    def case_install(self):
+        self.boot()
+        self.host.answer(quickstart.read_code(self.terminal, self.console))
+        self.terminal.says("The cluster is up", unless="HELD")
+        self.host.ssh("base64 -d | ctr -n k8s.io images import -", input=base64.b64encode(Path(self.inputs["busybox"]).read_bytes()).decode())
+        self.host.ssh("cat >/etc/kubernetes/manifests/writer.yaml", input=json.dumps(POD))
+        self.host.type("sudo lab/kubectl create secret generic kept --from-literal=key=value")
+        self.await_starts(1)
+        self.identity = self.read_identity()
+
+    def case_update(self):
+        self.change_image("second")
+        self.await_journal("has the reboot lock(.|\n)*works with its new OS(.|\n)*released the reboot lock")
+        assert self.host.ssh("cat /usr/lib/variant") == "second"
+        assert self.read_identity() == self.identity
+        self.await_starts(2)
+
+    def await_journal(self, pattern):
+        log = self.host.home / "lab/serve/machines.jsonl"
+        wait.until(pattern, lambda: re.search(pattern, log.read_text()), 3600, pause=5)
+
+    def case_never_ready(self):
+        self.host.edit("trialSeconds: .*", "trialSeconds: 120")
+        self.change_image("broken", slot_images.NO_KUBELET)
+        self.boot()
+        self.await_journal("rolled back the update.*not Ready after 120 s(.|\n)*keeps the reboot lock until its role changes")
+        assert self.host.ssh("cat /usr/lib/variant") == "second"
+        assert self.read_identity() == self.identity
+        said = self.host.ssh("promenade update; promenade status", status=None)
+        assert "no other machine follows: change the image" in said, said
+
+
+def follow(options, inputs, work):
+    tally.call_in_order(Story(options, inputs, work), ["case_install", "case_update", "case_never_ready"])
+
+
+if __name__ == "__main__":
+    sys.exit(quickstart.main(argparse.ArgumentParser(description=__doc__), follow))

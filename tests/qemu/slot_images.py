@@ -1,0 +1,40 @@
+# SPDX-License-Identifier: MIT
+"""Variants of the built node OS."""
+import json
+import sys
+
+from testrig import TOP
+from testrig.commands import run
+
+sys.path += [str(TOP / "initramfs"), str(TOP / "initramfs/node-os")]
+import node_disk  # noqa: E402
+
+PANICS = {"/usr/sbin/init": "#!/bin/sh\nexit 1\n"}
+HANGS = {"/usr/sbin/init": "#!/bin/sh\nexec sleep infinity\n"}
+# Only the hardware watchdog ends this.
+FREEZES = {"/usr/sbin/init": "#!/bin/sh\necho 0 >/proc/sys/kernel/panic\nexit 1\n"}
+NO_NETWORK = {"/usr/lib/systemd/systemd-networkd": "#!/bin/sh\nexit 1\n"}
+NO_KUBELET = {"/usr/lib/systemd/system-generators/break": '#!/bin/sh\nln -s /dev/null "$2/kubelet.service"\n'}
+
+
+def make(path, files=None, slot_mib=4096):
+    """Writes a raw image in which /usr/lib/variant has the file's name, and these scripts replace their files."""
+    run("zstd", "-qdf", "--sparse", (TOP / "build/node-os.raw.zst").resolve(), "-o", path)
+    root = json.loads(run("sfdisk", "--json", path))["partitiontable"]["partitions"][2]
+    for name, text in {"/usr/lib/variant": path.stem, **(files or {})}.items():
+        script = path.with_suffix(".file")
+        script.write_text(text)
+        script.chmod(0o755)
+        run("debugfs", "-w", "-f", "-", f"{path}?offset={root['start'] * 512}", input=f"rm {name}\nwrite {script} {name}\n")
+    node_disk.write_slot_state(path, True, slot_mib)
+    return path.name
+
+
+def serve(host, terminal, name, files=None):
+    """Changes the one line, and waits until the roles have the image."""
+    for old in host.home.glob("*.raw"):
+        old.unlink()
+    image = make(host.home / f"{name}.raw", files)
+    terminal.text = ""
+    host.edit(r"^  (nodeOS|image): .*", f"  image: {image}")
+    terminal.says("its roles are served", 600)
