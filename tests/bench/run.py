@@ -3,7 +3,7 @@
 """Speed and size as ratios of one run, in a table (BUILD/bench.txt and the terminal). No test: it
 fails only when something cannot be measured.
 
-usage: run.py [--build DIR] [--runs N] [--pairs N] [size|check|role|ports|download|memory|image|boot|cluster|upgrade|bmc]..."""
+usage: run.py [--build DIR] [--runs N] [--pairs N] [size|check|role|ports|download|memory|image|boot|cluster|upgrade|os|bmc]..."""
 import argparse
 import os
 import platform
@@ -26,6 +26,7 @@ import image_write  # noqa: E402
 import kubernetes  # noqa: E402
 import mkinitramfs  # noqa: E402
 import newc  # noqa: E402
+import os_slots  # noqa: E402
 import rig  # noqa: E402
 import rows  # noqa: E402
 import switch_ports  # noqa: E402
@@ -34,7 +35,7 @@ import upgrade  # noqa: E402
 AGENT_LIMIT = 4096 * 1024  # agent/gates.sh
 ROLE_LIMIT_S = 0.2
 UPGRADE_PAIRS = 3  # each takes minutes
-PARTS = ("size", "check", "role", "ports", "download", "memory", "image", "boot", "cluster", "upgrade", "bmc")
+PARTS = ("size", "check", "role", "ports", "download", "memory", "image", "boot", "cluster", "upgrade", "os", "bmc")
 ON_THE_RIG = {"download", "memory", "boot"}
 NOTES = """
 Ratios are medians of pairs measured in turns, with their least and greatest.
@@ -54,6 +55,8 @@ Upgrade: of the only control plane, with real systemd, containerd and kubelet in
   systemd starts, `promenade settle` ends. A real machine adds its firmware, netboot and kernel to both figures; kubeadm
   needs no reboot. kubeadm: `upgrade apply` without its preflight, then the new kubelet.
   UPGRADE=minor measures from the minor and the etcd before the newest.
+OS update: a VM without a cluster, from power-on through the netboot until sshd answers, one pair. The drain and kubelet's
+  start are the same as for a reboot, and are left out. The other two rows are from namespaces; memory is sampled every 10 ms.
 Boot: from the kernel's "Run /init as init process" to the first line of the new root's init, by the
   guest's kernel log, on one prepared Debian disk that no boot changes. Without KVM the guest's clock counts
   its instructions (icount, one CPU at a time): emulated time would be the emulator's and the host's load.
@@ -170,6 +173,10 @@ def main(arguments=None):
         packed = os.path.join(build, "bench", "debian.raw.zst")
         rig.artifacts.os_image(rig.guest_disk("cloud=trixie", "image=yes"), packed)
         result += image_write.image_rows(build, packed, options.pairs)
+    if "os" in parts and os.geteuid() != 0:
+        print("bench: the rows of an OS update are left out: they need root")
+    elif "os" in parts:
+        result += os_slots.update_rows(options.pairs)
     if "role" in parts:
         result.append(role_row(build))
     if "ports" in parts:
