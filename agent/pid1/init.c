@@ -412,11 +412,12 @@ static int pivot(struct init *init, struct err *err)
 static int restart_machine(struct init *init, int command, struct err *err)
 {
 	const unsigned int trial_s = guard_seconds(init->root_fd);
+	unsigned int timeout_s = trial_s < 600 ? trial_s : 600;
 
 	sync();
 	/* A new kernel may hang before the guard runs. Intel's watchdog counts up to 613 s. */
-	if (!trial_s || init->sys->ioctl(init->watchdog_fd, WDIOC_SETTIMEOUT,
-				&(unsigned int){trial_s < 600 ? trial_s : 600}) < 0)
+	if (!trial_s ||
+		init->sys->ioctl(init->watchdog_fd, WDIOC_SETTIMEOUT, &timeout_s) < 0)
 		watchdog_disarm(init);
 	if (init->sys->reboot(command) == 0)
 		return 0;

@@ -53,7 +53,7 @@ struct data_claim data_claim_of(const struct fact_disk *disk, const char *state,
 {
 	const struct str_path name = str_path("%s %s %s", disk->wwn, disk->serial,
 		*disk->wwn || *disk->serial ? "" : disk->by_path);
-	struct data_claim claim;
+	struct data_claim claim = {.state = ""};
 	char hex[65] = "-";
 
 	IGNORE_RESULT(verify_sha256_of(
