@@ -39,7 +39,7 @@ path() { /agent facts 2>/dev/null | sed -n "s/^disk\..\.by_path=//p" | sed -n $1
 kill_at_each_write() {
     $1; rm -f /effects; FAULT_LOG=/effects mirror_one; complete
     for number in $(grep -nE 'write$|fsync|ioctl' /effects | grep -v open_ | cut -d: -f1); do
-        $1; FAULT_KILL_AT=$number mirror_one >/dev/null 2>&1; volumes release
+        $1; FAULT_KILL_AT=$number mirror_one >/dev/null 2>&1; volumes release; blockdev --rereadpt /dev/vdb
         mdadm -q --assemble --scan --run 2>/dev/null; has_data old || echo wrong; volumes release
         mirror_one 2>&1 | tee /said | grep -qx mirrored && complete || { cat /said; echo wrong; }
         echo "killed at $number"
