@@ -18,6 +18,8 @@ static bool has_orphaned_data(const struct env *env)
 	return fs_exists(env->target_fd, RECORD_DISKS) &&
 	       env_is_mounted(env, etcd_paths(env).data) &&
 	       !join_record_has_marker(env) &&
+	       !fs_exists(
+		       env->target_fd, claim_marker(env, RECORD_BOOTSTRAP_MARKER).path) &&
 	       !fs_exists(env->target_fd, "/etc/kubernetes/manifests/etcd.yaml");
 }
 
