@@ -254,7 +254,7 @@ int firmware_add_entry(struct env *env, const struct gpt *gpt, unsigned int part
 			behind = i;
 	add_number(&order, ATTRIBUTES, NON_VOLATILE);
 	for (size_t i = ATTRIBUTES; i + 2 <= old.len; i += 2) {
-		if (u16(&old, i) != number)
+		if (u16(&old, i) != number && (half || !is_own(env, u16(&old, i))))
 			add_number(&order, 2, u16(&old, i));
 		if (i == behind)
 			add_number(&order, 2, number);

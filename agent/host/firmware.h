@@ -19,7 +19,8 @@ int firmware_boot_disk_next(struct env *env, bool is_installed, struct err *err)
 /* Gives the firmware an entry for the file loader ("/EFI/debian/shimx64.efi") on a partition of the
  * table, in the place of one that was made so before. In the boot order it follows the entry that this boot
  * began with, else the first of a network, and the networks right behind that; else it is the last. Firmware
- * without an order gets one of these entries. half is 1 for the second disk of a mirror, else 0.
+ * without an order gets one of these entries. half is 1 for the second disk of a mirror. With 0,
+ * the entry of a second disk leaves the order.
  * Errors: E_UNSUPPORTED without UEFI; errno. */
 int firmware_add_entry(struct env *env, const struct gpt *gpt, unsigned int partition,
 	const char *loader, unsigned int half, struct err *err) MUST_USE;

@@ -94,9 +94,10 @@ static void test_entry_is_added(void **state)
 	PUT(&root, "Boot0001", ENTRY("\x01", PCI MAC));
 	PUT(&root, "Boot0002", ENTRY("\x01", PCI PARTITION));
 	PUT(&root, "Boot0004", ENTRY("\x01", PCI MAC));
-	for (int i = 0; i < 2; i++)
+	/* A mirror, and then a single disk. */
+	for (unsigned int i = 0; i < 3; i++)
 		assert_int_equal(
-			firmware_add_entry(&root.env, &gpt, 1, "/a.efi", 0, NULL), 0);
+			firmware_add_entry(&root.env, &gpt, 1, "/a.efi", i % 2, NULL), 0);
 	assert_int_equal(
 		fs_read(root.env.run_fd, DIR "BootOrder" GLOBAL, 64, &order, NULL), 0);
 	assert_int_equal(order.len, sizeof(wanted) - 1);
