@@ -122,6 +122,16 @@ static void name_by_place(
 			root->number);
 }
 
+static bool is_slot(const struct facts *facts, const struct fact_partition *root)
+{
+	for (size_t i = 0; i < facts->disk_count; i++)
+		if (facts->disks[i].slots.format &&
+			plan_belongs_to(
+				facts, &facts->disks[i], storage_disk_of(facts, root)))
+			return true;
+	return false;
+}
+
 static const char *other_way(const struct step_context *context)
 {
 	if (context->behind)
@@ -211,8 +221,7 @@ int kexec_find(
 		cmdline.len = strlen(cmdline.bytes);
 	}
 	/* Each update gives the root another UUID. */
-	if (words && root && context->plan->install.disk &&
-		context->plan->install.disk->slots.format)
+	if (words && root && is_slot(facts, root))
 		buf_printf(&cmdline, " root=UUID=%s", root->uuid);
 	if (!words && ret->initrd[0])
 		name_by_place(facts, root, &cmdline);
