@@ -22,6 +22,7 @@
 #include "host/module/module_insert.h"
 #include "host/module/module_uevent.h"
 #include "host/sysfs.h"
+#include "model/cmdline.h"
 
 /* Dependencies of dependencies; the deepest real chain has about ten. Soft ones may even
  * form a ring. */
@@ -175,17 +176,27 @@ static bool is_in_kernel(const struct module_loader *loader, struct kmod_module 
 	       strlist_has(&loader->inserted, kmod_module_get_name(module));
 }
 
+/* A watchdog that PID 1 controls must keep running across the kexec into a new OS (node.md#watchdog). */
+static const char *options_of(const struct env *env, struct kmod_module *module)
+{
+	struct buf cmdline CLEANUP(buf_done) = BUF_INIT;
+	const char *options = kmod_module_get_options(module);
+
+	if (options || !env->initramfs ||
+		strcmp(kmod_module_get_name(module), "watchdog") != 0 ||
+		fs_read(env->run_fd, "proc/cmdline", CMDLINE_BYTES_MAX, &cmdline, NULL) <
+			0)
+		return options;
+	return strstr(buf_text(&cmdline), "promenade.watchdog=0") ? NULL
+								  : "stop_on_reboot=0";
+}
+
 static int insert_one(
 	const struct pass *pass, struct kmod_module *module, struct err *err)
 {
 	const char *name = kmod_module_get_name(module);
 	const char *path = kmod_module_get_path(module);
-	/* By default a kexec stops the watchdog, which must keep running for the trial of a new OS. */
-	const char *options =
-		!kmod_module_get_options(module) &&
-				strcmp(kmod_module_get_name(module), "watchdog") == 0
-			? "stop_on_reboot=0"
-			: kmod_module_get_options(module);
+	const char *options = options_of(pass->loader->env, module);
 
 	if (!path)
 		return err_set(
