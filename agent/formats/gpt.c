@@ -27,12 +27,6 @@ enum { RECORD_TYPE = 4, RECORD_START = 8, RECORD_SIZE = 12 };
 static const unsigned char digits_at[16] = {
 	6, 4, 2, 0, 11, 9, 16, 14, 19, 21, 24, 26, 28, 30, 32, 34};
 
-static void put(unsigned char *at, size_t len, uint64_t value)
-{
-	for (; len--; value >>= 8)
-		*at++ = (unsigned char)value;
-}
-
 static void guid_to_text(const unsigned char *guid, char ret[GPT_GUID_SIZE])
 {
 	memset(ret, '-', GPT_GUID_SIZE - 1);
@@ -189,7 +183,7 @@ static void grow_last(struct gpt *gpt, uint64_t room_bytes, uint64_t grow_bytes)
 
 	end -= end % GPT_HEAD_BYTES;
 	if (end > gpt->end_bytes)
-		put(entry + LAST, 8, end / gpt->sector_bytes - 1);
+		le_write(entry + LAST, 8, end / gpt->sector_bytes - 1);
 }
 
 /* In a hybrid MBR other records follow the protective one, which then keeps its size. */
@@ -200,7 +194,7 @@ static void fit_protective(unsigned char *head, uint64_t last)
 	for (size_t at = RECORDS; at < SIGNATURE; at += RECORD)
 		count += head[at + RECORD_TYPE] != 0;
 	if (count == 1)
-		put(find_protective(head) + RECORD_SIZE, 4,
+		le_write(find_protective(head) + RECORD_SIZE, 4,
 			last < UINT32_MAX ? last : UINT32_MAX);
 }
 
@@ -215,17 +209,17 @@ size_t gpt_fit(struct gpt *gpt, const struct gpt_disk *disk, unsigned char *ret_
 	fit_protective(gpt->head, last);
 	for (size_t i = 0; i < ARRAY_LEN(digits_at); i++)
 		(void)sscanf(disk->guid + digits_at[i], "%2hhx", &header[GUID + i]);
-	put(header + OTHER, 8, last);
-	put(header + LAST_USABLE, 8, entries - 1);
-	put(header + ENTRIES_CRC, 4, sum_entries(gpt));
-	put(header + CRC, 4, sum_header(header));
+	le_write(header + OTHER, 8, last);
+	le_write(header + LAST_USABLE, 8, entries - 1);
+	le_write(header + ENTRIES_CRC, 4, sum_entries(gpt));
+	le_write(header + CRC, 4, sum_header(header));
 
 	memcpy(ret_copy, entry_of(gpt, 1), len);
 	memcpy(other, header, gpt->sector_bytes);
-	put(other + OWN, 8, last);
-	put(other + OTHER, 8, 1);
-	put(other + ENTRIES, 8, entries);
-	put(other + CRC, 4, sum_header(other));
+	le_write(other + OWN, 8, last);
+	le_write(other + OTHER, 8, 1);
+	le_write(other + ENTRIES, 8, entries);
+	le_write(other + CRC, 4, sum_header(other));
 	return len + gpt->sector_bytes;
 }
 
@@ -239,9 +233,9 @@ void gpt_enlarge(struct gpt *gpt, unsigned int number, uint64_t by_bytes)
 		unsigned char *entry = entry_of(gpt, other);
 
 		if (le_read(entry + FIRST, 8) > last)
-			put(entry + FIRST, 8, le_read(entry + FIRST, 8) + by);
+			le_write(entry + FIRST, 8, le_read(entry + FIRST, 8) + by);
 		if (le_read(entry + LAST, 8) >= last)
-			put(entry + LAST, 8, le_read(entry + LAST, 8) + by);
+			le_write(entry + LAST, 8, le_read(entry + LAST, 8) + by);
 	}
 	gpt->end_bytes += by_bytes;
 }
@@ -256,11 +250,11 @@ bool gpt_widen_sectors(struct gpt *gpt)
 	memcpy(entries, entry_of(gpt, 1), sizeof(entries));
 	for (unsigned char *entry = entries; entry < entries + sizeof(entries);
 		entry += ENTRY) {
-		put(entry + FIRST, 8, le_read(entry + FIRST, 8) / 8);
-		put(entry + LAST, 8, le_read(entry + LAST, 8) / 8);
+		le_write(entry + FIRST, 8, le_read(entry + FIRST, 8) / 8);
+		le_write(entry + LAST, 8, le_read(entry + LAST, 8) / 8);
 	}
-	put(header + ENTRIES, 8, 2);
-	put(header + FIRST_USABLE, 8, GPT_HEAD_BYTES / 4096);
+	le_write(header + ENTRIES, 8, 2);
+	le_write(header + FIRST_USABLE, 8, GPT_HEAD_BYTES / 4096);
 	memset(gpt->head + 512, 0, GPT_HEAD_BYTES - 512);
 	gpt->sector_bytes = 4096;
 	memcpy(header_of(gpt), header, sizeof(header));
