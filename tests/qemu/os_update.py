@@ -99,9 +99,27 @@ class Story:
         said = self.host.ssh("promenade update; promenade status", status=None)
         assert "no other machine follows: change the image" in said, said
 
+    def power_cycle(self, **more):
+        self.host.ssh("sync")
+        self.console.__exit__()
+        self.console = laptop.Server(self.logs, lambda line: self.show(f"    console: {line}"), disk=f"{self.work}/os", cpus=1,
+                                     accel=self.inputs["accel"], **more).__enter__()
+
+    def case_missing_data_disk(self):
+        self.power_cycle(sets_boot_order=False)
+        self.host.await_ssh()
+        said = self.host.ssh("systemctl start kubelet containerd; systemctl is-active kubelet containerd; touch /var/lib/etcd/file 2>&1", status=None)
+        assert re.search("inactive\ninactive\n.*not permitted", said), said
+
+    def case_replaced_data_disk(self):
+        run("truncate", "-s", "4G", self.work / "blank")
+        self.power_cycle(extra=["-drive", f"if=virtio,file={self.work}/blank,format=raw"])
+        self.console.says("step=disks state=done", 600, "state=failed")
+        self.console.says("snapshot|recover", 600, "state=switch")
+
 
 def follow(options, inputs, work):
-    tally.call_in_order(Story(options, inputs, work), ["case_install", "case_update", "case_never_ready"])
+    tally.call_in_order(Story(options, inputs, work), [case for case in vars(Story) if case.startswith("case_")])
 
 
 if __name__ == "__main__":

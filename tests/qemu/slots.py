@@ -126,9 +126,15 @@ class Mirror(Lab):
         self.host.stop_serving()
         for disk in "ab":
             self.run_alone(disk, "data\n")
-        self.serve()
+
+    def case_a_boot_from_diverged_halves_uses_one(self):
+        before = {disk: run("cksum", WORK / disk) for disk in "ab"}
+        with self.boot("ab", netboot=False):
+            self.shows("cat /var/data; grep -c UU /proc/mdstat; sync", "^data\n[ab]\n0\n")
+        assert any(run("cksum", WORK / disk) == before[disk] for disk in "ab"), "both halves were written"
 
     def case_diverged_halves_need_approval(self):
+        self.serve()
         before = run("cksum", WORK / "a", WORK / "b")
         with self.boot("ab") as console:
             discard = console.says(r"have run separately.*'(\w{16})' for disk-a", 600, "state=switch")[1]
