@@ -12,7 +12,19 @@ help: ## list these targets
 
 # 2 Toolchain and flags: musl for the release, glibc with ASan and UBSan for the tests. The same
 # commit gives the same bytes: no path and no time of the machine gets in.
-BUILD ?= build
+# ARCH=arm64 on another host cross-builds into build/arm64. It counts only on the command line, because kernel builds export it.
+unexport PROMENADE_ARCH CROSS CROSS_ROOT
+CROSS :=
+CROSS_ROOT :=
+ifeq ($(origin ARCH),command line)
+$(shell agent/deps/need.sh build >&2)
+export PROMENADE_ARCH := $(or $(shell initramfs/architectures.py go '$(ARCH)'),$(error ARCH=$(ARCH) is not supported))
+export CROSS := $(addsuffix -linux-gnu,$(filter-out $(shell uname -m),$(shell initramfs/architectures.py machine '$(ARCH)')))
+export CROSS_ROOT := $(if $(CROSS),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/promenade/cross/$(CROSS))
+endif
+NATIVE_GOALS := $(filter test% check lint host deps bench% demo% user-data release-corpus,$(MAKECMDGOALS))
+$(if $(and $(CROSS),$(NATIVE_GOALS)),$(error 'make $(NATIVE_GOALS)' runs on this host: leave ARCH= out))
+BUILD ?= build$(if $(CROSS),/$(PROMENADE_ARCH))
 PYTHON ?= python3
 # Root may build a tree that is somebody's.
 GIT := git -c safe.directory='$(CURDIR)'
@@ -32,7 +44,7 @@ CFLAGS_host := -O1 -g -fsanitize=address,undefined -fno-sanitize-recover=undefin
 CFLAGS_all += -Wno-format-truncation
 # A static PIE: rcrt1.o relocates the program, without an interpreter, to an address that is another one
 # each time. The wrapper's own start file does not.
-MUSL_LIB := /usr/lib/$(patsubst %-gnu,%-musl,$(shell gcc -print-multiarch))
+MUSL_LIB := $(CROSS_ROOT)/usr/lib/$(patsubst %-gnu,%-musl,$(or $(CROSS),$(shell gcc -print-multiarch)))
 LDFLAGS_musl := -static -nostartfiles $(addprefix $(MUSL_LIB)/,rcrt1.o crti.o crtn.o) \
 	-Wl,-pie,--no-dynamic-linker,-z,text,-z,relro,-z,now,-z,noexecstack,--gc-sections,--build-id=none
 # Linked this way, a program starts a third faster; the tests start tens of thousands.
@@ -95,7 +107,7 @@ $(BUILD)/generated/templates.h: agent/kube/assets/blueprints/embed.py $(wildcard
 	$(Q)$(PYTHON) $^ >$@.tmp && mv $@.tmp $@
 
 # 6 Link and gates: static, no interpreter, size budget, no symbol that starts a shell.
-agent: $(BUILD)/promenade ## build the agent, build/promenade (the default)
+agent: $(BUILD)/promenade ## build the agent, build/promenade (the default): ARCH=arm64
 $(BUILD)/promenade: $(OBJECTS_musl) agent/gates.sh
 	$(Q)$(DEPS_CC_musl) $(LDFLAGS_musl) -o $@.tmp $(OBJECTS_musl) $(DEPS_LIBS_musl)
 	$(Q)agent/gates.sh $@.tmp && mv $@.tmp $@

@@ -25,7 +25,7 @@ has GNU_RELRO || fail "leaves its tables of pointers writable; link with -z relr
 bad=$(nm "$file" | awk '$2 ~ /[TtWw]/ { print $3 }' |
 	grep -xE 'system|popen|wordexp|gets' | tr '\n' ' ')
 [ -z "$bad" ] || fail "links $bad; use base/proc.h, which takes no shell"
-strip -s "$file"
+"${CROSS:+$CROSS-}strip" -s "$file"
 size=$(wc -c <"$file")
 [ "$size" -le "$limit" ] || fail "$size bytes stripped, more than the $limit allowed"
 echo "agent: $size bytes, static, no interpreter ($((size * 100 / limit)) % of the limit)"

@@ -9,7 +9,9 @@
 set -eu
 
 suite=trixie
-kernel=${KERNEL_PACKAGE:-linux-image-$("$(dirname "$0")/architectures.py" debian)}
+APT_SH_ARCH=$("$(dirname "$0")/architectures.py" debian)
+export APT_SH_ARCH
+kernel=${KERNEL_PACKAGE:-linux-image-$APT_SH_ARCH}
 firmware="firmware-bnx2 firmware-bnx2x firmware-qlogic firmware-misc-nonfree firmware-cavium firmware-intel-misc
 firmware-linux-free firmware-myricom firmware-netronome firmware-netxen firmware-realtek"
 shell="busybox-static"

@@ -5,7 +5,7 @@ import re
 import subprocess
 from collections.abc import Callable
 
-DIRECTORIES = ("", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/lib", "/usr/lib", "/lib/modules", "/usr/lib/modules", "/ostree")
+DIRECTORIES = ("", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/lib", "/usr/lib", "/lib64", "/usr/lib64", "/lib/modules", "/usr/lib/modules", "/ostree")
 PACKAGES = {"ext4": "e2fsprogs", "xfs": "xfsprogs", "btrfs": "btrfs-progs"}
 Listing = dict[str, set[str]]
 Lister = Callable[[str], set[str]]

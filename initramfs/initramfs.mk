@@ -28,6 +28,8 @@ INITRAMFS_WORDS = --set $(SET) $(if $(ADD),--add '$(ADD)') --kernel $(INITRAMFS_
 $(BUILD)/kernel: always
 	@mkdir -p $(BUILD)
 	@dir=$$(initramfs/debian-kernel.sh) && ln -sfn "$$dir" $@
+$(BUILD)/loaders: $(BUILD)/kernel always
+	@dir=$$(initramfs/debian-loaders.sh) && ln -sfn "$$dir" $@
 kernel-update: ## download Debian's newest kernel and firmware into the cache
 	initramfs/debian-kernel.sh --update
 
@@ -37,13 +39,14 @@ $(BUILD)/vmlinuz: always $(INITRAMFS_DEBIAN)
 	@cmp -s $(INITRAMFS_KERNEL) $@ || { cp $(INITRAMFS_KERNEL) $@.new && mv $@.new $@; }
 
 # The builder is always asked; it compresses again only when an entry has changed.
-initramfs: agent $(BUILD)/initramfs.cpio.zst ## build the netboot image, build/initramfs.cpio.zst and build/vmlinuz: POLICY=dir
+initramfs: agent $(BUILD)/initramfs.cpio.zst $(if $(CROSS),$(BUILD)/loaders) ## build the netboot image, build/initramfs.cpio.zst and build/vmlinuz: POLICY=dir
 $(BUILD)/initramfs.cpio.zst: always $(AGENT) $(BUILD)/vmlinuz
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --out $@
 initramfs-report: $(AGENT) $(INITRAMFS_DEBIAN) ## list the contents of the netboot image, with sizes
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --report
 rescue: $(BUILD)/rescue.cpio.zst ## build a rescue shell that iPXE can load with the netboot image, build/rescue.cpio.zst
 $(BUILD)/rescue.cpio.zst: always $(BUILD)/kernel
+	$(if $(CROSS),@agent/deps/need.sh cross)
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --rescue --out $@
 modules-artifact: $(BUILD)/modules.tar.zst ## archive the netboot kernel's modules for os.modules, build/modules.tar.zst
 $(BUILD)/modules.tar.zst: always $(INITRAMFS_DEBIAN)
@@ -58,10 +61,10 @@ image: ## convert a cloud image to build/NAME.raw.zst for os.install: FROM=file
 # $(call option,--key,KEY): the option, if the command line has the variable. An environment has a KEY of its own.
 option = $(if $(filter command,$(origin $(2))),'$(1)=$(subst ','\'',$(patsubst ~/%,$(HOME)/%,$($(2))))')
 # A site's folder has its own kernel and initramfs. Else the policy goes behind the stock one, which is compressed once.
-uki: ## build a unified kernel image for HTTP Boot, USB and virtual media: SITE=lab, or POLICY=dir CMDLINE=parameters; KEY= CERT=
+uki: $(if $(CROSS),$(BUILD)/loaders) ## build a unified kernel image for HTTP Boot, USB and virtual media: SITE=lab, or POLICY=dir CMDLINE=parameters; KEY= CERT=
 	@agent/deps/need.sh uki
 	+@$(if $(call option,--site,SITE),,$(MAKE) --no-print-directory $(BUILD)/initramfs.cpio.zst POLICY=)
-	$(Q)$(INITRAMFS_PYTHON) initramfs/uki.py $(or $(call option,--site,SITE),--stock $(BUILD) --out $(BUILD)/promenade.efi) \
+	$(Q)$(INITRAMFS_PYTHON) initramfs/uki.py --stock $(BUILD) $(or $(call option,--site,SITE),--out $(BUILD)/promenade.efi) \
 		$(call option,--policy,POLICY) $(call option,--cmdline,CMDLINE) $(call option,--key,KEY) $(call option,--cert,CERT)
 test-initramfs: $(BUILD)/kernel $(BUILD)/init ## test the netboot image builder
 	tests/rig/confine.sh env $(INITRAMFS_PYTHON) tests/initramfs/run.py --kernel $(BUILD)/kernel --build $(BUILD)

@@ -68,11 +68,13 @@ def firmware_of(module):
 
 
 def release_of_kernel(path):
-    """The release that an x86 kernel image carries, None where the format has none.
+    """The release that an x86 or arm64 kernel image carries, None where the format has none.
     Documentation/arch/x86/boot.rst: "HdrS" at 0x202, offset of the text less 0x200 at 0x20e.
     """
     with open(path, "rb") as image:
         head = image.read(0x10000)
+        if head[56:60] == b"ARMd" and (banner := re.search(rb"Linux version ([0-9][!-~]*) ", image.read())):
+            return banner[1].decode()
     if head[0x202:0x206] != b"HdrS":
         return None
     start = struct.unpack_from("<H", head, 0x20E)[0] + 0x200
@@ -87,7 +89,7 @@ def find_tree(path, release):
             return os.path.realpath(folder)
     if not release:
         raise TreeError(
-            f"KERNEL is no x86 kernel image, so that its release is not known, and '{path}' is not the "
+            f"KERNEL is no x86 or uncompressed arm64 kernel image, so that its release is not known, and '{path}' is not the "
             "folder of one release: give KERNEL and MODULES=lib/modules/RELEASE of one build"
         )
     raise TreeError(
@@ -135,7 +137,7 @@ class Tree:
         """Aliases without a device pattern: the names by which modules ask for each other."""
         aliases = {}
         for line in self._lines("modules.alias"):
-            _, alias, module = line.split()
+            alias, module = line.split(None, 1)[1].rsplit(None, 1)
             if not set(alias) & set("*?["):
                 aliases.setdefault(name_of(alias), []).append(name_of(module))
         return aliases
@@ -144,7 +146,7 @@ class Tree:
         """Modules for a PCI device; those for anything of its vendor where none names it."""
         found = {device: [], "*": []}
         for line in self._lines("modules.alias"):
-            _, alias, module = line.split()
+            alias, module = line.split(None, 1)[1].rsplit(None, 1)
             wanted = re.match(rf"pci:v0000{vendor}d(?:0000)?({device}|\*)sv", alias, re.IGNORECASE)
             if wanted:
                 found["*" if wanted[1] == "*" else device].append(name_of(module))

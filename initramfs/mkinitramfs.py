@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 
+import architectures
 import contents
 import image
 import kernel_modules
@@ -133,7 +134,7 @@ def kernel_tree(options, scratch):
 
 
 def applets_of(busybox):
-    listing = subprocess.run([busybox, "--list"], check=True, stdout=subprocess.PIPE).stdout
+    listing = subprocess.run([*architectures.emulator(busybox), busybox, "--list"], check=True, stdout=subprocess.PIPE).stdout
     return sorted(listing.decode().split())
 
 

@@ -20,8 +20,8 @@ import uuid
 import zlib
 
 sys.dont_write_bytecode = True
+import architectures  # noqa: E402
 import image_files  # noqa: E402
-from architectures import DEFAULT as ARCH  # noqa: E402
 
 MIB = 1 << 20
 # A machine needs as much memory to unpack as the window is large: 4 MiB. The number of threads does not
@@ -254,27 +254,30 @@ def find_os(raw, partitions):
     return None, None
 
 
-def root_warnings(listing):
+def root_warnings(listing, arch):
     programs = listing["/usr/bin"] | listing["/usr/sbin"] | listing["/usr/local/bin"]
     kernels = (listing["/lib/modules"] | listing["/usr/lib/modules"]) - {".", ".."}
-    if "ld-linux-aarch64.so.1" in listing["/lib"] | listing["/usr/lib"]:
-        raise ImageError(f"the OS is for arm64: take the image for {ARCH.debian}")
+    loaders = " ".join(name for folder in ("/lib", "/usr/lib", "/lib64", "/usr/lib64") for name in listing[folder] if name.startswith("ld-"))
+    found = [row for row in architectures.TABLE if row.machine in loaders.replace("-", "_")]
+    if found and arch not in found:
+        raise ImageError(f"the OS is for {found[0].name}: take the image for {arch.debian}; or, for {found[0].name} machines, "
+                         f"set 'arch: {found[0].go}' in the cluster file's defaults, or add ARCH={found[0].go} to 'make image'")
     if not programs & {"containerd", "dockerd"}:
         yield "the OS has neither containerd nor Docker: agent/doc/images.md#containerd"
     if "cloud-init" not in programs:
         yield "the OS has no cloud-init, so os.install.userData has no effect: use sshKeys"
-    if kernels and all(re.search(rf"-(cloud-{ARCH.debian}|kvm)$", name) for name in kernels):
+    if kernels and all(re.search(rf"-(cloud-{arch.debian}|kvm)$", name) for name in kernels):
         yield "the OS's kernel has drivers for virtual machines only: agent/doc/images.md#drivers"
     elif listing["scsi"] and (missing := sorted({"megaraid", "mpt3sas", "smartpqi"} - listing["scsi"])):
         yield f"the OS's kernel has no modules for common RAID controllers ({', '.join(missing)}): agent/doc/images.md#drivers"
 
 
-def warnings(raw, partitions):
+def warnings(raw, partitions, arch):
     """What will not work, as far as it shows without a mount. Raises ImageError if the OS cannot become a node."""
     last = partitions[-1]
     if not any(partition.kind == ESP for partition in partitions):
         yield "there is no EFI system partition: a machine with UEFI starts this OS only by netboot"
-    if not any(read(raw, 0, 440)):
+    if arch.has_bios and not any(read(raw, 0, 440)):
         yield "there is no boot code for BIOS: a machine with BIOS starts this OS only by netboot"
     if any(partition.name == "USR-A" for partition in partitions):
         raise ImageError(f"this is Flatcar, {UNPREPARABLE}")
@@ -290,7 +293,7 @@ def warnings(raw, partitions):
     elif root is not last and last.name != NODE_OS_VAR:
         yield f"the last partition, {last.number}, holds no OS. It is the one that grows: name the root in os.root"
     if root:
-        yield from root_warnings(listing)
+        yield from root_warnings(listing, arch)
 
 
 def mib(size):
@@ -311,7 +314,7 @@ def show(sector, partitions):
     print(f"It needs a disk of at least {mib(least)} with sectors of {sector} bytes.", flush=True)
 
 
-def make(source, out, may_convert):
+def make(source, out, may_convert, arch):
     """Writes out, whole or not at all. Returns the warnings."""
     if out.exists() and out.samefile(source):
         raise ImageError("the result would replace it: add NAME=another to the command")
@@ -325,7 +328,7 @@ def make(source, out, may_convert):
         size, partitions = read_gpt(raw, sector)
         os.truncate(raw, size)  # what a format has added behind the backup table
         show(sector, partitions)
-        warned = list(warnings(raw, partitions))
+        warned = list(warnings(raw, partitions, arch))
         run(*ZSTD, "-o", scratch / "packed", raw)
         os.replace(scratch / "packed", out)
         return warned
@@ -336,6 +339,7 @@ def main():
     parser.add_argument("source", metavar="FILE", type=pathlib.Path)
     parser.add_argument("--out", default="build", metavar="DIR", type=pathlib.Path)
     parser.add_argument("--name", help="of the result, without .raw.zst (that of FILE)")
+    parser.add_argument("--arch", type=architectures.find, default=architectures.TARGET)
     parser.add_argument("--mbr", choices=("refuse", "convert"), default="refuse")
     options = parser.parse_args()
     if re.match("https?:/", str(options.source)):
@@ -344,7 +348,7 @@ def main():
     name = re.sub(r"[^A-Za-z0-9._+-]", "-", options.name or SUFFIXES.sub("", options.source.name))
     out = options.out / f"{name}.raw.zst"
     try:
-        warned = make(options.source, out, options.mbr == "convert")
+        warned = make(options.source, out, options.mbr == "convert", options.arch)
     except (ImageError, OSError, tarfile.TarError) as error:
         print(f"image: convert '{options.source}': {error}", file=sys.stderr)
         return 1

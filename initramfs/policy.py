@@ -8,6 +8,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import architectures
 import contents
 import newc
 
@@ -21,7 +22,8 @@ def validate(copy, top, judge):
     if not judge:
         raise contents.Error("the promenade binary, which checks the policy, is missing: install the package, or run make")
     # Under the name "init", the agent runs only as PID 1.
-    done = subprocess.run(["promenade", "validate", copy], executable=os.path.abspath(judge),
+    emulator = architectures.emulator(judge, "promenade")
+    done = subprocess.run([*emulator, judge if emulator else "promenade", "validate", copy], executable=None if emulator else os.path.abspath(judge),
                           capture_output=True, text=True, check=False)
     if done.returncode:
         raise contents.Error(done.stderr.strip().removeprefix("promenade: ").replace(str(copy), top))

@@ -12,13 +12,12 @@ import sys
 from pathlib import Path
 
 sys.dont_write_bytecode = True  # dpkg would not remove it from the package's folder
+import architectures  # noqa: E402
 import contents  # noqa: E402
 import newc  # noqa: E402
 import policy  # noqa: E402
-from architectures import DEFAULT as ARCH  # noqa: E402
 
-STUB = Path(f"/usr/lib/systemd/boot/efi/linux{ARCH.efi}.efi.stub")
-CMDLINE_MAX = 2047  # COMMAND_LINE_SIZE of x86, which the kernel cuts without a word
+CMDLINE_MAX = 2047  # COMMAND_LINE_SIZE, which the kernel cuts without a word
 SECTION = struct.Struct("<8sIIII12xI")  # name, size and address in memory, size and offset in the file, flags
 READ_ONLY_DATA = 0x40000040
 
@@ -58,9 +57,13 @@ def read(path, remedy):
     return path.read_bytes()
 
 
+def served(options):
+    return options.site / "serve/www" / ("" if options.arch == architectures.DEFAULT else options.arch.go)
+
+
 def gather(options):
     """Kernel, initramfs and command line."""
-    folder = options.site / "serve/www" if options.site else options.stock
+    folder = served(options) if options.site else options.stock
     remedy = ("name the folder that 'promenade serve' has made, the document's name without .yaml" if options.site
               else "name the folder of kernel and initramfs by --stock")
     kernel, initramfs = read(folder / "vmlinuz", remedy), read(folder / "initramfs.cpio.zst", remedy)
@@ -107,11 +110,15 @@ def arguments():
     parser.add_argument("--cmdline", default="", metavar="WORDS", help="further words for the kernel")
     parser.add_argument("--key", metavar="FILE", help="signs the image for Secure Boot")
     parser.add_argument("--cert", metavar="FILE", help="the certificate of that key")
-    parser.add_argument("--stock", type=Path, default=Path(__file__).resolve().parent, metavar="DIR",
+    parser.add_argument("--arch", type=architectures.find, default=architectures.TARGET, help="of the machines; default: this host's")
+    parser.add_argument("--stock", type=Path, metavar="DIR",
                         help="has vmlinuz and initramfs.cpio.zst; default: this script's folder")
-    parser.add_argument("--stub", type=Path, default=STUB, metavar="FILE", help="default: %(default)s")
+    parser.add_argument("--stub", type=Path, metavar="FILE", help="default: that of systemd-boot-efi")
     parser.add_argument("--out", type=Path, metavar="FILE", help="default: promenade.efi, with --site in its serve/www")
     options = parser.parse_args()
+    is_native = options.arch == architectures.HOST
+    options.stock = options.stock or Path(__file__).resolve().parent / ("" if is_native else options.arch.go)
+    options.stub = options.stub or Path("/usr/lib/systemd/boot/efi" if is_native else options.stock / "loaders", f"linux{options.arch.efi}.efi.stub")
     if bool(options.key) != bool(options.cert):
         parser.error("a signature needs both --key and --cert")
     return options
@@ -119,9 +126,9 @@ def arguments():
 
 def main():
     options = arguments()
-    out = options.out or (options.site / "serve/www" if options.site else Path()) / "promenade.efi"
+    out = options.out or (served(options) if options.site else Path()) / "promenade.efi"
     try:
-        stub = read(options.stub, "apt install systemd-boot-efi")
+        stub = read(options.stub, "apt install systemd-boot-efi" if options.arch == architectures.HOST else f"install promenade-{options.arch.debian}")
         kernel, initramfs, words = gather(options)
         write(add_sections(stub, {".osrel": b"ID=promenade\nPRETTY_NAME=Promenade\n", ".cmdline": words.encode(),
                                   ".initrd": initramfs, ".linux": kernel}), out, options)

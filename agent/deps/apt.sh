@@ -17,6 +17,7 @@ usage: apt.sh update SUITE                     fetch the suite's indexes now
        apt.sh keyring SUITE                    path of the keyring that verifies the suite
 SUITE is a code name (trixie). APT_SH_MIRROR and APT_SH_SECURITY_MIRROR override the derived URIs.
 With APT_SH_OFFLINE set, the indexes in the cache are used however old they are.
+APT_SH_ARCH selects the packages of another architecture.
 USAGE
 	exit 2
 }
@@ -73,8 +74,8 @@ write_config() {
 #clear APT::Update::Post-Invoke-Success;
 #clear APT::Update::Pre-Invoke;
 #clear DPkg::Post-Invoke;
-APT::Architecture "$(dpkg --print-architecture)";
-APT::Architectures { "$(dpkg --print-architecture)"; };
+APT::Architecture "$architecture";
+APT::Architectures { "$architecture"; };
 APT::Sandbox::User "root";
 APT::Update::Error-Mode "any";
 Acquire::IndexTargets::deb::CNF::DefaultEnabled "false";
@@ -174,6 +175,9 @@ verb=$1 suite=$2
 shift 2
 case $suite in *[!a-z]* | '') usage ;; esac
 top=${XDG_CACHE_HOME:-$HOME/.cache}/promenade/apt/$suite
+native=$(dpkg --print-architecture 2>/dev/null || :)
+architecture=${APT_SH_ARCH:-$native}
+[ "$architecture" = "$native" ] || top=$top-$architecture
 mkdir -p "$top"
 log=$(mktemp "$top/log.XXXXXX")
 trap 'rm -f "$log"' EXIT

@@ -16,6 +16,11 @@ MAKEOVERRIDES :=
 SHELL := /bin/sh
 export LC_ALL := C
 export SOURCE_DATE_EPOCH := 0
+# Like configure's --host and --build. With both, configure never tries to run what it has compiled.
+ifneq ($(CROSS),)
+export host_alias := $(CROSS)
+export build_alias := $(shell gcc -print-multiarch)
+endif
 unexport CFLAGS CPPFLAGS LDFLAGS LIBS PKG_CONFIG_PATH V
 
 PINS := $(DEPS_DIR)/pins
@@ -29,7 +34,7 @@ CFLAGS_host := -O1 -g1 -fno-omit-frame-pointer -fsanitize=address
 # Ciphers, hashes and decompressors are what every download waits for. Tests can wait.
 SPEED_musl := -O2
 SPEED_host :=
-KERNEL_HEADERS := $(if $(filter musl,$(VARIANT)),$(CACHE)/kernel/headers)
+KERNEL_HEADERS := $(if $(filter musl,$(VARIANT)),$(CACHE)/kernel$(CROSS)/headers)
 CPPFLAGS_musl := -idirafter $(KERNEL_HEADERS)
 CPPFLAGS_host :=
 LDFLAGS_musl := -static
@@ -236,11 +241,11 @@ $(CACHE)/source/%/.stamp: | $(CACHE)/fetched/%/.stamp
 		$(call patches,$(name)))
 
 # What of the kernel's headers musl lacks, and nothing else of the host's.
-$(CACHE)/kernel/headers/.stamp:
+$(CACHE)/kernel$(CROSS)/headers/.stamp:
 	$(call once,test -e /usr/include/linux/version.h || { \
 		echo "deps: no kernel headers: install linux-libc-dev" >&2; exit 1; }; \
-		mkdir -p $(@D); ln -sfn /usr/include/linux /usr/include/asm-generic $(@D); \
-		ln -sfn /usr/include/$$(gcc -print-multiarch)/asm $(@D)/asm)
+		mkdir -p $(@D); ln -sfn $(CROSS_ROOT)/usr/include/linux $(CROSS_ROOT)/usr/include/asm-generic $(@D); \
+		ln -sfn $(CROSS_ROOT)/usr/include/$(or $(CROSS),$$(gcc -print-multiarch))/asm $(@D)/asm)
 
 .SECONDEXPANSION:
 $(CACHE)/built-$(VARIANT)/%/.stamp: P = $(@D)

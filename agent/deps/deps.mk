@@ -11,7 +11,7 @@ DEPS_DIR := $(patsubst %/,%,$(dir $(abspath $(lastword $(MAKEFILE_LIST)))))
 DEPS_CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/promenade/deps
 DEPS_OUT ?= $(or $(BUILD),build)
 
-DEPS_CC_musl := musl-gcc
+DEPS_CC_musl := $(if $(CROSS),$(CROSS_ROOT)/)musl-gcc
 DEPS_CC_host := gcc
 DEPS_CFLAGS_musl :=
 DEPS_CFLAGS_host := -fsanitize=address
@@ -37,6 +37,7 @@ DEPS_STAMP_host = $(DEPS_OUT)/host/deps.stamp
 .PHONY: deps deps-clean pins-refresh deps-always setup
 $(DEPS_STAMP_musl) $(DEPS_STAMP_host): $(DEPS_OUT)/%/deps.stamp: deps-always
 	@$(DEPS_DIR)/need.sh build
+	$(if $(CROSS),@$(DEPS_DIR)/cross.sh $(CROSS_ROOT))
 	+@$(DEPS_DRY) $(MAKE) --no-print-directory -f $(DEPS_DIR)/build.mk all VARIANT=$* \
 		DEPS_DIR=$(DEPS_DIR) CACHE=$(DEPS_CACHE) CC='$(DEPS_CC_$*)' OUT=$(@D)
 DEPS_DRY = $(if $(findstring n,$(firstword -$(MAKEFLAGS))),:)

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
 # Installs Debian's packages that a purpose needs and that are missing; silent and quick when all are
-# there. usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|quickstart|volumes|cluster...   Debian 12 and 13 name them alike; a
+# there. usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|quickstart|volumes|cluster|cross|qemu-arm...   Debian 12 and 13 name them alike; a
 # purpose whose package has two names gets both on one line, joined by '|': any of them will do. It does
 # nothing where there is no dpkg to ask.
 set -eu
@@ -38,7 +38,7 @@ btrfs-progs bzip2 e2fsprogs fdisk python3 qemu-utils util-linux xfsprogs xz-util
 "
 
 node_os="
-dosfstools fdisk mmdebstrap mtools python3 uidmap zstd
+arch-test dosfstools fdisk mmdebstrap mtools python3 uidmap zstd
 "
 
 # `make release` and `make uki`: what signs, and the program at the head of a unified kernel image.
@@ -78,7 +78,7 @@ ca-certificates dpkg gpg gpg-agent iproute2 libseccomp-dev musl-tools openssl pk
 "
 
 usage() {
-	echo "usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|quickstart|volumes|cluster..." >&2
+	echo "usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|quickstart|volumes|cluster|cross|qemu-arm..." >&2
 	exit 2
 }
 
@@ -154,6 +154,8 @@ for purpose; do
 	qemu) wanted="$wanted $qemu" ;;
 	quickstart) wanted="$wanted $quickstart" ;;
 	cluster) wanted="$wanted $cluster" ;;
+	cross) wanted="$wanted qemu-user-static gcc-$("$(dirname "$0")/../../initramfs/architectures.py" machine | tr _ -)-linux-gnu" ;;
+	qemu-arm) wanted="$wanted qemu-system-arm" ;;
 	*) usage ;;
 	esac
 done

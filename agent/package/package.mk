@@ -4,9 +4,10 @@ PACKAGE = PYTHONDONTWRITEBYTECODE=1 $(PYTHON) agent/package/package.py --build $
 
 PREFIX ?= /usr/local
 
-deb: node-os initramfs $(BUILD)/musl/sources ## build the Debian packages promenade and promenade-node-os in build/
+deb: node-os initramfs $(BUILD)/musl/sources $(if $(PROMENADE_ARCH),$(BUILD)/loaders) ## build the Debian packages in build/: ARCH=arm64
 	$(Q)$(PACKAGE) deb
 	$(Q)$(PACKAGE) node-os
+	$(if $(PROMENADE_ARCH),$(Q)$(PACKAGE) foreign)
 node-os: agent $(BUILD)/kernel ## build the node OS, build/node-os.raw.zst
 	$(Q)image=$$(initramfs/node-os/cached.sh) && ln -sfn "$$image" $(BUILD)/node-os.raw.zst
 install: initramfs $(BUILD)/musl/sources ## install without a package: PREFIX=/usr/local DESTDIR=
@@ -14,7 +15,7 @@ install: initramfs $(BUILD)/musl/sources ## install without a package: PREFIX=/u
 release: initramfs $(BUILD)/musl/sources ## build the package, archive, sources and signed SHA256SUMS in build/release: KEY=file
 	@agent/deps/need.sh release
 	$(Q)$(PACKAGE) release $(call option,--key,KEY)
-	+@if [ "$$(id -u)" = 0 ] || sudo true 2>/dev/null; then $(MAKE) --no-print-directory release-corpus; else \
+	+@if [ -n "$(CROSS)" ]; then :; elif [ "$$(id -u)" = 0 ] || sudo true 2>/dev/null; then $(MAKE) --no-print-directory release-corpus; else \
 		echo "warning: $(BUILD)/release is complete, but its compatibility corpus was not recorded, because that needs root." \
 			"Run 'make release-corpus' on this commit as root, or as a user who can use sudo." >&2; fi
 release-corpus: agent ## record what this release accepts and stores, in tests/compat/releases; needs root or sudo

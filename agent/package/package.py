@@ -22,7 +22,7 @@ HERE = Path(__file__).resolve().parent
 TOP = HERE.parent.parent
 sys.path.append(str(TOP / "initramfs"))
 import newc  # noqa: E402
-from architectures import DEFAULT as ARCH  # noqa: E402
+from architectures import HOST, TARGET as ARCH, emulator  # noqa: E402
 
 TIME = int(os.environ.get("SOURCE_DATE_EPOCH", "0"))
 DOC = "usr/share/doc/promenade"
@@ -76,7 +76,7 @@ class Parts:
         self.build = build
         changelog = text_of(HERE / "changelog")
         self.version = re.match(r"promenade \((.+?)\)", changelog)[1]
-        self.build_version = run(build.absolute() / "promenade", "--version").decode().split()[1]
+        self.build_version = run(*emulator(build / "promenade"), build.absolute() / "promenade", "--version").decode().split()[1]
         self.maintainer = re.search(r"^ -- (.*>)", changelog, re.M)[1]
         self.libraries = sorted(map(Path, text_of(build / "musl/sources").splitlines()))
         about = build / "kernel/about"
@@ -143,6 +143,17 @@ def node_os_files(parts):
             f"{doc}/changelog.gz": (0o644, squeeze((HERE / "changelog").read_bytes()))}
 
 
+def foreign_files(parts):
+    """What a boot server of another architecture needs for machines of this one."""
+    top, doc = f"usr/lib/promenade/{ARCH.go}", f"{DOC}-{ARCH.debian}"
+    names = ["promenade", "vmlinuz", "initramfs.cpio.zst", *(f"loaders/{path.name}" for path in (parts.build / "loaders").glob("*.efi*"))]
+    files = {f"{top}/{name}": (0o644, (parts.build / name).read_bytes()) for name in names}
+    if (parts.build / "node-os.raw.zst").exists():
+        files.update({f"{top if path.endswith('.zst') else doc}/{Path(path).name}": file for path, file in node_os_files(parts).items()})
+    licences = (text_of(HERE / "node-os.copyright"), parts.copyright(), text_of(parts.build / "loaders/copyright"))
+    return {**files, f"{doc}/copyright": (0o644, "\n".join(licences).encode())}
+
+
 def write_tree(root, files):
     """A binary that is running cannot be overwritten, but it can be replaced."""
     os.umask(0o022)
@@ -168,7 +179,7 @@ def write_deb(parts, files, out, control="control"):
     files = {**files, "DEBIAN/control": (0o644, control.encode()), "DEBIAN/md5sums": (0o644, sums.encode()),
              "DEBIAN/postinst": (0o755, (HERE / "postinst").read_bytes())}
     name = control.split()[1]
-    deb = out / f"{name}_{parts.version}_{ARCH.debian}.deb"
+    deb = out / f"{name}_{parts.version}_{re.search('^Architecture: (.+)', control, re.M)[1]}.deb"
     with tempfile.TemporaryDirectory(prefix="deb-") as scratch:
         root = Path(scratch)
         root.chmod(0o755)
@@ -185,11 +196,17 @@ def write_node_os_deb(parts, _files, _options):
     print(write_deb(parts, node_os_files(parts), parts.build, "node-os.control"))
 
 
+def write_foreign_deb(parts, _files, _options):
+    print(write_deb(parts, foreign_files(parts), parts.build, "foreign.control"))
+
+
 def install(parts, files, options):
     if (parts.build / "node-os.raw.zst").exists():
         files = {**files, **node_os_files(parts)}
     else:
         print("warning: the node OS is not built, and is left out: run 'make node-os' first", file=sys.stderr)
+    if ARCH != HOST:
+        files = foreign_files(parts)
     files["usr/lib/sysusers.d/promenade.conf"] = (0o644, b'u _promenade - "Promenade boot server"\n')
     write_tree(options.prefix, {path.removeprefix("usr/"): file for path, file in files.items()})
     print(f"Installed in {options.prefix}. On that host, run 'systemd-sysusers' as root to create the user _promenade.")
@@ -278,7 +295,7 @@ def write_release(parts, files, options):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    actions = {"deb": write_deb_with_source, "node-os": write_node_os_deb, "release": write_release, "install": install}
+    actions = {"deb": write_deb_with_source, "node-os": write_node_os_deb, "foreign": write_foreign_deb, "release": write_release, "install": install}
     parser.add_argument("what", choices=actions)
     parser.add_argument("--prefix", type=Path, default="/usr/local", metavar="DIR", help="for install")
     parser.add_argument("--build", type=Path, required=True, metavar="DIR", help="has the parts, and gets the result")

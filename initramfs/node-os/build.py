@@ -17,8 +17,8 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
 sys.path.append(str(HERE.parent))
+import architectures  # noqa: E402
 import node_disk  # noqa: E402
-from architectures import DEFAULT as ARCH  # noqa: E402
 
 SUITE = "trixie"
 # A fixed time, so that a new commit of Promenade does not change the image.
@@ -34,7 +34,7 @@ def mirror_arguments() -> list[str]:
     return [line for line in subprocess.check_output([apt, "sources", SUITE], text=True).splitlines() if line.startswith("deb ")]
 
 
-def install_packages(packages: list[str], work: Path) -> Path:
+def install_packages(arch: architectures.Architecture, packages: list[str], work: Path) -> Path:
     """Returns the configured tree as a tar file."""
     mirrors = mirror_arguments()
     # In its user namespace mmdebstrap cannot enter a private home directory.
@@ -43,7 +43,7 @@ def install_packages(packages: list[str], work: Path) -> Path:
         mirrors = [line.replace(keyring, str(copy)) for line in mirrors]
     script = shutil.copyfile(HERE / "configure.sh", work / "configure.sh")
     subprocess.run([
-        "mmdebstrap", "--variant=essential", f"--architectures={ARCH.debian}", f"--include={','.join(packages)}",
+        "mmdebstrap", "--variant=essential", f"--architectures={arch.debian}", f"--include={','.join(packages)}",
         f"--mode={'unshare' if os.geteuid() else 'root'}", "--skip=output/dev", '--aptopt=Acquire::Retries "3"',
         "--dpkgopt=force-unsafe-io",
         *(f"--dpkgopt=path-exclude=/usr/share/{name}/*" for name in ("doc", "info", "locale", "man")),
@@ -52,18 +52,18 @@ def install_packages(packages: list[str], work: Path) -> Path:
         '--essential-hook=chroot "$1" dpkg-divert --quiet --local --no-rename --add /usr/sbin/update-initramfs',
         '--essential-hook=ln -s /bin/true "$1/usr/sbin/update-initramfs"',
         f"--customize-hook=upload {shlex.quote(str(script))} /configure.sh",
-        f'--customize-hook=chroot "$1" sh /configure.sh {node_disk.VAR_UUID}',
+        f'--customize-hook=chroot "$1" sh /configure.sh {node_disk.VAR_UUID} {arch.serial}',
         SUITE, work / "tree.tar", *mirrors], stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True)
     return work / "tree.tar"
 
 
-def build(packages: list[str], out: Path) -> None:
+def build(arch: architectures.Architecture, packages: list[str], out: Path) -> None:
     with tempfile.TemporaryDirectory(prefix=".node-os-", dir=out.parent) as beside, \
             tempfile.TemporaryDirectory(prefix="node-os-", dir="/var/tmp") as scratch:
         work, part = Path(scratch), Path(beside, "image")
         work.chmod(0o755)
         os.environ["TMPDIR"] = "/var/tmp"
-        tree = node_disk.Tree(install_packages(packages, work), work)
+        tree = node_disk.Tree(arch, install_packages(arch, packages, work), work)
         subprocess.run(["zstd", "-q", "-6", "-o", part, node_disk.assemble(tree)], check=True)
         shutil.copyfile(tree.root / "usr/lib/sysimage/packages", f"{out}.packages")
         part.replace(out)
@@ -73,15 +73,18 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="promenade-node-os", description=__doc__)
     parser.add_argument("packages", nargs="*", metavar="PACKAGE", help="additional Debian packages")
     parser.add_argument("--out", type=Path, default=Path("node-os.raw.zst"), metavar="FILE", help="default: %(default)s")
-    parser.add_argument("--kernel", default=ARCH.debian, metavar="RELEASE", help="as 'uname -r' prints it; default: Debian's newest")
+    parser.add_argument("--arch", type=architectures.find, default=architectures.TARGET,
+                        help="default: this host's; any other needs the packages qemu-user-static and arch-test")
+    parser.add_argument("--kernel", metavar="RELEASE", help="as 'uname -r' prints it; default: Debian's newest")
     options = parser.parse_args()
+    arch = options.arch
     os.umask(0o022)
-    os.environ.update(SOURCE_DATE_EPOCH=EPOCH, LC_ALL="C.UTF-8", TZ="UTC", PATH=f"{os.environ['PATH']}:/usr/sbin:/sbin")
+    os.environ.update(SOURCE_DATE_EPOCH=EPOCH, LC_ALL="C.UTF-8", TZ="UTC", QEMU_CPU=arch.qemu_cpu, PATH=f"{os.environ['PATH']}:/usr/sbin:/sbin")
     if missing := [package for tool, package in TOOLS.items() if not shutil.which(tool)]:
         sys.exit(f"promenade-node-os: install these packages first: {' '.join(missing)}")
-    standard = re.sub("#.*", "", (HERE / "packages").read_text()).split()
+    standard = re.sub("#.*", "", (HERE / "packages").read_text()).split() + ["grub-pc-bin"] * arch.has_bios
     try:
-        build([*standard, f"grub-efi-{ARCH.debian}-signed", f"linux-image-{options.kernel}", *options.packages], options.out)
+        build(arch, [*standard, f"grub-efi-{arch.debian}-signed", f"linux-image-{options.kernel or arch.debian}", *options.packages], options.out)
     except subprocess.CalledProcessError as error:
         sys.exit(f"promenade-node-os: {Path(error.cmd[0]).name} failed; see its message above")
     except (OSError, ValueError) as error:

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
 # Configures the node OS. build.py runs this inside the new tree, after the packages are installed.
-# usage: configure.sh UUID-OF-VAR
+# usage: configure.sh UUID-OF-VAR [SERIAL-CONSOLE]
 set -eu
 
 # Whatever differs between two builds, or belongs to the build host or to one machine.
@@ -44,7 +44,7 @@ uuid=$(cat /usr/lib/sysimage/packages "$0" | sha256sum | sed -E 's/^(.{8})(.{4})
 echo "$uuid" >/usr/lib/sysimage/uuid
 
 # update-grub needs the real disk. It replaces this menu when apt installs a kernel.
-parameters="rw panic=30 console=ttyS0,115200 console=tty0 quiet"
+parameters="rw panic=30 ${2:+console=$2 console=tty0 }quiet"
 printf 'GRUB_TIMEOUT=1\nGRUB_TERMINAL=console\nGRUB_CMDLINE_LINUX="%s"\n' "$parameters" >/etc/default/grub
 cat >/boot/grub/grub.cfg <<MENU
 set default=0

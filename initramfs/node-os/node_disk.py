@@ -10,7 +10,7 @@ import subprocess
 import tarfile
 from pathlib import Path
 
-from architectures import DEFAULT as ARCH
+from architectures import DEFAULT, Architecture
 
 MIB = 1 << 20
 # Installed machines keep their partition table and /var, so these IDs must be the same in every build.
@@ -20,7 +20,6 @@ ESP_MIB = 128
 VAR_MIB = 320
 # A slot has 4 GiB, of which the container runtime, kubelet and the CNI plugins need a part.
 ROOT_MAX_MIB = 3072
-LIBRARIES = f"usr/lib/{ARCH.machine}-linux-gnu"
 # agent/model/disk/slot_state.h
 STATE_SECTOR = 1024
 # The halves of a mirror have the same ID, and the one with the higher serial has the current state and kernel.
@@ -48,17 +47,18 @@ configfile /boot/grub/grub.cfg
 class Tree:
     """The tar file of the OS, and the few files of it that are needed on the build host."""
 
-    def __init__(self, archive: Path, work: Path) -> None:
+    def __init__(self, arch: Architecture, archive: Path, work: Path) -> None:
+        self.arch, self.libraries = arch, f"usr/lib/{arch.machine}-linux-gnu"
         self.archive, self.work, self.root = archive, work, work / "tools"
         self.root.mkdir()
         subprocess.run(["tar", "-C", self.root, "-xf", archive, *(f"./{name}" for name in (
-            LIBRARIES, "usr/sbin/mke2fs", "etc/mke2fs.conf", "usr/bin/grub-mkimage", "usr/lib/grub", "usr/lib/shim", "usr/lib/sysimage"))],
+            self.libraries, "usr/sbin/mke2fs", "etc/mke2fs.conf", "usr/bin/grub-mkimage", "usr/lib/grub", "usr/lib/shim", "usr/lib/sysimage"))],
             check=True)
         self.uuid = (self.root / "usr/lib/sysimage/uuid").read_text().strip()
 
     def run(self, program: str, *arguments: str | Path) -> None:
         """Runs the OS's own binary. The host's mke2fs may be too old to read a tar file or to be reproducible."""
-        libraries = self.root / LIBRARIES
+        libraries = self.root / self.libraries
         subprocess.run([next(libraries.glob("ld-linux*")), "--library-path", libraries, self.root / program, *arguments],
                        env={**os.environ, "MKE2FS_CONFIG": str(self.root / "etc/mke2fs.conf")}, check=True)
 
@@ -103,13 +103,16 @@ def format_esp(image: Path, size_mib: int) -> None:
 def make_esp(tree: Tree) -> Path:
     """Under both BIOS and UEFI, /grub/grub.cfg of this partition selects the slot."""
     top, image, lib = tree.work / "esp", tree.work / "esp.fat", tree.root / "usr/lib"
-    shutil.copytree(lib / "grub/i386-pc", top / "grub/i386-pc")
+    arch = tree.arch
+    (top / "grub").mkdir(parents=True)
+    if arch.has_bios:
+        shutil.copytree(lib / "grub/i386-pc", top / "grub/i386-pc")
     (top / "grub/grub.cfg").write_text(SELECT_SLOT)
     # Without shim's fallback binary, which would put the disk before the network in the boot order.
-    for directory, shim in ((top / "EFI/debian", f"shim{ARCH.efi}.efi"), (top / "EFI/BOOT", ARCH.efi_fallback)):
+    for directory, shim in ((top / "EFI/debian", f"shim{arch.efi}.efi"), (top / "EFI/BOOT", arch.efi_fallback)):
         directory.mkdir(parents=True)
-        shutil.copyfile(lib / f"shim/shim{ARCH.efi}.efi.signed", directory / shim)
-        shutil.copyfile(lib / f"grub/{ARCH.machine}-efi-signed/grub{ARCH.efi}.efi.signed", directory / f"grub{ARCH.efi}.efi")
+        shutil.copyfile(lib / f"shim/shim{arch.efi}.efi.signed", directory / shim)
+        shutil.copyfile(lib / f"grub/{arch.loader}-efi-signed/grub{arch.efi}.efi.signed", directory / f"grub{arch.efi}.efi")
         (directory / "grub.cfg").write_text("configfile /grub/grub.cfg\n")
     format_esp(image, ESP_MIB)
     for directory in sorted(path for path in top.rglob("*") if path.is_dir()):
@@ -120,10 +123,10 @@ def make_esp(tree: Tree) -> Path:
     return image
 
 
-def write_disk(disk: Path, esp: Path, root: Path, var: Path) -> None:
+def write_disk(disk: Path, esp: Path, root: Path, var: Path, arch: Architecture = DEFAULT) -> None:
     """Writes the partition table and the three file systems."""
     rows = [("bios", "21686148-6449-6e6f-744e-656564454649", None), ("esp", "U", esp),
-            ("promenade-a", ARCH.root_type, root), ("promenade-b", "L", None), ("promenade-var", "L", var)]
+            ("promenade-a", arch.root_type, root), ("promenade-b", "L", None), ("promenade-var", "L", var)]
     sizes = [contents.stat().st_size // MIB if contents else 3 for _, _, contents in rows]
     starts = [1 + sum(sizes[:index]) for index in range(len(rows))]
     table = "".join(f"start={starts[index]}MiB, size={sizes[index]}MiB, type={kind}, uuid={ID_PREFIX}{index + 1:02}, name={name}\n"
@@ -167,7 +170,8 @@ def assemble(tree: Tree) -> Path:
         raise ValueError(f"the packages need {root_mib} MiB, and at most {ROOT_MAX_MIB} MiB fit into a slot")
     disk = tree.work / "disk.raw"
     write_disk(disk, make_esp(tree), make_ext4(tree, root, tree.uuid, root_mib, 32),
-               make_ext4(tree, var, VAR_UUID, VAR_MIB + 2 * (var.stat().st_size // MIB), 128))
-    install_bios_loader(tree, disk)
+               make_ext4(tree, var, VAR_UUID, VAR_MIB + 2 * (var.stat().st_size // MIB), 128), tree.arch)
+    if tree.arch.has_bios:
+        install_bios_loader(tree, disk)
     write_slot_state(disk, (tree.root / "usr/lib/sysimage/raid").exists())
     return disk

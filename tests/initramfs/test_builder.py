@@ -240,7 +240,7 @@ class BuilderTest(unittest.TestCase):
                 self.assertEqual(result.stderr, f"mkinitramfs: {word}='/none' is no directory\n")
         fixture.write(self.fixture.path("vmlinuz"), b"no kernel")
         result = build([*self.fixture.words(), "--modules", self.fixture.path("lib/modules")])
-        self.assertIn("KERNEL is no x86 kernel image", result.stderr)
+        self.assertIn("KERNEL is no x86 or uncompressed arm64 kernel image", result.stderr)
 
     def test_kernel_and_modules_of_two_builds_are_refused(self):
         fixture.write(self.fixture.path("vmlinuz"), fixture.bz_image("6.2.0-other"))
