@@ -2,7 +2,7 @@
 # The agent's sources by folder, lower layers first (tests/lint/layers.py): listed and not globbed,
 # the second map of the code.
 SRC_base := \
-	confine err fs fs_copy log proc random str str_show sys sys_default wait
+	architecture confine err fs fs_copy log proc random str str_show sys sys_default wait
 SRC_formats := \
 	boot_menu compression cpio daemon_json fstab gpt holes host_replace json json_text line_undo \
 	timeline toml toml_scan url version
@@ -50,7 +50,7 @@ SRC_fetch := \
 SRC_fetch/artifact := \
 	artifact artifact_place artifact_plugins artifact_remove artifact_space artifact_stamp
 SRC_fetch/unpack := \
-	unpack unpack_child unpack_confine unpack_member unpack_ring unpack_rules
+	unpack unpack_child unpack_confine unpack_member unpack_pipe unpack_ring unpack_rules
 SRC_report := \
 	events inventory journal os_status phone_home syslog wait_news
 SRC_check := \
@@ -75,8 +75,8 @@ SRC_kube/pki := \
 	authorities identity kubeadm_certs kubeconfig kubeconfig_read pki pki_examine pki_expiry pki_external \
 	pki_stored pki_wanted ssh_key
 SRC_steps := \
-	artifact_step artifacts behind blobs checks cni expiry_report files hostname leftovers made modules \
-	panic report_step run services state step sysctl time units
+	artifact_probe artifact_step artifacts behind blobs checks cni expiry_report files hostname leftovers \
+	made modules panic report_step run services state step sysctl time units
 SRC_steps/containers := \
 	engine engine_containerd engine_containerd_files engine_docker engine_docker_driver engine_docker_keep \
 	engine_overlay engine_package engine_registries images runtime

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "arch.h"
 #include "build_info.h"
 
 /* About once a second while a server takes its time. */
@@ -34,7 +35,7 @@ int boot_open_client(struct boot_client *client, struct boot_network *network,
 		/* One file holds certificate and key; each reader takes its own block. */
 		.client_cert_pem = mtls ? policy->client_pem.bytes : NULL,
 		.client_key_pem = mtls ? policy->client_pem.bytes : NULL,
-		.user_agent = "promenade/" BUILD_VERSION,
+		.user_agent = "promenade/" BUILD_VERSION ARCH_USER_AGENT,
 		.role_urls = &network->options->role_urls,
 		.headers = &client->headers,
 		.limits = FETCH_LIMITS_DEFAULT,

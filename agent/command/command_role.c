@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "command/command_role.h"
 
+#include "arch.h"
 #include "base/fs.h"
 #include "build_info.h"
 #include "command/command_parts.h"
@@ -35,7 +36,7 @@ int command_http_open(struct env *env, const struct options *options,
 	ret->config = (struct fetch_config){.trust = FETCH_TRUST_PERSON,
 		.ca_pem = ret->ca.bytes,
 		.ca_len = ret->ca.len,
-		.user_agent = "promenade/" BUILD_VERSION,
+		.user_agent = "promenade/" BUILD_VERSION ARCH_USER_AGENT,
 		.limits = FETCH_LIMITS_DEFAULT};
 	return fetch_new(env, &ret->config, &ret->fetch, err);
 }

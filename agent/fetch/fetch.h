@@ -65,7 +65,7 @@ struct fetch_config {
 			    they send; not with a certificate or authorization */
 	const char *
 		pinned_key; /* "sha256//BASE64" that an unverified server must have, which allows authorization; or NULL */
-	const char *user_agent; /* "promenade/1.0 (x86_64)" */
+	const char *user_agent; /* "promenade/1.0 (aarch64)" */
 	/* Whatever is fetched from these over HTTPS, they know the machine: one server may
 	 * want its certificate for roles, artifacts and events. Templates are fine. NULL:
 	 * none. */

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "base/architecture.h"
 #include "formats/version.h"
 #include "model/storage.h"
 #include "role/cloud/variables.h"
@@ -67,8 +68,13 @@ const char *step_kind_name(enum step_kind kind)
 
 int plan_match_role(const struct facts *facts, const struct role *role, struct err *err)
 {
+	const struct architecture *arch = architecture_find(facts->arch);
 	struct strlist macs CLEANUP(strlist_done) = STRLIST_INIT;
 
+	if (role->arch && arch && architecture_find(role->arch) != arch)
+		return err_set(err, E_ROLE,
+			"the role is for %s, and this machine is %s: set 'arch: %s' for it, with downloads for that architecture",
+			role->arch, arch->name, arch->go);
 	if (role->match.cloud && !facts->instance.id[0])
 		return err_set(err, E_ROLE_MATCH,
 			"the role is for a cloud VM, and this machine has no instance ID from cloud-init");

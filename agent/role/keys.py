@@ -25,7 +25,8 @@ import runpy
 
 from values import *  # pylint: disable=wildcard-import,unused-wildcard-import
 
-ARCH = runpy.run_path(str(pathlib.Path(__file__).resolve().parents[2] / "initramfs/architectures.py"))["DEFAULT"]
+ARCHITECTURES = runpy.run_path(str(pathlib.Path(__file__).resolve().parents[2] / "initramfs/architectures.py"))["TABLE"]
+ARCH = ARCHITECTURES[0]
 VERSIONS = dict(re.findall(r'VERSION_(\w+) "v(.*)"', (pathlib.Path(__file__).resolve().parents[1] / "kube/assets/versions.h").read_text()))
 CNI_VERSION = "v" + VERSIONS["CNI_PLUGINS"]
 SERIAL = number(1, 2**53 - 1)  # what every reader of JSON holds exactly
@@ -279,6 +280,9 @@ ROLE = [
     Key("match.cloud", BOOL, "cloud", """
         Matches the cloud VM launched with this role's user-data. Use it instead of the other keys, whose values are
         unknown before the launch.""", since=3),
+    Key("arch", architecture(ARCHITECTURES), "arch", """
+        The CPU architecture of the role's downloads. A machine of another architecture rejects the role. `x86_64` and
+        `aarch64` are also accepted. Without this key, `promenade serve` learns the architecture from the machine.""", since=3),
 
     Key("checks", map_with("role_checks"), "checks", """
         Hardware and kernel requirements.
@@ -708,8 +712,8 @@ ROLE = [
 def part_of_role(path, name):
     """The keys of a role that "defaults" and each machine may have; name is a struct role."""
     return [
-        LikeRole(f"{path}.{key}", f"{name}.{key}", key, partial=key not in ("artifacts", "ntp"), listed=False)
-        for key in ("checks", "os", "node", "network", "artifacts", "cni", "report", "ntp")
+        LikeRole(f"{path}.{key}", f"{name}.{key}", key, partial=key not in ("arch", "artifacts", "ntp"), listed=False)
+        for key in ("arch", "checks", "os", "node", "network", "artifacts", "cni", "report", "ntp")
     ]
 
 
@@ -741,7 +745,7 @@ SERVE = [
     Key("serve.dhcp.relayed", list_of(CIDR, 64), "relayed", """
         Additional IPv4 subnets whose routers relay DHCP to both your DHCP server and the boot server."""),
     Key("serve.cmdline", BOOT_WORDS.default("console=tty0 console=ttyS0,115200"), "cmdline", """
-        Additional netboot kernel parameters."""),
+        Additional netboot kernel parameters. arm64 machines have no default, and use the firmware's console."""),
     Key("serve.secureBoot", BOOL, "secure_boot", """
         UEFI machines get Debian's signed shim and GRUB instead of iPXE, so that they can use Secure Boot."""),
     Key("serve.ipxeDrivers", BOOL, "ipxe_drivers", """
@@ -752,13 +756,14 @@ SERVE = [
     Key("serve.image", TEXT, "image", """
         The OS image for blank disks: a *file* or an https URL, in any format that `make image` accepts. It is the
         default `os.install.image`, except for machines that set `os.root` without `os.install`. Default: machines boot
-        an existing OS from the file system labelled `root`."""),
+        an existing OS from the file system labelled `root`. For an arm64 machine, `amd64` in the name is replaced with `arm64`."""),
     Key("serve.nodeOS", BOOL, "node_os", "Installs the OS of the package `promenade-node-os`. Excludes `image`."),
     Key("serve.runtime", BOOL.default(None), "runtime", """
         Fetches containerd, runc, crictl and kubectl for machines that lack them, and kubectl for the boot server.
         Default: `true` once the site has cloud VMs, uses `nodeOS` or converts an `image` without a container runtime."""),
     Key("serve.sources", map_with(), None, """
-        Download URLs of binaries. Each file's digest must be next to it, in *NAME*`.sha256` unless noted."""),
+        Download URLs of binaries. Each file's digest must be next to it, in *NAME*`.sha256` unless noted. For an arm64
+        machine, `amd64` in a URL is replaced with `arm64`."""),
     Key("serve.sources.kubernetes", URL_HTTPS.default("https://dl.k8s.io/release"), "kubernetes_url", f"""
         The base URL of `v`*VERSION*`/bin/linux/{ARCH.go}/kubelet` and `kubectl`."""),
     Key("serve.sources.helm", URL_HTTPS.default(f"https://get.helm.sh/helm-v{VERSIONS['HELM']}-linux-{ARCH.go}.tar.gz"), "helm_url",
@@ -877,7 +882,7 @@ CLUSTER = [
         The serial of all roles. Default: the time of rendering for signed roles, otherwise none."""),
     *SERVE,
     Key("defaults", map_with(), None, """
-        Role keys for all machines: `checks`, `os`, `node`, `network`, `artifacts`, `cni`, `report` and `ntp`."""),
+        Role keys for all machines: `arch`, `checks`, `os`, `node`, `network`, `artifacts`, `cni`, `report` and `ntp`."""),
     Member("", "struct role defaults", "only those keys"),
     *part_of_role("defaults", "defaults"),
     *BMC,

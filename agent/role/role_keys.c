@@ -542,6 +542,7 @@ const struct field_section role_fields = {.fields = (const struct field[]){
 	{.key = "serial", .type = FIELD_NUMBER, .min = 1, .max = 9007199254740991, .wide = true, .offset = offsetof(struct role, serial)},
 	{.key = "notAfter", .type = FIELD_TIME, .offset = offsetof(struct role, not_after)},
 	{.key = "match", .type = FIELD_SECTION, .section = &map_match, .offset = offsetof(struct role, match)},
+	{.key = "arch", .type = FIELD_TEXT, .check = value_architecture, .since = 3, .offset = offsetof(struct role, arch)},
 	{.key = "checks", .type = FIELD_SECTION, .section = &map_checks, .offset = offsetof(struct role, checks)},
 	{.key = "os", .type = FIELD_SECTION, .section = &map_os, .offset = offsetof(struct role, os)},
 	{.key = "node", .type = FIELD_SECTION, .section = &map_node, .offset = offsetof(struct role, node)},
@@ -647,6 +648,7 @@ static const struct field_section map_defaults_bmc = {.fields = (const struct fi
 	{.key = NULL}}};
 
 static const struct field_section map_defaults = {.fields = (const struct field[]){
+	{.key = "arch", .type = FIELD_TEXT, .check = value_architecture, .since = 3, .offset = offsetof(struct cluster_document, defaults.arch)},
 	{.key = "checks", .type = FIELD_SECTION, .partial = true, .section = &map_checks, .offset = offsetof(struct cluster_document, defaults.checks)},
 	{.key = "os", .type = FIELD_SECTION, .partial = true, .section = &map_os, .offset = offsetof(struct cluster_document, defaults.os)},
 	{.key = "node", .type = FIELD_SECTION, .partial = true, .section = &map_node, .offset = offsetof(struct cluster_document, defaults.node)},
@@ -666,6 +668,7 @@ static const struct field_section map_groups = {.fields = (const struct field[])
 	{.key = "role", .type = FIELD_CHOICE, .choices = (const struct field_choice[]){{"worker", ROLE_NODE_WORKER}, {"control-plane", ROLE_NODE_CONTROL_PLANE}, {NULL, 0}}, .offset = offsetof(struct cluster_group, role)},
 	{.key = "instances", .type = FIELD_SECTION, .section = &map_groups_instances, .offset = offsetof(struct cluster_group, instances)},
 	{.key = "bmc", .type = FIELD_SECTION, .section = &map_defaults_bmc, .offset = offsetof(struct cluster_group, bmc)},
+	{.key = "arch", .type = FIELD_TEXT, .check = value_architecture, .since = 3, .offset = offsetof(struct cluster_group, own.arch)},
 	{.key = "checks", .type = FIELD_SECTION, .partial = true, .section = &map_checks, .offset = offsetof(struct cluster_group, own.checks)},
 	{.key = "os", .type = FIELD_SECTION, .partial = true, .section = &map_os, .offset = offsetof(struct cluster_group, own.os)},
 	{.key = "node", .type = FIELD_SECTION, .partial = true, .section = &map_node, .offset = offsetof(struct cluster_group, own.node)},
@@ -686,6 +689,7 @@ static const struct field_section map_machines = {.fields = (const struct field[
 	{.key = "advertiseAddress", .type = FIELD_TEXT, .check = value_address, .offset = offsetof(struct cluster_machine, advertise_address)},
 	{.key = "archives", .type = FIELD_ITEMS, .max = 64, .section = &map_cluster_archives, .offset = offsetof(struct cluster_machine, own.cluster.archives)},
 	{.key = "leave", .type = FIELD_SECTION, .partial = true, .section = &map_cluster_leave, .offset = offsetof(struct cluster_machine, own.cluster.leave)},
+	{.key = "arch", .type = FIELD_TEXT, .check = value_architecture, .since = 3, .offset = offsetof(struct cluster_machine, own.arch)},
 	{.key = "checks", .type = FIELD_SECTION, .partial = true, .section = &map_checks, .offset = offsetof(struct cluster_machine, own.checks)},
 	{.key = "os", .type = FIELD_SECTION, .partial = true, .section = &map_os, .offset = offsetof(struct cluster_machine, own.os)},
 	{.key = "node", .type = FIELD_SECTION, .partial = true, .section = &map_node, .offset = offsetof(struct cluster_machine, own.node)},

@@ -373,6 +373,7 @@ struct role {
 	uint64_t serial; /* serial */
 	int64_t not_after; /* notAfter */
 	struct role_match match; /* match */
+	char *arch; /* arch */
 	struct role_checks checks; /* checks */
 	struct role_os os; /* os */
 	struct role_node node; /* node */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/architecture.h"
 #include "base/str.h"
 
 #define DIGITS "0123456789"
@@ -419,6 +420,11 @@ const char *value_cmdline(const char *text)
 			return "one line of printable ASCII";
 	/* COMMAND_LINE_SIZE of x86 and arm64, with the NUL */
 	return len && len <= 2047 ? NULL : "1 to 2047 bytes";
+}
+
+const char *value_architecture(const char *text)
+{
+	return architecture_find(text) ? NULL : ARCH_CHOICES;
 }
 
 const char *value_word(const char *text)

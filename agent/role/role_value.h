@@ -110,4 +110,7 @@ bool value_begins_with_ipv6(const char *ranges) MUST_USE;
 /* The URL of a Redfish service or system, or ipmi://HOST. */
 const char *value_bmc_url(const char *text) MUST_USE;
 
+/* A name that architecture_find() knows. */
+const char *value_architecture(const char *text) MUST_USE;
+
 #endif

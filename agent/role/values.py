@@ -249,6 +249,13 @@ def choice(enum, prefix, words, absent=""):
                  unset=f"{prefix}_{absent}" if absent else "")
 
 
+def architecture(rows):
+    """Any name of a row of initramfs/architectures.py."""
+    names = "|".join(sorted({name for row in rows for name in (row.go, row.machine, row.name)}))
+    return _text("architecture", _listed([f"`{row.go}`" for row in rows]),
+                 "^(" + "".join(f"[{one}{one.upper()}]" if one.isalpha() else one for one in names) + ")$")
+
+
 def flag(yes, no):
     """One of two words; in C a bool."""
     return Value("FIELD_CHOICE", "bool %s", f"`{yes}` or `{no}`", {"enum": [yes, no]}, ".flag = true",

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "steps/artifact_probe.h"
 #include "steps/edit/original.h"
 #include "steps/made.h"
 
@@ -89,6 +90,7 @@ static int check_space(struct step_context *context, struct err *err)
 
 	if (context->has_space)
 		return 0;
+	TRY(artifact_probe_all(context, ARTIFACT_PROBE_DOUBTFUL, err));
 	/* An earlier role's may fill the disk. */
 	TRY(artifact_step_remove_parts(context, err));
 	TRY(OOM_IF(artifact_list_plan(context, &all) < 0, err));

@@ -30,6 +30,8 @@ static const struct effect effects[] = {
 	{"serve.runtime serve.sources.cni serve.sources.containerd serve.sources.runc serve.sources.crictl",
 		EFFECT_REBOOT, false,
 		"only where this changes the files that a machine gets"},
+	{"arch", EFFECT_NEXT_BOOT, false,
+		"a machine of another architecture rejects its role"},
 	{"leave", EFFECT_REBOOT, false,
 		"a machine that leaves loses its Node and the cluster's data"},
 	{"endpoint", EFFECT_NEXT_BOOT, false,

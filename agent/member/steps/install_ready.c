@@ -6,7 +6,6 @@
 #include <time.h>
 
 #include "crypto/secret.h"
-#include "crypto/verify.h"
 #include "fetch/artifact/artifact_place.h"
 #include "kube/api/api.h"
 #include "kube/api/delivery.h"
@@ -17,72 +16,10 @@
 #include "member/etcd/recover_check.h"
 #include "member/steps/steps.h"
 #include "member/worker/join.h"
-#include "steps/artifact_step.h"
+#include "steps/artifact_probe.h"
 
 #define SECRET_BYTES_MAX (256U * 1024U)
 #define LOOK_MS 10000U
-
-/* A download of which nothing is kept. */
-struct probe {
-	struct fetch_stream stream;
-	const char *sha256; /* NULL: its first bytes are enough */
-	struct verify_sha256 *sha;
-};
-
-static int take_bytes(void *context, const void *bytes, size_t len, struct err *err)
-{
-	struct probe *probe = context;
-
-	if (!probe->sha256)
-		return err_set(err, ECANCELED, "the server has the file");
-	if (!probe->sha)
-		TRY(verify_sha256_new(&probe->sha, err));
-	verify_sha256_update(probe->sha, bytes, len);
-	return 0;
-}
-
-static int check_digest(void *context, struct err *err)
-{
-	struct probe *probe = context;
-	char hex[65];
-
-	TRY(take_bytes(probe, "", 0, err)); /* of an empty file */
-	TRY(verify_sha256_finish(probe->sha, hex, err));
-	verify_sha256_free(&probe->sha);
-	return fetch_check_digest(&probe->stream, hex, probe->sha256, err);
-}
-
-/* By GET, because the signature in the URL of an object store is not valid for HEAD. */
-static int check_file(struct fetch *fetch, const struct artifact *artifact, bool has_data,
-	struct err *err)
-{
-	struct probe probe = {.sha256 = has_data ? artifact->sha256 : NULL,
-		.stream = {.urls = artifact->url,
-			.name = artifact->path,
-			.limit = ARTIFACT_BYTES_MAX,
-			.write = take_bytes,
-			.finish = check_digest,
-			.context = &probe}};
-	int rc = fetch_streams(fetch, &probe.stream, 1, NULL, err);
-
-	verify_sha256_free(&probe.sha);
-	return rc == -ECANCELED ? 0 : rc;
-}
-
-/* The plan has no steps for the OS yet, so all steps are asked. */
-static int check_files(struct step_context *context, bool has_data, struct err *err)
-{
-	struct artifact_list list CLEANUP(artifact_list_done) = ARTIFACT_LIST_INIT;
-
-	for (enum step_kind kind = 0; kind < STEP_KIND_COUNT; kind++)
-		if (context->steps->ops[kind]->fetches)
-			context->steps->ops[kind]->fetches(context, &list);
-	TRY(OOM_IF(list.paths.failed, err));
-	for (size_t i = 0; i < list.count; i++)
-		if (list.items[i].url)
-			TRY(check_file(context->fetch, &list.items[i], has_data, err));
-	return 0;
-}
 
 /* The role's cluster and how it is reached. */
 struct cluster {
@@ -240,7 +177,8 @@ int install_check_ready(struct step_context *context, bool has_data, struct err 
 			context->facts->lease.kind);
 	TRY(params_check_role(role, err));
 	TRY(bootstrap_check_role(role, err));
-	TRY(check_files(context, has_data, err));
+	TRY(artifact_probe_all(context,
+		has_data ? ARTIFACT_PROBE_DIGESTS : ARTIFACT_PROBE_PRESENCE, err));
 	return has_data && role->cluster.action != ROLE_CLUSTER_NONE
 		       ? install_check_cluster(context, err)
 		       : 0;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "arch.h"
 #include "base/fs.h"
 #include "build_info.h"
 #include "crypto/secret.h"
@@ -164,7 +165,8 @@ int update_source_ask(struct env *env, const struct facts *facts, struct role_te
 {
 	struct source source CLEANUP(source_done) = {.env = *env};
 	const struct policy *policy = &source.policy;
-	struct fetch_config config = {.user_agent = "promenade/" BUILD_VERSION,
+	struct fetch_config config = {
+		.user_agent = "promenade/" BUILD_VERSION ARCH_USER_AGENT,
 		.role_urls = &source.urls,
 		.headers = &source.headers,
 		.limits = FETCH_LIMITS_DEFAULT};

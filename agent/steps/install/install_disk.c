@@ -35,9 +35,6 @@
 enum { HEAD = 0, SPARE = GPT_HEAD_BYTES, ZEROS = 2 * GPT_HEAD_BYTES };
 #define MEMORY_BYTES (ZEROS + INSTALL_CLEAR_BYTES)
 
-/* The Discoverable Partitions Specification: the root of arm64, which is not supported. */
-#define TYPE_OF_ARM_ROOT "b921b045-1df0-41c3-af44-4c6f280d3fae"
-
 static uint64_t least(uint64_t a, uint64_t b)
 {
 	return a < b ? a : b;
@@ -340,7 +337,7 @@ struct layout {
 	unsigned int root;
 	const char *member; /* what that is, for people; NULL for LVM */
 	bool may_grow;      /* the last one */
-	bool has_lvm, is_for_arm, is_ostree;
+	bool has_lvm, is_ostree;
 };
 
 static void layout_done(struct layout *layout)
@@ -389,8 +386,6 @@ static int read_layout(
 		is_lvm = strcmp(part.type, "LVM2_member") == 0;
 		is_plain = storage_is_root_type(part.type);
 		member = storage_member_name(part.type);
-		if (strcmp(entry.type, TYPE_OF_ARM_ROOT) == 0)
-			ret->is_for_arm = true;
 		if (!is_plain && !member && part.type[0] &&
 			strcmp(entry.type, ARCH_ROOT_TYPE) == 0)
 			member = "another kind of file system";
@@ -417,9 +412,6 @@ static int read_layout(
 	if (ret->is_ostree)
 		return err_set(err, E_INSTALL,
 			"the image's root holds ostree deployments (Fedora CoreOS, bootc), which the agent cannot prepare; use an image with an ordinary root");
-	if (ret->is_for_arm && best < UINT64_MAX)
-		return err_set(err, E_INSTALL,
-			"the image is for arm64; take an image for " ARCH_NAME);
 	return has_plain || ret->has_lvm
 		       ? 0
 		       : err_set(err, E_INSTALL,

@@ -11,6 +11,7 @@
 #include "host/probe/block.h"
 #include "host/probe/probe.h"
 #include "record/record.h"
+#include "steps/artifact_probe.h"
 #include "steps/install/install_parts.h"
 #include "steps/ops.h"
 
@@ -88,8 +89,10 @@ static int install_apply(
 {
 	const struct install_choice *choice = &context->plan->install;
 	bool has_data = choice->action == INSTALL_DESTROY || replaces_other(context);
-	bool is_first =
-		!has_data && strcmp(choice->disk->content, FACT_CONTENT_BLANK) == 0;
+	bool is_first = !has_data &&
+			strcmp(choice->disk->content, FACT_CONTENT_BLANK) == 0 &&
+			!artifact_probe_is_doubtful(
+				context->role, context->role->os.install.image.url);
 
 	if (context->steps->check_install(context, has_data, err) < 0 ||
 		(!is_first && pass_image(context, true, err) < 0))

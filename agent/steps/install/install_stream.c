@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/architecture.h"
 #include "crypto/verify.h"
 #include "fetch/fetch.h"
 #include "fetch/unpack/unpack_ring.h"
@@ -55,9 +56,39 @@ static int measure_head(struct flow *flow, const unsigned char *chunk, struct er
 	return err_set(err, ECANCELED, "the size of the image is known");
 }
 
+static int check_census(const struct architecture_census *census, struct err *err)
+{
+	const struct architecture *foreign = architecture_find_foreign(census);
+
+	return foreign ? err_set(err, E_INSTALL,
+				 "the image is for %s; take an image for " ARCH_NAME,
+				 foreign->name)
+		       : 0;
+}
+
+/* Most images show their architecture in the type of the root partition, before the first write. */
+static int check_root_types(const unsigned char *chunk, struct err *err)
+{
+	char *head CLEANUP(str_free) = malloc(GPT_HEAD_BYTES);
+	struct architecture_census census = {{0}};
+	struct gpt_partition entry;
+	struct gpt gpt;
+
+	TRY(OOM_IF(!head, err));
+	TRY(gpt_parse(memcpy(head, chunk, GPT_HEAD_BYTES), &gpt, err));
+	for (unsigned int number = 1; number <= GPT_NUMBER_MAX; number++)
+		for (size_t i = 0; i < ARCH_COUNT; i++)
+			census.counts[i] +=
+				gpt_partition(&gpt, number, &entry) &&
+				strcmp(entry.type, architectures[i].root_type) == 0;
+	return check_census(&census, err);
+}
+
 static int write_chunks(struct flow *flow, struct err *err)
 {
 	struct install_disk *disk = flow->disk;
+	struct architecture_census census = {
+		.counts[ARCH_INDEX] = 1}; /* a compressed root shows few binaries */
 	const unsigned char *chunk = NULL;
 	int len = unpack_ring_next(&flow->ring, &chunk, err);
 
@@ -65,6 +96,7 @@ static int write_chunks(struct flow *flow, struct err *err)
 		return len;
 	if (flow->ret_bytes)
 		return measure_head(flow, chunk, err);
+	TRY(check_root_types(chunk, err));
 	TRY((disk->slot ? slot_write_begin : install_disk_begin)(disk, chunk, err));
 	flow->total_bytes = disk->spread.image_end_bytes;
 	flow->done_bytes = (uint64_t)len;
@@ -77,11 +109,12 @@ static int write_chunks(struct flow *flow, struct err *err)
 			return len;
 		TRY((disk->slot ? slot_write_chunk : install_disk_write)(disk, chunk,
 			(size_t)(len - len % disk->sector_bytes), flow->done_bytes, err));
+		architecture_count(&census, chunk, (size_t)len);
 		flow->done_bytes += (uint64_t)len;
 	}
 	return flow->done_bytes < flow->total_bytes
 		       ? err_set(err, E_ARCHIVE, "ends before its last partition does")
-		       : 0;
+		       : check_census(&census, err);
 }
 
 static void *run_writer(void *context)
