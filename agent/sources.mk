@@ -29,6 +29,8 @@ SRC_record := \
 	format record
 SRC_host := \
 	borrow credential env firmware machine_key mount nic_name os_run policy policy_read sysfs systemd tpm
+SRC_host/kexec := \
+	arm64 device_tree
 SRC_host/module := \
 	module module_alias module_insert module_uevent module_unpack
 SRC_host/probe := \
@@ -92,9 +94,9 @@ SRC_steps/network := \
 	network network_ifupdown network_map network_map_adopt network_map_aside network_map_write network_os \
 	network_os_address network_os_ifupdown network_os_link network_os_netplan network_watch node_ip uplink
 SRC_steps/root := \
-	kexec kexec_drivers kexec_installed kexec_note pivot proof root root_devices root_entry root_fsck \
-	root_gpt root_mounts root_prepared root_rival root_spec root_target root_units root_visible root_visit \
-	selinux
+	kexec kexec_drivers kexec_installed kexec_note kexec_unpack pivot proof root root_devices root_entry \
+	root_fsck root_gpt root_mounts root_prepared root_rival root_spec root_target root_units root_visible \
+	root_visit selinux
 SRC_steps/swap := \
 	swap swap_commands swap_fstab swap_sources
 SRC_member/bootstrap := \
@@ -162,7 +164,7 @@ SRC_command := \
 	command_role command_seal command_self_host command_serve command_settle command_status command_update \
 	first_boot_notice main node service
 FOLDERS := \
-	base formats crypto role role/cloud role/config role/rack role/tree model model/disk record host host/module host/probe host/volume units \
+	base formats crypto role role/cloud role/config role/rack role/tree model model/disk record host host/kexec host/module host/probe host/volume units \
 	net net/ipv6 net/wire fetch fetch/artifact fetch/unpack report check check/log check/nic kube/api \
 	kube/assets kube/config kube/etcd kube/images kube/pki steps steps/containers steps/edit steps/install steps/kernel \
 	steps/network steps/root steps/swap member/bootstrap member/cloud member/config member/control member/data member/etcd \

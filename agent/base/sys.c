@@ -47,6 +47,11 @@ static int real_finit_module(int fd, const char *params, int flags)
 	return (int)syscall(SYS_finit_module, fd, params, flags);
 }
 
+static int real_kexec_load(size_t entry, size_t count, const struct sys_segment *segments)
+{
+	return (int)syscall(SYS_kexec_load, entry, count, segments, 0UL);
+}
+
 /* cmdline_len counts the NUL (kexec_file_load(2)). */
 static int real_kexec_file_load(
 	int kernel_fd, int initrd_fd, const char *cmdline, unsigned long flags)
@@ -98,6 +103,7 @@ static const struct sys_ops real_ops = {
 	.init_module = real_init_module,
 	.finit_module = real_finit_module,
 	.kexec_file_load = real_kexec_file_load,
+	.kexec_load = real_kexec_load,
 	.reboot = real_reboot,
 	.ioctl = real_ioctl,
 	.netlink_send = real_netlink_send,
@@ -237,6 +243,12 @@ static int no_kexec(
 	return refuse();
 }
 
+static int no_kexec_load(
+	size_t a UNUSED, size_t b UNUSED, const struct sys_segment *c UNUSED)
+{
+	return refuse();
+}
+
 static int no_ioctl(int a UNUSED, unsigned long b UNUSED, void *c UNUSED)
 {
 	return refuse();
@@ -278,6 +290,7 @@ static const struct sys_ops refusing_ops = {
 	.init_module = no_init_module,
 	.finit_module = no_finit_module,
 	.kexec_file_load = no_kexec,
+	.kexec_load = no_kexec_load,
 	.reboot = no_fd,
 	.ioctl = no_ioctl,
 	.netlink_send = no_write,

@@ -19,6 +19,13 @@
 struct open_how; /* linux/openat2.h */
 struct sockaddr;
 
+/* The kernel's struct kexec_segment. */
+struct sys_segment {
+	const void *bytes;
+	size_t len;
+	size_t address, memory_bytes;
+};
+
 struct sys_ops {
 	/* openat2(2) of a file that is written, created or truncated. */
 	int (*open_write)(int dirfd, const char *path, const struct open_how *how);
@@ -51,6 +58,7 @@ struct sys_ops {
 	int (*finit_module)(int fd, const char *params, int flags);
 	int (*kexec_file_load)(
 		int kernel_fd, int initrd_fd, const char *cmdline, unsigned long flags);
+	int (*kexec_load)(size_t entry, size_t count, const struct sys_segment *segments);
 	int (*reboot)(int command);
 	/* An ioctl that changes a device. */
 	int (*ioctl)(int fd, unsigned long request, void *arg);

@@ -312,6 +312,12 @@ static int fault_kexec_file_load(
 						   kernel_fd, initrd_fd, cmdline, flags);
 }
 
+static int fault_kexec_load(
+	size_t entry, size_t count, const struct sys_segment *segments)
+{
+	return strike("kexec_load") ? -1 : sys_real()->kexec_load(entry, count, segments);
+}
+
 static int fault_reboot(int command)
 {
 	return strike("reboot") ? -1 : sys_real()->reboot(command);
@@ -374,6 +380,7 @@ static const struct sys_ops fault_ops = {
 	.init_module = fault_init_module,
 	.finit_module = fault_finit_module,
 	.kexec_file_load = fault_kexec_file_load,
+	.kexec_load = fault_kexec_load,
 	.reboot = fault_reboot,
 	.ioctl = fault_ioctl,
 	.netlink_send = fault_netlink_send,

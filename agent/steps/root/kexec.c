@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "host/kexec/arm64.h"
 #include "host/mount.h"
 #include "model/cmdline.h"
 #include "model/storage.h"
@@ -324,11 +325,26 @@ static int open_kernel(struct env *env, const char *path, struct err *err)
 	return open_copy(copy, err);
 }
 
+/* The same, decompressed. */
+static int open_plain_kernel(struct env *env, const char *path, struct err *err)
+{
+	int fd = open_kernel(env, path, err), rc;
+	int copy CLEANUP(fd_close) = memfd_create("kernel", MFD_CLOEXEC);
+
+	if (fd < 0)
+		return fd;
+	rc = kexec_unpack(env->sys, fd, copy, err);
+	if (rc == 1)
+		return fd;
+	fd_close(&fd);
+	return rc < 0 ? err_wrap(err, "decompress '%s'", path) : open_copy(copy, err);
+}
+
 int kexec_load(const struct step_context *context, const struct kexec_plan *plan,
 	struct err *err)
 {
 	struct env *env = context->env;
-	int kernel CLEANUP(fd_close) = open_kernel(env, plan->kernel, err);
+	int kernel CLEANUP(fd_close) = open_plain_kernel(env, plan->kernel, err);
 	int initrd CLEANUP(fd_close) = -1;
 	struct buf guard CLEANUP(buf_done) = BUF_INIT;
 	const struct buf *more = context->facts->tries_slot ? &guard : context->behind;
@@ -350,6 +366,15 @@ int kexec_load(const struct step_context *context, const struct kexec_plan *plan
 		return err_wrap(err, "kexec");
 	if (env->sys->kexec_file_load(kernel, initrd, cmdline, flags) == 0)
 		return 0;
+	if (errno == ENOSYS && arm64_is_kernel(kernel)) {
+		const int rc = arm64_load_kernel(env, kernel, initrd, cmdline, err);
+
+		if (rc == -EPERM)
+			return err_set(err, E_KERNEL,
+				"kexec: this netboot kernel allows none under lockdown or Secure Boot; %s",
+				other_way(context));
+		return rc < 0 ? err_wrap(err, "kexec: load '%s'", plan->kernel) : 0;
+	}
 	if (errno == EPERM || errno == ENOKEY || errno == EKEYREJECTED ||
 		errno == ENODATA)
 		return err_set(err, E_KERNEL,

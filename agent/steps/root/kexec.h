@@ -78,4 +78,8 @@ int kexec_check_drivers(const struct step_context *context, const struct kexec_p
 int kexec_prepare(const struct step_context *context, bool must, enum role_pivot *ret,
 	struct err *err) MUST_USE;
 
+/* If the kernel at fd is compressed with gzip or as EFI zboot, writes what it contains to out_fd. Returns 1 if it is not.
+ * Errors: E_ARCHIVE, E_TOO_BIG, errno. */
+int kexec_unpack(const struct sys_ops *sys, int fd, int out_fd, struct err *err) MUST_USE;
+
 #endif
