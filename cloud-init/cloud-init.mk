@@ -3,7 +3,7 @@
 # Only those of the command line are passed on: an environment has a HOST or a ZONE of its own.
 cloud-words = $(foreach name,$(1),$(if $(filter command,$(firstword $(origin $(name)))),\
 	'$(name)=$(subst ','\'',$($(name)))'))
-USER_DATA_WORDS := $(call cloud-words,ROLE AGENT SHA256 CA REPORT PHONE_HOME WITH BEFORE OUT LIMIT)
+USER_DATA_WORDS := $(call cloud-words,ROLE AGENT SHA256 $(filter AGENT_% SHA256_%,$(.VARIABLES)) CA REPORT PHONE_HOME WITH BEFORE OUT LIMIT)
 SEED_WORDS := $(call cloud-words,OUT USER_DATA HOST INSTANCE REGION ZONE NETWORK_CONFIG)
 # To the other goals AGENT is a file, and a URL would be no word for a rule.
 ifneq ($(filter user-data,$(MAKECMDGOALS)),)

@@ -5,6 +5,7 @@
   ROLE=FILE | https://...     the role document; in a URL {instance-id}, {region}, {hostname}, {uuid}... are filled in
   AGENT=https://... | inline | none   where the agent comes from; none: it is in the image (install.sh)
   SHA256=HEX                  of the agent at that URL; default: of build/promenade
+  AGENT_ARM64=, SHA256_ARM64= the same for arm64 instances; default digest: of build/arm64/promenade
   CA=FILE                     CAs that vouch for the servers of role and artifacts, beside the image's own
   REPORT=URL                  cloud-init's own events go there (the agent's: role, report.url)
   PHONE_HOME=URL              told when the boot has come to its end
@@ -25,12 +26,16 @@ import sys
 from urllib.parse import urlsplit
 
 sys.dont_write_bytecode = True
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path += [f"{HERE}/../initramfs", f"{HERE}/.."]  # in the source tree, and in the package
+import architectures  # noqa: E402
 import parts  # noqa: E402
 
-HERE = os.path.dirname(os.path.abspath(__file__))
+OTHERS = {row.go.upper(): row for row in architectures.TABLE if row != architectures.HOST}
 BINARY = os.path.join(os.environ.get("BUILD", os.path.join(os.path.dirname(HERE), "build")), "promenade")
 DEFAULTS = {"ROLE": "", "AGENT": "", "SHA256": "", "CA": "", "REPORT": "", "PHONE_HOME": "", "WITH": "",
-            "BEFORE": "", "TOKEN": "", "OUT": "build/user-data", "LIMIT": "16384"}
+            "BEFORE": "", "TOKEN": "", "OUT": "build/user-data", "LIMIT": "16384",
+            **{f"{word}_{name}": "" for name in OTHERS for word in ("AGENT", "SHA256")}}
 END = "PROMENADE"  # of each file in the script
 GATED = ("containerd", "crio", "cri-docker", "docker", "kubelet")
 # Of a role's URL: agent/model/template.c.
@@ -85,7 +90,7 @@ def check_url(url, what, schemes=("https",)):
         raise Mistake(f"{what}: not a URL of {' or '.join(schemes)}")
     if "@" in split.netloc or "#" in url or not re.fullmatch(r"[!-~]+", url):
         raise Mistake(f"{what}: the URL must have no user name, fragment, space or accent")
-    if re.search("[{}]", url if what == "AGENT" else split.netloc):
+    if re.search("[{}]", url if what.startswith("AGENT") else split.netloc):
         raise Mistake(f"{what}: variables are filled in only in the path and query of ROLE")
     return url
 
@@ -131,25 +136,43 @@ def role_files(given):
     return put("$own/role.yaml", text, "0600"), f"role {role} inline"
 
 
+def agent_digest(given, key, binary):
+    sha256 = given[key].lower() or hashlib.sha256(read(binary, "agent")).hexdigest()
+    if not re.fullmatch("[0-9a-f]{64}", sha256):
+        raise Mistake(f"{key}= needs 64 hex digits, as sha256sum prints them")
+    return sha256
+
+
+def other_agents(given):
+    """The further lines of agent.url, by architecture."""
+    lines = {}
+    for name, row in OTHERS.items():
+        if given[f"AGENT_{name}"] or given[f"SHA256_{name}"]:
+            if given["AGENT"] in ("inline", "none"):
+                raise Mistake(f"AGENT_{name}= needs a URL in AGENT= too")
+            url = check_url(given[f"AGENT_{name}"], f"AGENT_{name}", ("https", "http"))
+            sha256 = agent_digest(given, f"SHA256_{name}", os.path.join(os.path.dirname(BINARY), row.go, "promenade"))
+            lines[row.name] = f"{sha256} {url} {row.machine}\n"
+    return lines
+
+
 def agent_files(given):
     """Agent, unit and gates; what the summary says of them."""
-    agent = given["AGENT"]
+    agent, others = given["AGENT"], other_agents(given)
     if agent == "none":
         if given["SHA256"]:
             warn("SHA256= has no effect with AGENT=none")
         return "", "the image's own agent"
     if not agent:
         raise Mistake("say where the agent comes from: AGENT=https://.../promenade, inline or none")
-    sha256 = given["SHA256"].lower() or hashlib.sha256(read(BINARY, "agent")).hexdigest()
-    if not re.fullmatch("[0-9a-f]{64}", sha256):
-        raise Mistake("SHA256= needs 64 hex digits, as sha256sum prints them")
+    sha256 = agent_digest(given, "SHA256", BINARY)
     if agent == "inline":
         text, words = inline(sha256), "agent inline"
     else:
         check_url(agent, "AGENT", ("https", "http"))
-        text = put("$own/agent.url", f"{sha256} {agent}\n", "0600") + put("$own/get-agent", source(
+        text = put("$own/agent.url", f"{sha256} {agent}\n" + "".join(others.values()), "0600") + put("$own/get-agent", source(
             "get-agent"), "0700")
-        words = f"agent from {shown(agent)}, SHA-256 {sha256[:12]}..."
+        words = f"agent from {shown(agent)}, SHA-256 {sha256[:12]}..." + "".join(f", and one for {name}" for name in others)
     gate = put("$units/$name.service.d/10-promenade.conf", source("gate.conf"), "0644")
     return (text + f"for name in {' '.join(GATED)}; do\n{gate}done\n"
             + put("$units/promenade.service", source("promenade.service"), "0644")

@@ -42,11 +42,11 @@ class GetAgent(unittest.TestCase):
         self.agent = load(self.folder)
         self.server = server.Server()
 
-    def get(self, *answers, sha256=HASH, **constants):
+    def get(self, *answers, sha256=HASH, lines="%s\n", **constants):
         """Exit status; what was said is in self.said."""
         self.server.routes["/a?sig=s3cret"] = list(answers)
         with open(os.path.join(self.folder, "agent.url"), "w", encoding="ascii") as out:
-            out.write(f"{sha256} {self.server.url('/a?sig=s3cret')}\n")
+            out.write(lines % f"{sha256} {self.server.url('/a?sig=s3cret')}")
         for name, value in constants.items():
             setattr(self.agent, name, value)
         text = io.StringIO()
@@ -87,7 +87,7 @@ class GetAgent(unittest.TestCase):
             self.assertFalse(os.path.exists(self.agent.AGENT + ".new"))
 
     def test_an_agent_that_does_not_run_here(self):
-        for data, words in ((b"\x7fELF of another machine", "Exec format error"),
+        for data, words in ((b"\x7fELF of another machine", "user-data has no agent for x86_64"),
                             (b"#!/bin/sh\necho unknown command >&2\nexit 2\n", "unknown command")):
             self.assertEqual(self.get(server.fixed(200, data), sha256=hashlib.sha256(data).hexdigest()), 2)
             self.assertEqual([words in name for name in self.reasons()], [True])

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "site/cloud/user_data.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -12,6 +13,8 @@
 #include "record/record.h"
 #include "role/cloud/groups.h"
 #include "site/serve/site_parts.h"
+
+#define AGENT_BYTES_MAX (64U << 20) /* as in cloud-init/get-agent */
 
 static int check_name(const struct site *site, const char *name, struct err *err)
 {
@@ -48,15 +51,25 @@ static int check_name(const struct site *site, const char *name, struct err *err
 }
 
 /* A launch template names its agent by digest, and must outlive an upgrade of Promenade. So no agent is ever replaced. */
-static int publish_agent(const struct site *site, struct strlist *ret, struct err *err)
+static int publish_agent(const struct site *site, const struct architecture *arch,
+	struct strlist *ret, struct err *err)
 {
 	struct buf agent CLEANUP(buf_done) = BUF_INIT;
-	char digest[65];
+	struct str_path suffix =
+		str_path("%s", arch == ARCHITECTURE_OWN ? "" : PATH("_%s", arch->go));
+	char digest[65], path[PATH_MAX];
 
-	TRY(env_read_program(site->env, &agent, err));
+	if (arch == ARCHITECTURE_OWN)
+		TRY(env_read_program(site->env, &agent, err));
+	else if (site_arch_find_stock(arch, "promenade", path))
+		TRY(fs_read(site->env->run_fd, path, AGENT_BYTES_MAX, &agent, err));
+	else
+		return 0;
+	for (char *at = suffix.text; *at; at++)
+		*at = (char)toupper(*at);
 	TRY(verify_sha256_of(agent.bytes, agent.len, digest, err));
-	strlist_printf(ret, "AGENT=%s/agent/%s", site->http, digest);
-	strlist_printf(ret, "SHA256=%s", digest);
+	strlist_printf(ret, "AGENT%s=%s/agent/%s", suffix.text, site->http, digest);
+	strlist_printf(ret, "SHA256%s=%s", suffix.text, digest);
 	return site_put(site, PATH(RECORD_SITE_AGENTS "/%s", digest), &agent, err);
 }
 
@@ -152,7 +165,8 @@ int user_data_write(struct site *site, struct user_data *request, struct err *er
 	(void)flock(site->fd,
 		LOCK_EX); /* Terraform may run this for several groups at once */
 	TRY(site_write_ca(site, err));
-	TRY(publish_agent(site, request->arguments, err));
+	for (size_t i = 0; i < ARCH_COUNT; i++)
+		TRY(publish_agent(site, &architectures[i], request->arguments, err));
 	strlist_printf(request->arguments, "ROLE=%s/roles/cloud/%s.yaml", site->https,
 		request->name);
 	strlist_printf(request->arguments, "CA=%s/" SITE_CA_PATH, site->folder);
