@@ -154,8 +154,8 @@ SRC_site/render := \
 SRC_site/seal := \
 	seal seal_follow
 SRC_site/serve := \
-	certificates nodes page screen servers site site_artifacts site_boot site_complete site_host site_link \
-	site_registries site_retry site_roles site_runtime site_trust site_versions watch
+	certificates nodes page screen servers site site_arch site_artifacts site_boot site_complete site_host \
+	site_link site_netboot site_registries site_retry site_roles site_runtime site_trust site_versions watch
 SRC_command/os := \
 	command_report_os settle_os
 SRC_command := \

@@ -108,6 +108,7 @@ SITE = [
     Row("SITE_BMC", "bmc/", PRIVATE, "JSON", "", "For each BMC: its keys, its machine's identity and power state, and digests of refused logins."),
     Row("SITE_BMC_NOTES", "bmc/machines.json", PRIVATE, "JSON", "", "Which machines with a BMC are prepared, and which disk `bmc.eraseOnce` has approved."),
     Row("SITE_ERASE", "erase.json", PRIVATE, "JSON", "", "For each machine, the disk hashes that were approved with `erase` in the terminal."),
+    Row("SITE_ARCHITECTURES", "architectures.json", PRIVATE, "JSON", "", "The CPU architectures with which each machine or group has asked for its role."),
     Row("SITE_ADDONS", "addons/", PRIVATE, "various", "", "Downloaded manifests and charts, the rendered charts, and Helm."),
     Row("SITE_REGISTRIES", "registries/", PRIVATE, "various", "", "`registries`, in the formats of skopeo and Helm."),
     Row("SITE_SNAPSHOT", "served.json", PRIVATE, "JSON", "", "The cluster file as it was last served, for `promenade plan`."),

@@ -36,7 +36,8 @@ class Handler(web.Handler):
         if re.search(self.server.absent, url):
             return 404, {"Content-Type": "application/json"}, b'{"errors": [{"code": "MANIFEST_UNKNOWN", "message": "manifest unknown"}]}'
         if "/manifests/" in url or self.path == "/v2/":
-            return 200, {"Content-Type": OCI + "manifest.v1+json"}, self.server.manifests.get(url, MANIFEST)
+            manifest = self.server.manifests.get(url) or self.server.blobs.get(url.rpartition("/")[2], self.server.manifest)
+            return 200, {"Content-Type": json.loads(manifest)["mediaType"]}, manifest
         if not url.startswith("cdn.example"):
             return 307, {"Location": f"https://cdn.example{self.path}"}, b""
         file = next((path for pattern, path in self.server.files.items() if re.search(pattern, url)), None)
@@ -64,14 +65,22 @@ class Handler(web.Handler):
 
 
 class Server(web.Server):
-    def publish(self, files, images):
-        """Serves real files, by a pattern of their URL, and real images, from their OCI archives."""
+    def index(self, **manifests):
+        """An image with a manifest for each architecture."""
+        self.blobs.update({digest(one): one for one in manifests.values() if one})
+        return json.dumps({"schemaVersion": 2, "mediaType": OCI + "index.v1+json", "manifests": [
+            {**describe("manifest.v1+json", one), "platform": {"os": "linux", "architecture": arch}} for arch, one in manifests.items() if one]}).encode()
+
+    def publish(self, files, images, arch=None):
+        """Serves real files, by a pattern of their URL, and real images, from their OCI archives. With arch, the images
+        are added to those of amd64."""
         self.files = files
         for name, path in images.items():
             with tarfile.open(path) as archive:
                 self.blobs.update({f"sha256:{one.name[-64:]}": archive.extractfile(one).read() for one in archive if one.isfile()})
                 manifest = json.load(archive.extractfile("index.json"))["manifests"][0]["digest"]
-            self.manifests[name.replace("/", "/v2/", 1).replace(":", "/manifests/")] = self.blobs[manifest]
+            url = name.replace("/", "/v2/", 1).replace(":", "/manifests/")
+            self.manifests[url] = self.index(amd64=self.manifests.get(url), **{arch: self.blobs[manifest]}) if arch else self.blobs[manifest]
 
 
 def start(folder, root="/"):
@@ -86,5 +95,5 @@ def start(folder, root="/"):
             target.touch()
         run("mount", "--bind", own, target)
     server = Server(Handler, "127.0.0.2", 443, pem=certificate.pem)
-    vars(server).update(absent="^$", faults={}, asked=[], files={}, manifests={}, blobs={digest(CONFIG): CONFIG})
+    vars(server).update(absent="^$", faults={}, asked=[], files={}, manifest=MANIFEST, manifests={}, blobs={digest(CONFIG): CONFIG})
     return server

@@ -142,6 +142,19 @@ def firmware(host, *words):
 
 
 @case
+def arm64_machines():
+    for dhcp in ({}, {"range": "10.0.0.50-10.0.0.99"}):
+        with Network() as net:
+            if not dhcp:
+                net.site_server()
+            net.write("lab/loaders/ipxe-arm64.efi", "x")
+            net.serve(net.host("10.0.0.1"), dhcp=dhcp)
+            host = net.host()
+            got = [firmware(host, MAC, *words.split())["file"] for words in ("uefi-arm64", "http-arm64", "uefi-arm64 ipxe")]
+            need(got == ["10.0.0.1:ipxe-arm64.efi", "http://10.0.0.1:8480/ipxe-arm64.efi", "http://10.0.0.1:8480/boot.ipxe"], str(got))
+
+
+@case
 def proxy_beside_a_server():
     with Network() as net:
         net.site_server()

@@ -13,7 +13,7 @@ from testrig.addon_keys import ADDON_KEYS
 SCHEMA = json.loads((TOP / "agent/cluster.schema.json").read_text())
 SOURCE = {"url": "https://mirror.example/containerd-static-2.1.0-a.tgz", "sha256": "a" * 64}
 PIN = "sha256:" + "b" * 64
-BY_KIND = {"text": "b", "word": "b", "dns_name": "b", "host_name": "b", "image": "mirror.example/b:3.6.9", "path": "/b", "word_path": "/b", "sha256": "b" * 64,
+BY_KIND = {"architecture": "amd64", "text": "b", "word": "b", "dns_name": "b", "host_name": "b", "image": "mirror.example/b:3.6.9", "path": "/b", "word_path": "/b", "sha256": "b" * 64,
            "url": "https://mirror.example/b", "urls": "https://mirror.example/containerd-static-2.1.0-b.tgz", "url_https": "https://mirror.example/b",
            "address": "10.9.0.99", "ipv4": "10.9.0.1", "endpoint": "https://b.example:6443", "version": "6.1", "fs_id": "bb", "disk_id": "b", "by_path": "b",
            "lv": "b/b", "content": "b", "cmdline": "root=b", "boot_words": "b", "disk_hash": "b" * 16, "cni_name": "b.conf", "syslog": "udp://b:1",

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Gets a lease and a boot file's name as firmware does, and prints them as JSON. It shares no code with the agent.
 
-    firmware.py LINK MAC bios|uefi|uefi9|http [ipxe|virtualbox|plain]      plain: no file is awaited
+    firmware.py LINK MAC bios|uefi|uefi9|http|uefi-arm64|http-arm64 [ipxe|virtualbox|plain]      plain: no file is awaited
 
 LINK has no address, and has the leased one afterwards."""
 import json
@@ -16,7 +16,7 @@ import time
 # Option 175 has iPXE's features: HTTP is 19, and bzImage 24.
 IPXE = {name: {77: b"iPXE", 175: b"".join(bytes([feature, 1, 1]) for feature in features)}
         for name, features in (("ipxe", (19, 21, 24, 33)), ("virtualbox", (19, 21, 33)))}
-ARCHITECTURES = {"bios": 0, "uefi": 7, "uefi9": 9, "http": 16}
+ARCHITECTURES = {"bios": 0, "uefi": 7, "uefi9": 9, "http": 16, "uefi-arm64": 11, "http-arm64": 19}
 DISCOVER, OFFER, REQUEST, ACK = 1, 2, 3, 5
 
 
@@ -44,7 +44,7 @@ class Answer:
 
 
 def main(link, mac, kind, more=""):
-    vendor = b"HTTPClient" if kind == "http" else b"PXEClient"
+    vendor = b"HTTPClient" if kind.startswith("http") else b"PXEClient"
     always = {55: bytes([1, 3, 6, 43, 60, 67]), 60: vendor + b":Arch:%05d:UNDI:003001" % ARCHITECTURES[kind],
               93: struct.pack(">H", ARCHITECTURES[kind]), **IPXE.get(more, {})}
     asker = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -71,14 +71,14 @@ def main(link, mac, kind, more=""):
     subprocess.run(["ip", "-4", "address", "flush", "dev", link], check=True)
     offer = ask({53: bytes([DISCOVER])}, lambda answer: answer.address != "0.0.0.0")
     boot = offer if more == "plain" else ask(
-        {53: bytes([DISCOVER])}, lambda answer: answer.options.get(60) == vendor or (answer.file and kind != "http"))
+        {53: bytes([DISCOVER])}, lambda answer: answer.options.get(60) == vendor or (answer.file and not kind.startswith("http")))
     lease = ask({53: bytes([REQUEST]), 50: socket.inet_aton(offer.address), 54: offer.options[54]},
                 lambda answer: answer.options[53] == bytes([ACK]))
     subprocess.run(["ip", "address", "add", f"{lease.address}/{lease.addresses(1)[0]}", "dev", link], check=True)
     for router in lease.addresses(3):
         subprocess.run(["ip", "route", "replace", "default", "via", router], check=True)
     # HTTP Boot knows no port 4011.
-    if not boot.file and kind != "http" and more != "plain":
+    if not boot.file and not kind.startswith("http") and more != "plain":
         menu = unpack(boot.options.get(43, b"")).get(9)
         boot = ask({53: bytes([REQUEST]), **({43: pack({71: menu[:2] + bytes(2)})} if menu else {})},
                    lambda answer: answer.file, (boot.addresses(54)[0], 4011), lease.address)

@@ -5,6 +5,7 @@ and processes of its own, which end with it. Needs root.
 
 usage: run.py [PART OF A NAME]...   PROMENADE=FILE names another program than the build with ASan."""
 import adoption
+import architecture
 import artifacts
 import bootstrap
 import cloud
@@ -23,7 +24,7 @@ import safekeeping
 import terminal
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
-         for module in (adoption, artifacts, bootstrap, cloud, configuration, downloads, every_key, expiry,
+         for module in (adoption, architecture, artifacts, bootstrap, cloud, configuration, downloads, every_key, expiry,
                         folder, machines, page, policy_files, process, releases, safekeeping, terminal)
          for name, function in vars(module).items() if name.startswith("case_")}
 

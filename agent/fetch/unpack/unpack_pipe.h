@@ -3,6 +3,8 @@
 #ifndef PROMENADE_FETCH_UNPACK_UNPACK_PIPE_H
 #define PROMENADE_FETCH_UNPACK_UNPACK_PIPE_H
 
+#include <stdbool.h>
+
 #include "fetch/unpack/unpack_ring.h"
 
 /* The caller sets the first three members. */

@@ -31,6 +31,7 @@ struct lookup {
 	int fd;
 	char config[256];      /* name of its member; "": none */
 	struct strlist layers; /* names of members, in the image's order */
+	bool is_foreign;
 };
 
 /* 1: there is no such member. */
@@ -56,8 +57,9 @@ static int refuse_missing(const struct lookup *lookup, const char *name, struct 
 		lookup->archive, name, lookup->wanted->image);
 }
 
-static int refuse_platform(const struct lookup *lookup, struct err *err)
+static int refuse_platform(struct lookup *lookup, struct err *err)
 {
+	lookup->is_foreign = true;
 	return err_set(err, E_ARCHIVE,
 		"'%s': image '%s' is not for linux/%s; 'docker pull --platform linux/%s' it, and save it anew",
 		lookup->archive, lookup->wanted->image, lookup->wanted->goarch,
@@ -241,6 +243,15 @@ static int find_image(struct lookup *lookup, struct err *err)
 	if (*arch && strcmp(arch, lookup->wanted->goarch) != 0)
 		return refuse_platform(lookup, err);
 	return OOM_IF(lookup->layers.failed, err);
+}
+
+bool image_program_is_foreign(int fd, const struct image_program *wanted)
+{
+	struct lookup lookup = {.wanted = wanted, .archive = "", .fd = fd};
+
+	(void)find_image(&lookup, &(struct err)ERR_INIT);
+	strlist_done(&lookup.layers);
+	return lookup.is_foreign;
 }
 
 int image_program_check(int fd, const char *archive, const struct image_program *wanted,

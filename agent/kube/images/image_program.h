@@ -29,4 +29,7 @@ int image_program_extract(const struct env *env, const char *archive,
 int image_program_check(int fd, const char *archive, const struct image_program *wanted,
 	const struct strlist *members, struct err *err) MUST_USE;
 
+/* True if the archive has that image only for another architecture. Blocks on the disk. */
+bool image_program_is_foreign(int fd, const struct image_program *wanted) MUST_USE;
+
 #endif

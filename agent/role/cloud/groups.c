@@ -146,3 +146,13 @@ void groups_check(const struct cluster_document *document,
 				mistakes);
 	}
 }
+
+struct cluster_machine groups_instance(const struct tree_node *group)
+{
+	const struct tree_node *arch = tree_child(group, "arch");
+
+	return (struct cluster_machine){.name = group->key,
+		.role = ROLE_NODE_WORKER,
+		.match.cloud = true,
+		.own.arch = arch ? arch->text : NULL};
+}

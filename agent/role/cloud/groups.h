@@ -24,4 +24,7 @@ bool groups_own_name(const struct cluster_document *document,
 void groups_check(const struct cluster_document *document,
 	const struct tree_node *written, struct role_mistakes *mistakes);
 
+/* The machine that stands for a group's instances. It borrows from the group. */
+struct cluster_machine groups_instance(const struct tree_node *group) MUST_USE;
+
 #endif

@@ -14,6 +14,7 @@
 #ifndef PROMENADE_SITE_ADDONS_ADDONS_H
 #define PROMENADE_SITE_ADDONS_ADDONS_H
 
+#include "base/architecture.h"
 #include "site/serve/site.h"
 
 /* True if changes are applied to the running cluster. */
@@ -30,7 +31,8 @@ struct str_path addons_label(const struct cluster_addon *addon) MUST_USE;
 int addons_build(struct site *site, const char *endpoint, struct err *err) MUST_USE;
 
 /* Fetches the add-ons' images, and appends them to a role's archives. A failed download is a warning. Errors: -ENOMEM. */
-int addons_add_archives(struct site *site, json_t *archives, struct err *err) MUST_USE;
+int addons_add_archives(struct site *site, const struct architecture *arch,
+	json_t *archives, struct err *err) MUST_USE;
 
 /* Applies the add-ons in a child process, so that a slow cluster does not hold up the machines. Starts zeroed. */
 struct addons_follower {

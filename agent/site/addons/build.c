@@ -459,9 +459,11 @@ int addons_build(struct site *site, const char *endpoint, struct err *err)
 	return OOM_IF(!built, err);
 }
 
-int addons_add_archives(struct site *site, json_t *archives, struct err *err)
+int addons_add_archives(struct site *site, const struct architecture *arch,
+	json_t *archives, struct err *err)
 {
 	json_t *images = json_object_get(site->addons, "images"), *archive;
+	json_t *fetched = json_ensure(site->addons, PATH("archives-%s", arch->go));
 	const char *name;
 
 	json_object_foreach(images, name, archive)
@@ -474,12 +476,15 @@ int addons_add_archives(struct site *site, json_t *archives, struct err *err)
 				ARCHIVES_MAX, name);
 			continue;
 		}
-		if (json_is_null(archive)) {
-			if (site_artifact(site, SITE_IMAGE, name, &archive, &why) < 0)
+		archive = json_object_get(fetched, name);
+		if (!archive) {
+			if (site_artifact(site, arch, SITE_IMAGE, name, &archive, &why) <
+				0)
 				screen_say(site->screen,
-					"warning: the machines must pull %s themselves: %s",
-					name, why.text);
-			TRY(OOM_IF(json_object_set_new(images, name,
+					"warning: the %smachines must pull %s themselves: %s",
+					site_arch_tag("", arch, " ").text, name,
+					why.text);
+			TRY(OOM_IF(json_object_set_new(fetched, name,
 					   archive ? archive : json_false()) < 0,
 				err));
 		}

@@ -154,7 +154,8 @@ static int prepare(struct site *site, struct str_path *ret_helm, struct err *err
 	if (record_read(site->fd, SITE_REGISTRY_CAS, &cas, NULL) < 0 && site->ca_path)
 		TRY(inputs_read(site->ca_path, &cas, err));
 	TRY(site_put(site, WORK "/cas/ca.crt", BUF_OF(buf_text(&cas)), err));
-	TRY(site_artifact(site, SITE_HELM, site->document.serve.helm_url, &archive, err));
+	TRY(site_artifact(site, ARCHITECTURE_OWN, SITE_HELM,
+		site->document.serve.helm_url, &archive, err));
 	*ret_helm = str_path(
 		RECORD_SITE_ADDONS "/%.16s/helm", json_text_at(archive, "sha256"));
 	if (fs_exists(site->fd, ret_helm->text))

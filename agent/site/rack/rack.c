@@ -552,7 +552,7 @@ static const char *take_fetch(struct rack_machine *machine, const struct sender 
 		set_state(machine, RACK_WORKING, "running iPXE");
 		return "iPXE";
 	}
-	if (strcmp(sender->uri, "/initramfs.cpio.zst") == 0) {
+	if (str_has_suffix(sender->uri, "/initramfs.cpio.zst")) {
 		if (!is_in(machine, "iPXE") &&
 			(machine->timeline.count > 1 || has_ended_in(machine, "kernel")))
 			begin_boot(machine);

@@ -16,6 +16,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "base/architecture.h"
 #include "base/compiler.h"
 #include "base/err.h"
 #include "base/fs.h"
@@ -52,6 +53,9 @@ struct render_input {
 	/* Adds to a machine's role, before that is checked. params is NULL without a cluster. May be NULL. */
 	int (*complete)(void *context, struct cluster_params *params, json_t *role,
 		struct err *err);
+	/* The architectures for which a machine gets a role, and then NULL. Any but the first is roles/NAME@ARCH.yaml. May be NULL. */
+	const struct architecture *(*architecture)(
+		const void *context, const struct cluster_machine *machine, size_t index);
 	void *context;
 	const char *
 		secrets_url; /* where `serve` publishes sealed files; NULL for `render` */

@@ -372,17 +372,17 @@ static int add_earlier_schemas(struct render *render, json_t *role, const char *
 	return 0;
 }
 
-static int add_role(struct render *render, const struct cluster_machine *machine,
-	const struct tree_node *node)
+static int add_variant(struct render *render, const struct cluster_machine *machine,
+	const struct tree_node *node, const struct architecture *arch, const char *path)
 {
 	const struct render_input *input = render->input;
 
 	json_t *role CLEANUP(json_done) = yaml_of_node(node);
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	char path[96];
-
-	(void)snprintf(path, sizeof(path), "roles/%s.yaml", machine->name);
+	if (arch != ARCHITECTURE_DEFAULT)
+		TRY(OOM_IF(json_object_set_new(role, "arch", json_string(arch->go)) < 0,
+			render->err));
 	TRY(OOM_IF(fill_role(render, machine, node, role) < 0, render->err));
 	if (input->complete)
 		TRY(input->complete(input->context,
@@ -393,6 +393,22 @@ static int add_role(struct render *render, const struct cluster_machine *machine
 	TRY(add_signature(render, path, &text));
 	TRY(render_add(render, path, &text));
 	return machine->match.cloud ? 0 : add_earlier_schemas(render, role, path);
+}
+
+static int add_role(struct render *render, const struct cluster_machine *machine,
+	const struct tree_node *node)
+{
+	const struct render_input *input = render->input;
+	const struct architecture *arch;
+
+	if (!input->architecture)
+		return add_variant(render, machine, node, ARCHITECTURE_DEFAULT,
+			PATH("roles/%s.yaml", machine->name));
+	for (size_t i = 0; (arch = input->architecture(input->context, machine, i)); i++)
+		TRY(add_variant(render, machine, node, arch,
+			PATH("roles/%s%s%s.yaml", machine->name, i ? "@" : "",
+				i ? arch->go : "")));
+	return 0;
 }
 
 /* All control planes would set their data aside, and wait for a machine that is not there. */
@@ -424,8 +440,7 @@ int render_roles(struct render *render)
 	for (size_t i = 0; i < document->machine_count; i++, node = node->next)
 		TRY(add_role(render, &document->machines[i], node));
 	for (node = NULL; (node = groups_next(document, node));) {
-		const struct cluster_machine instance = {
-			.name = node->key, .role = ROLE_NODE_WORKER, .match.cloud = true};
+		const struct cluster_machine instance = groups_instance(node);
 
 		if (!render->input->enroll_url)
 			return err_set(render->err, E_ROLE,

@@ -115,9 +115,10 @@ int site_open(struct site *site, const char *path, struct err *err)
 		return err_errno(err, errno,
 			"name a copy of NAME.yaml NAME.draft, with a single suffix: open '%s'",
 			site->folder);
-	return site->fd < 0 && errno != ENOENT
-		       ? err_errno(err, errno, "open directory '%s'", site->folder)
-		       : 0;
+	if (site->fd < 0 && errno != ENOENT)
+		return err_errno(err, errno, "open directory '%s'", site->folder);
+	site->architectures = site_read_json(site, RECORD_SITE_ARCHITECTURES);
+	return OOM_IF(!site->architectures, err);
 }
 
 /* What a person has put into a closed folder may have no mode of its own. mask is what stays of each. */
@@ -335,7 +336,7 @@ void site_done(struct site *site)
 	cluster_document_done(&site->document);
 	strlist_done(&site->digests);
 	json_done(&site->addons);
-
+	json_done(&site->architectures);
 	fd_close(&site->fd);
 }
 

@@ -51,6 +51,7 @@ struct site {
 	char path[PATH_MAX], folder[PATH_MAX]; /* absolute */
 	int fd;                                /* of the folder; -1: there is none yet */
 	char served_folder[PATH_MAX];          /* what the servers call it */
+	json_t *architectures;                 /* site_arch.h: what has been learned */
 
 	/* By site_set_document(). */
 	struct cluster_document document;

@@ -13,12 +13,13 @@
 #include <sys/fsuid.h>
 #include <unistd.h>
 
-#include "arch.h"
 #include "base/fs.h"
 #include "base/proc.h"
 #include "crypto/verify.h"
 #include "formats/json.h"
+#include "kube/images/image_archive.h"
 #include "kube/images/image_name.h"
+#include "kube/images/image_program.h"
 #include "site/serve/site_parts.h"
 
 #define LOCK "SHA256SUMS"
@@ -32,6 +33,7 @@ extern char **environ;
 
 struct artifact {
 	struct site *site;
+	const struct architecture *arch;
 	enum site_artifact kind;
 	char name[NAME_SIZE];
 	char source[PATH_MAX]; /* a URL, the name of an image, or a file */
@@ -223,6 +225,23 @@ static int classify_pull(struct site_attempt *ret, struct err *err)
 	return err->code;
 }
 
+/* skopeo copies an image without an index whatever its architecture is. */
+static int check_platform(
+	const struct artifact *artifact, const char *path, struct err *err)
+{
+	int fd CLEANUP(fd_close) = open(path, O_RDONLY | O_CLOEXEC);
+	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT,
+			     warnings CLEANUP(strlist_done) = STRLIST_INIT;
+
+	if (image_archive_names(fd, path, &names, &warnings, NULL) == 0 && names.count &&
+		image_program_is_foreign(fd,
+			&(struct image_program){.image = strchr(names.items[0], ' ') + 1,
+				.goarch = artifact->arch->go}))
+		return err_set(err, E_NOT_FOUND, "'%s' is not built for %s",
+			artifact->source, artifact->arch->go);
+	return 0;
+}
+
 /* skopeo takes what follows a colon in the path for the image's name, and each *.crt of a folder for a CA. */
 static int pull_image(const struct artifact *artifact, const char *path,
 	struct site_attempt *ret, struct err *err)
@@ -252,10 +271,10 @@ static int pull_image(const struct artifact *artifact, const char *path,
 	if (artifact->site->document.shared.registry_count)
 		strlist_printf(&argv, "--registries-conf=%s/" SITE_MIRRORS,
 			artifact->site->folder);
-	strlist_add_words(
-		&argv, (const char *[]){"--override-os=linux",
-			       ("--override-arch=" ARCH_GO), "--tmpdir", folder, "copy",
-			       "--quiet", "--remove-signatures", from, to, NULL});
+	strlist_add_words(&argv, (const char *[]){"--override-os=linux",
+					 PATH("--override-arch=%s", artifact->arch->go),
+					 "--tmpdir", folder, "copy", "--quiet",
+					 "--remove-signatures", from, to, NULL});
 	if (fs_exists(artifact->site->fd, SITE_LOGINS))
 		strlist_printf(
 			&argv, "--src-authfile=%s/" SITE_LOGINS, artifact->site->folder);
@@ -266,7 +285,7 @@ static int pull_image(const struct artifact *artifact, const char *path,
 	memcpy(words, argv.items, argv.count * sizeof(*words));
 	if (run(artifact->site, words, NULL, err) < 0)
 		return classify_pull(ret, err);
-	return 0;
+	return check_platform(artifact, path, err);
 }
 
 static int convert_os(const struct artifact *artifact, const char *path,
@@ -283,7 +302,7 @@ static int convert_os(const struct artifact *artifact, const char *path,
 	path_of(artifact->site, UNFINISHED "/converted.raw.zst", made);
 	TRY(run(artifact->site,
 		(const char *[]){program, script, "--out", folder, "--name", "converted",
-			"--", artifact->source, NULL},
+			"--arch", artifact->arch->go, "--", artifact->source, NULL},
 		&lacks_runtime, err));
 	if (lacks_runtime)
 		TRY(site_need_runtime(artifact->site, err));
@@ -354,11 +373,14 @@ static int bring(struct artifact *artifact, const char *locked, struct err *err)
 	if (mkdirat(folder, UNFINISHED, 0700) < 0)
 		return err_errno(err, errno, "make directory '%s" UNFINISHED "'", part);
 	path_of(site, UNFINISHED "/file", part);
-	screen_say(site->screen, "%s %s",
+	screen_say(site->screen, "%s %s%s",
 		artifact->make == convert_os ? "converting"
 		: artifact->make == copy_os  ? "copying"
 					     : "fetching",
-		artifact->source);
+		artifact->source,
+		artifact->kind == SITE_IMAGE
+			? site_arch_tag(" for ", artifact->arch, "").text
+			: "");
 	rc = site_retry(site, PATH("%s/artifacts/" UNFINISHED, site->folder), create,
 		artifact, err);
 	if (rc == 0)
@@ -381,8 +403,11 @@ static int get_missing(struct artifact *artifact, const char *locked, struct err
 
 	if (!artifact->site->fetch) {
 		if (!artifact->site->hides_downloads)
-			screen_say_once(artifact->site->screen, "not fetched yet: %s",
-				artifact->source);
+			screen_say_once(artifact->site->screen, "not fetched yet: %s%s",
+				artifact->source,
+				artifact->kind == SITE_IMAGE
+					? site_arch_tag(" for ", artifact->arch, "").text
+					: "");
 		return 1;
 	}
 	rc = bring(artifact, locked, err);
@@ -462,25 +487,33 @@ static int describe_os(struct artifact *artifact, struct err *err)
 {
 	const char *given = artifact->site->document.serve.image;
 	struct artifact original = {.site = artifact->site, .kind = SITE_OS};
+	const struct architecture *arch = artifact->arch;
 	int rc;
 
+	if (given &&
+		site_arch_rename(artifact->site, arch, given, original.source, err) < 0)
+		return err_wrap(err, "serve.image");
 	if (!given) {
-		if (!site_find_stock("node-os.raw.zst", original.path))
+		if (!site_arch_find_stock(arch, "node-os.raw.zst", original.path))
 			return err_set(err, E_NOT_FOUND,
-				"serve.nodeOS: the node OS is not installed: install the package promenade-node-os, which 'make deb' builds; or put its node-os.raw.zst beside Promenade's vmlinuz");
+				"serve.nodeOS: the node OS is not installed: install the package promenade-%s, which 'make %sdeb' builds; or put its node-os.raw.zst beside Promenade's vmlinuz",
+				arch == ARCHITECTURE_OWN ? "node-os" : arch->debian,
+				arch == ARCHITECTURE_OWN ? ""
+							 : PATH("ARCH=%s ", arch->go));
 		TRY(hash_file(artifact->site, original.path, original.digest, err));
 	} else if (strstr(given, "://")) {
-		TRY(verify_sha256_of(given, strlen(given), original.digest, err));
+		TRY(verify_sha256_of(
+			original.source, strlen(original.source), original.digest, err));
 		make_name(original.name, "original-%.16s", original.digest);
-		(void)str_copy(original.source, PATH_MAX, given);
 		if ((rc = get(&original, err)) != 0)
 			return rc;
 	} else {
-		site_path_beside(artifact->site, given, original.path);
+		site_path_beside(artifact->site, original.source, original.path);
 		if (hash_file(artifact->site, original.path, original.digest, err) < 0)
 			return err_wrap(err, "serve.image");
 	}
-	make_name(artifact->name, "os-%.16s.raw.zst", original.digest);
+	make_name(artifact->name, "%sos-%.16s.raw.zst", site_arch_tag("", arch, "-").text,
+		original.digest);
 	(void)str_copy(artifact->source, PATH_MAX, original.path);
 	artifact->make = given ? convert_os : copy_os;
 	return 0;
@@ -491,6 +524,7 @@ static int describe(struct artifact *artifact, enum site_artifact kind,
 {
 	const struct cluster_document *document = &artifact->site->document;
 	const char *base = document->serve.kubernetes_url, *tag;
+	const struct str_path prefix = site_arch_tag("", artifact->arch, "-");
 
 	artifact->kind = kind;
 	artifact->has_digest = kind != SITE_IMAGE && kind != SITE_OS;
@@ -498,16 +532,23 @@ static int describe(struct artifact *artifact, enum site_artifact kind,
 	case SITE_KUBELET:
 	case SITE_KUBECTL:
 		tag = kind == SITE_KUBELET ? "kubelet" : "kubectl";
-		make_name(artifact->name, "%s-v%s", tag, document->version);
-		(void)snprintf(artifact->source, PATH_MAX,
-			"%s%sv%s/bin/linux/" ARCH_GO "/%s", base,
-			str_has_suffix(base, "/") ? "" : "/", document->version, tag);
+		make_name(
+			artifact->name, "%s%s-v%s", prefix.text, tag, document->version);
+		(void)snprintf(artifact->source, PATH_MAX, "%s%sv%s/bin/linux/%s/%s",
+			base, str_has_suffix(base, "/") ? "" : "/", document->version,
+			artifact->arch->go, tag);
 		break;
 	case SITE_CONTAINERD:
 	case SITE_RUNC:
 	case SITE_CRICTL:
 	case SITE_HELM:
 	case SITE_CNI:
+		/* Helm runs on this host, whatever the machines are. */
+		if (site_arch_rename(artifact->site, artifact->arch, source,
+			    artifact->source, err) < 0 &&
+			kind != SITE_HELM)
+			return err_wrap(err, "serve.sources");
+		source = artifact->source;
 		/* Many URLs end in the same name, and a query may hold a token. */
 		TRY(verify_sha256_of(source, strlen(source), artifact->digest, err));
 		tag = (const char *)memrchr(source, '/', strcspn(source, "?#")) + 1;
@@ -516,10 +557,9 @@ static int describe(struct artifact *artifact, enum site_artifact kind,
 			: kind == SITE_HELM ? "tool"
 					    : "runtime",
 			artifact->digest, (int)strcspn(tag, "?#"), tag);
-		(void)str_copy(artifact->source, PATH_MAX, source);
 		break;
 	case SITE_IMAGE:
-		make_name(artifact->name, "image-%.220s.tar", source);
+		make_name(artifact->name, "%simage-%.220s.tar", prefix.text, source);
 		(void)str_copy(artifact->source, PATH_MAX, source);
 		artifact->make = pull_image;
 		break;
@@ -532,20 +572,26 @@ static int describe(struct artifact *artifact, enum site_artifact kind,
 bool site_knows_artifact(struct site *site, enum site_artifact kind, const char *source)
 {
 	struct buf lock CLEANUP(buf_done) = BUF_INIT;
-	struct artifact artifact = {.site = site};
 
-	if (describe(&artifact, kind, source, NULL) < 0 ||
-		site_read_lock(site, &lock, NULL) < 0)
+	if (site_read_lock(site, &lock, NULL) < 0)
 		return false;
-	look_up(&artifact, &lock, artifact.digest);
-	path_of(site, artifact.name, artifact.path);
-	return *artifact.digest || access(artifact.path, F_OK) == 0;
+	for (size_t i = 0; i < ARCH_COUNT; i++) {
+		struct artifact artifact = {.site = site, .arch = &architectures[i]};
+
+		if (describe(&artifact, kind, source, &(struct err)ERR_INIT) < 0)
+			continue;
+		look_up(&artifact, &lock, artifact.digest);
+		path_of(site, artifact.name, artifact.path);
+		if (*artifact.digest || access(artifact.path, F_OK) == 0)
+			return true;
+	}
+	return false;
 }
 
-int site_artifact(struct site *site, enum site_artifact kind, const char *source,
-	json_t **ret, struct err *err)
+int site_artifact(struct site *site, const struct architecture *arch,
+	enum site_artifact kind, const char *source, json_t **ret, struct err *err)
 {
-	struct artifact artifact = {.site = site};
+	struct artifact artifact = {.site = site, .arch = arch};
 	int rc = describe(&artifact, kind, source, err);
 
 	*ret = NULL;

@@ -1,16 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* What takes a machine from its firmware to the agent: the configuration of dnsmasq and nginx, boot loaders and their
- * scripts, kernel and initramfs. */
+/* What takes a machine from its firmware to the agent: the configuration of dnsmasq and nginx, and the boot
+ * loaders' scripts. */
 #include <arpa/inet.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "arch.h"
 #include "base/fs.h"
-#include "formats/boot_menu.h"
 #include "role/role_value.h"
 #include "site/bmc/bmc.h"
 #include "site/rack/rack.h"
@@ -18,41 +13,12 @@
 #include "site/serve/site_parts.h"
 #include "templates.h"
 
-#define FILE_BYTES_MAX (1024U * 1024U * 1024U)
-
-enum { SNPONLY = 1, IPXE };
-
-/* Files of Debian's packages, in the order of looking. */
-static const struct loader {
-	const char *name, *package, *paths[4];
-	bool for_secure_boot;
-} loaders[] = {
-	{"undionly.kpxe", "ipxe",
-		{"/usr/lib/ipxe/undionly.kpxe", "/usr/share/ipxe/undionly.kpxe"}, false},
-	[SNPONLY] = {"snponly.efi", "ipxe",
-		{"/usr/lib/ipxe/snponly.efi",
-			("/usr/share/ipxe/ipxe-snponly-" ARCH_MACHINE ".efi"),
-			("/usr/share/ipxe/snp-" ARCH_MACHINE ".efi"),
-			("/usr/share/ipxe/" ARCH_MACHINE "/snponly.efi")},
-		false},
-	[IPXE] = {"ipxe.efi", "ipxe",
-		{"/usr/lib/ipxe/ipxe.efi", ("/usr/share/ipxe/ipxe-" ARCH_MACHINE ".efi"),
-			("/usr/share/ipxe/" ARCH_MACHINE "/ipxe.efi"),
-			("/usr/lib/ipxe/ipxe-" ARCH_DEBIAN ".efi")},
-		false},
-	{"shim" ARCH_EFI ".efi", "shim-signed",
-		{"/usr/lib/shim/shim" ARCH_EFI ".efi.signed"}, true},
-	{"grub" ARCH_EFI ".efi", "grub-efi-" ARCH_DEBIAN "-signed",
-		{"/usr/lib/grub/" ARCH_MACHINE "-efi-signed/grubnet" ARCH_EFI
-		 ".efi.signed"},
-		true},
-};
-
 /* The values of the holes that are more than one word of the document. */
 struct texts {
 	char ports[2][8], network[16], netmask[16], range[32], roles[400],
 		grub_roles[400];
 	struct buf relayed, reserved, dns, fixed, grub_fixed;
+	struct buf dnsmasq_arch, nginx_arch, ipxe_arch, grub_arch;
 };
 
 static void texts_done(struct texts *texts)
@@ -62,117 +28,10 @@ static void texts_done(struct texts *texts)
 	buf_done(&texts->dns);
 	buf_done(&texts->fixed);
 	buf_done(&texts->grub_fixed);
-}
-
-static int read_path(const char *path, struct buf *ret, struct err *err)
-{
-	int fd CLEANUP(fd_close) = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-
-	return fd < 0 ? err_errno(err, errno, "open '%s'", path)
-		      : fs_read_fd(fd, path, FILE_BYTES_MAX, ret, err);
-}
-
-/* given: by the document, or NULL. */
-static int read_stock(const struct site *site, const char *name, const char *given,
-	struct buf *ret, struct err *err)
-{
-	char path[PATH_MAX];
-
-	if (given)
-		site_path_beside(site, given, path);
-	else if (!site_find_stock(name, path))
-		return err_set(err, E_NOT_FOUND,
-			"'%s' is not beside this program: run 'make initramfs' in its source tree, or name the files as serve.kernel and serve.initramfs",
-			name);
-	return read_path(path, ret, err);
-}
-
-static int write_image(struct site *site, struct err *err)
-{
-	struct buf kernel CLEANUP(buf_done) = BUF_INIT,
-			  initramfs CLEANUP(buf_done) = BUF_INIT;
-
-	if (!site->document.serve.netboot)
-		return site_write_trust(site, &initramfs, err);
-	TRY(read_stock(site, "vmlinuz", site->document.serve.kernel, &kernel, err));
-	TRY(read_stock(site, "initramfs.cpio.zst", site->document.serve.initramfs,
-		&initramfs, err));
-	TRY(site_write_trust(site, &initramfs, err));
-	TRY(site_put(site, "serve/www/vmlinuz", &kernel, err));
-	return site_put(site, "serve/www/initramfs.cpio.zst", &initramfs, err);
-}
-
-/* UEFI fetches a boot loader by TFTP or by HTTP, and the loader what lies beside it. */
-static int put_twice(const struct site *site, const char *name, const struct buf *bytes,
-	struct err *err)
-{
-	TRY(site_put(site, PATH("serve/tftp/%s", name), bytes, err));
-	return site_put(site, PATH("serve/www/%s", name), bytes, err);
-}
-
-/* By its line in the section .sbat, which each signed GRUB has (how-to/secure-boot.md). */
-static void warn_of_old_grub(const struct site *site, const struct buf *loader)
-{
-	static const char mark[] = ",Debian,grub2,2.06-";
-
-	if (!site->document.serve.range &&
-		memmem(buf_text(loader), loader->len, mark, strlen(mark)))
-		screen_say_once(site->screen,
-			"warning: grub" ARCH_EFI
-			".efi is the GRUB of Debian 12, at whose prompt UEFI machines stop beside a site's DHCP server: put Debian 13's shim" ARCH_EFI
-			".efi.signed and grubnet" ARCH_EFI
-			".efi.signed into '%s/loaders', as shim" ARCH_EFI
-			".efi and grub" ARCH_EFI ".efi",
-			site->folder);
-}
-
-/* One in the site's folder "loaders" comes first. */
-static bool find_loader(
-	const struct site *site, const struct loader *loader, char ret[PATH_MAX])
-{
-	(void)snprintf(ret, PATH_MAX, "%s/loaders/%s", site->folder, loader->name);
-	for (size_t i = 0;
-		i < ARRAY_LEN(loader->paths) && loader->paths[i] && access(ret, R_OK) < 0;
-		i++)
-		(void)str_copy(ret, PATH_MAX, loader->paths[i]);
-	return access(ret, R_OK) == 0;
-}
-
-/* iPXE's own drivers hang on common Broadcom and HPE cards (ipxe issues 635 and 972). */
-static const char *choose_uefi_loader(const struct site *site)
-{
-	const bool has_own = fs_has_entry(site->fd, "loaders/ipxe.efi") &&
-			     !fs_has_entry(site->fd, "loaders/snponly.efi");
-	char path[PATH_MAX];
-
-	if (site->document.serve.secure_boot)
-		return "shim" ARCH_EFI ".efi";
-	if (!find_loader(site, &loaders[SNPONLY], path) &&
-		find_loader(site, &loaders[IPXE], path))
-		return "ipxe.efi";
-	return site->document.serve.ipxe_drivers || has_own ? "ipxe.efi" : "snponly.efi";
-}
-
-/* A machine whose network card has iPXE needs none. */
-static int write_loader(
-	const struct site *site, const struct loader *loader, struct err *err)
-{
-	struct buf bytes CLEANUP(buf_done) = BUF_INIT;
-	char path[PATH_MAX];
-
-	if (!find_loader(site, loader, path)) {
-		if ((loader == &loaders[SNPONLY] || loader == &loaders[IPXE]) &&
-			strcmp(loader->name, choose_uefi_loader(site)) != 0)
-			return 0;
-		screen_say_once(site->screen,
-			"warning: machines that need %s do not boot: %s, or put that file into '%s/loaders'",
-			loader->name, site_install_command(loader->package).text,
-			site->folder);
-		return 0;
-	}
-	TRY(read_path(path, &bytes, err));
-	warn_of_old_grub(site, &bytes);
-	return put_twice(site, loader->name, &bytes, err);
+	buf_done(&texts->dnsmasq_arch);
+	buf_done(&texts->nginx_arch);
+	buf_done(&texts->ipxe_arch);
+	buf_done(&texts->grub_arch);
 }
 
 static void split_subnet(
@@ -342,62 +201,76 @@ static int write_scripts(
 	for (size_t i = 0; i < ARRAY_LEN(scripts); i++) {
 		holes_expand(template_settings_ipxe, holes, &text);
 		buf_add_str(&text, strchr(scripts[i].text, '\n') + 1);
-		TRY(put_twice(site, scripts[i].name, &text, err));
+		TRY(site_put_twice(site, scripts[i].name, &text, err));
 		buf_done(&text);
 	}
-	TRY(put_twice(site, "local.ipxe", BUF_OF(template_local_ipxe), err));
+	TRY(site_put_twice(site, "local.ipxe", BUF_OF(template_local_ipxe), err));
 	holes_expand(template_grub_cfg, holes, &text);
 	return site->document.serve.secure_boot
-		       ? put_twice(site, "grub/grub.cfg", &text, err)
+		       ? site_put_twice(site, "grub/grub.cfg", &text, err)
 		       : 0;
 }
 
-/* initramfs/uki.py may add words behind those of the site. */
-static bool is_in_image(const struct site *site, const struct buf *image,
-	const char *section_name, const char *path)
+/* The default of serve.cmdline names the consoles of a PC. */
+static struct str_path own_parameters(
+	const struct site *site, const struct architecture *arch)
 {
-	struct buf part CLEANUP(buf_done) = BUF_INIT;
-	struct boot_section section;
+	const struct cluster_document *document = &site->document;
+	const char *source = str_base_name(site->path);
 
-	return boot_image_find(image->bytes, image->len, section_name, &section) &&
-	       fs_read(site->fd, path, FILE_BYTES_MAX, &part, NULL) == 0 &&
-	       section.offset + part.len <= image->len &&
-	       memcmp(image->bytes + section.offset, part.bytes, part.len) == 0;
+	return str_path(
+		"promenade.revision=%s/revision promenade.source=%s promenade.report=%s/events %s%s",
+		site->http, value_link_name(source) ? "the-cluster-file" : source,
+		site->https, reads_consoles(document) ? "promenade.serial " : "",
+		*arch->serial || tree_child(tree_child(document->tree.root, "serve"),
+					 "cmdline")
+			? document->serve.cmdline
+			: "");
 }
 
-/* For a unified kernel image, which is not made here: the key that signs it need not be on this host. */
-static int write_cmdline(
-	const struct site *site, const struct hole *holes, struct err *err)
+static int add_architecture(const struct site *site, const struct architecture *arch,
+	struct texts *ret, struct err *err)
 {
-	struct buf text CLEANUP(buf_done) = BUF_INIT, image CLEANUP(buf_done) = BUF_INIT;
-	char script[PATH_MAX];
+	const char *range = site->document.serve.range;
+	const struct str_path uefi = site_uefi_loader(site, arch),
+			      image = site_netboot_path(arch, "promenade.efi");
+	const struct str_path parameters = own_parameters(site, arch),
+			      directory = site_arch_tag("", arch, "/");
 
-	holes_expand(
-		"panic=30 promenade.role=@roles@ promenade.revision=@http@/revision promenade.source=@source@ promenade.report=@https@/events @cmdline@",
-		holes, &text);
-	TRY(site_put(site, "serve/www/cmdline", &text, err));
-	if (fs_read(site->fd, "serve/www/promenade.efi", FILE_BYTES_MAX, &image, NULL) ==
-			0 &&
-		!(is_in_image(site, &image, ".cmdline", "serve/www/cmdline") &&
-			is_in_image(site, &image, ".initrd",
-				"serve/www/initramfs.cpio.zst") &&
-			is_in_image(site, &image, ".linux", "serve/www/vmlinuz")))
-		screen_say_once(site->screen,
-			"warning: promenade.efi has another kernel, policy or command line than the site has now: make it again by '%s --site %s', with --key and --cert if it was signed",
-			site_find_stock("uki.py", script) ? script : "uki.py",
-			site->folder);
-	return 0;
+	holes_expand(template_dnsmasq_uefi_conf,
+		HOLES({"arch", arch->go}, {"dhcp_pxe", arch->dhcp_pxe},
+			{"dhcp_http", arch->dhcp_http}, {"pxe", arch->pxe},
+			{"uefi", uefi.text}, {"http", site->http},
+			{"proxy", range ? NULL : ""}, {"own", range ? "" : NULL},
+			{"http_boot", fs_exists(site->fd, image.text)
+					      ? image.text + strlen("serve/www/")
+					      : uefi.text}),
+		&ret->dnsmasq_arch);
+	buf_printf(&ret->grub_arch,
+		"if [ \"$grub_cpu\" = %s ]; then\n\tlinux \"$base/%svmlinuz\" \"BOOTIF=01-$mac\" $ip panic=30 %s %s\n\tinitrd \"$base/%sinitramfs.cpio.zst\"\nfi\n",
+		arch->loader, directory.text, ret->grub_roles, parameters.text,
+		directory.text);
+	if (arch == ARCHITECTURE_DEFAULT) {
+		buf_printf(&ret->ipxe_arch, "set args %s", parameters.text);
+	} else {
+		buf_printf(&ret->ipxe_arch, "\niseq ${buildarch} %s && set args %s ||",
+			arch->loader, parameters.text);
+		buf_printf(&ret->nginx_arch,
+			"\tif ($http_user_agent ~ \"[(]%s[)]\") {\n\t\tset $promenade_arch @%s;\n\t}\n",
+			arch->machine, arch->go);
+	}
+	TRY(OOM_IF(ret->dnsmasq_arch.failed || ret->grub_arch.failed ||
+			   ret->ipxe_arch.failed || ret->nginx_arch.failed,
+		err));
+	return site_write_cmdline(site, arch,
+		PATH("panic=30 promenade.role=%s %s", ret->roles, parameters.text), err);
 }
 
 static int write_texts(struct site *site, const struct texts *texts, struct err *err)
 {
 	const struct cluster_serve *serve = &site->document.serve;
-	const char *uefi = choose_uefi_loader(site), *source = str_base_name(site->path);
-	const struct str_path cmdline = str_path("%s%s",
-		reads_consoles(&site->document) ? "promenade.serial " : "",
-		serve->cmdline);
+	const struct str_path uefi = site_uefi_loader(site, ARCHITECTURE_DEFAULT);
 	const struct hole holes[] = {{"folder", site->served_folder},
-		{"source", value_link_name(source) ? "the-cluster-file" : source},
 		{"link", site->link.name}, {"host", site->host},
 		{"listen", serve->listen ? serve->listen : site->host},
 		{"http", site->http}, {"https", site->https},
@@ -407,12 +280,11 @@ static int write_texts(struct site *site, const struct texts *texts, struct err 
 		{"range", texts->range}, {"router", serve->router},
 		{"dns", texts->dns.len ? texts->dns.bytes : NULL},
 		{"relayed", texts->relayed.bytes}, {"reserved", texts->reserved.bytes},
-		{"uefi", uefi}, {"pxe", ARCH_PXE},
-		{"http_boot", fs_exists(site->fd, "serve/www/promenade.efi")
-				      ? "promenade.efi"
-				      : uefi},
-		{"roles", texts->roles}, {"grub_roles", texts->grub_roles},
-		{"cmdline", cmdline.text}, {"fixed", texts->fixed.bytes},
+		{"roles", texts->roles}, {"uefi", uefi.text},
+		{"dnsmasq_arch", texts->dnsmasq_arch.bytes},
+		{"nginx_arch", texts->nginx_arch.bytes},
+		{"ipxe_arch", texts->ipxe_arch.bytes},
+		{"grub_arch", texts->grub_arch.bytes}, {"fixed", texts->fixed.bytes},
 		{"grub_fixed", texts->grub_fixed.bytes}, {NULL, NULL}};
 
 	TRY(write_configuration(
@@ -421,13 +293,10 @@ static int write_texts(struct site *site, const struct texts *texts, struct err 
 		site, "serve/nginx-site.conf", template_nginx_site_conf, holes, err));
 	if (!serve->netboot) {
 		site->must_restart |= fs_exists(site->fd, "serve/dnsmasq.conf");
-		TRY(fs_remove(site->env->sys, site->fd, "serve/www/initramfs.cpio.zst",
-			err)); /* it may hold the policy's client key */
 		return fs_remove(site->env->sys, site->fd, "serve/dnsmasq.conf", err);
 	}
 	TRY(write_configuration(
 		site, "serve/dnsmasq.conf", template_dnsmasq_conf, holes, err));
-	TRY(write_cmdline(site, holes, err));
 	return write_scripts(site, holes, err);
 }
 
@@ -436,9 +305,8 @@ int site_write_boot(struct site *site, struct err *err)
 	struct texts texts CLEANUP(texts_done) = {.range = ""};
 
 	TRY(make_texts(site, &texts, err));
-	TRY(write_image(site, err));
-	for (size_t i = 0; site->document.serve.netboot && i < ARRAY_LEN(loaders); i++)
-		if (!loaders[i].for_secure_boot || site->document.serve.secure_boot)
-			TRY(write_loader(site, &loaders[i], err));
+	TRY(site_write_netboot(site, err));
+	for (size_t i = 0; i < ARCH_COUNT; i++)
+		TRY(add_architecture(site, &architectures[i], &texts, err));
 	return write_texts(site, &texts, err);
 }

@@ -57,8 +57,8 @@ static int check_node_os(const struct site *site, const json_t *role,
 			"the node OS has no cloud-init for os.install.userData: use node.files and node.units, or a serve.image");
 	if (key)
 		screen_say_once(site->screen,
-			"warning: the node OS lacks a package that %s needs: build it with 'promenade-node-os --out FILE %s', and set serve.image to that file",
-			key,
+			"warning: the node OS lacks a package that %s needs: build it with 'promenade-node-os%s --out FILE %s', and set serve.image to that file",
+			key, site_arch_tag(" --arch ", site_arch_of_role(role), "").text,
 			strcmp(key, "virtualAddress") == 0 ? "keepalived" : "docker.io");
 	if (document->version && !document->serve.runtime &&
 		tree_child(tree_child(document->tree.root, "serve"), "runtime"))
@@ -78,7 +78,8 @@ static int complete_os(struct site *site, json_t *role, struct err *err)
 	if (site->document.serve.node_os)
 		TRY(check_node_os(site, role, install, err));
 	if (site->document.serve.image || site->document.serve.node_os) {
-		TRY(site_artifact(site, SITE_OS, NULL, &image, err));
+		TRY(site_artifact(
+			site, site_arch_of_role(role), SITE_OS, NULL, &image, err));
 		return set_default(map_at(os, "install"), "image", image, err);
 	}
 	if (install)
@@ -125,7 +126,8 @@ static int add_archives(struct site *site, const struct cluster_params *params,
 
 		if (!images[i].is_wanted)
 			continue;
-		TRY(site_artifact(site, SITE_IMAGE, images[i].name, &source, err));
+		TRY(site_artifact(site, site_arch_of_role(role), SITE_IMAGE,
+			images[i].name, &source, err));
 		TRY(append(cluster, "archives", source, json_object(), err));
 	}
 	return 0;
@@ -144,7 +146,7 @@ static int complete_images(
 {
 	const struct cluster_images *names = &params->images;
 
-	TRY(site_choose_images(site, params, err));
+	TRY(site_choose_images(site, site_arch_of_role(role), params, err));
 	TRY(name_image(role, "coreDNS", names->core_dns,
 		params->minor < 21 || strstr(names->core_dns, "/coredns/coredns:"), err));
 	TRY(name_image(role, "flannel", names->flannel,
@@ -152,7 +154,8 @@ static int complete_images(
 	TRY(name_image(role, "flannelCNI", names->flannel_cni,
 		str_has_suffix(names->flannel_cni, ":" VERSION_FLANNEL_CNI), err));
 	TRY(add_archives(site, params, role, err));
-	return addons_add_archives(site, json_find(role, "cluster.archives"), err);
+	return addons_add_archives(
+		site, site_arch_of_role(role), json_find(role, "cluster.archives"), err);
 }
 
 static int complete_plugins(struct site *site, json_t *role, struct err *err)
@@ -163,7 +166,7 @@ static int complete_plugins(struct site *site, json_t *role, struct err *err)
 	if (json_object_get(json_object_get(role, "cni"), "plugins"))
 		return 0;
 	TRY(site_choose_plugins(site, url, err));
-	TRY(site_artifact(site, SITE_CNI, url, &source, err));
+	TRY(site_artifact(site, site_arch_of_role(role), SITE_CNI, url, &source, err));
 	return append(map_at(role, "cni"), "plugins", source, json_object(), err);
 }
 
@@ -184,7 +187,8 @@ static int complete_kubelet(struct site *site, json_t *role, struct err *err)
 		TRY(set_default(kubelet, "binary", json_string(KUBELET), err));
 	if (json_object_get(kubelet, "binary"))
 		return 0;
-	TRY(site_artifact(site, SITE_KUBELET, NULL, &source, err));
+	TRY(site_artifact(
+		site, site_arch_of_role(role), SITE_KUBELET, NULL, &source, err));
 	TRY(append(role, "artifacts", source,
 		json_pack("{s:s, s:s}", "path", KUBELET, "mode", "0755"), err));
 	return set_default(kubelet, "binary", json_string(KUBELET), err);
@@ -277,6 +281,7 @@ int site_complete_role(
 	struct site *site = context;
 	json_t *cluster = json_object_get(role, "cluster"), *engine;
 
+	(void)site_arch_require(site, site_arch_of_role(role));
 	TRY(set_default(map_at(role, "report"), "url", make_events_url(site, role), err));
 	if (!site_is_for_cloud(role)) {
 		TRY(complete_os(site, role, err));
@@ -320,6 +325,7 @@ int site_prefetch(struct site *site, struct err *err)
 
 	if (!document->version || !(document->serve.node_os || document->serve.runtime))
 		return 0;
+	TRY(set_default(role, "arch", json_string(site_arch_usual(site)->go), err));
 	TRY(render_params(document, &params, err));
 	if (tree_child(document->tree.root, "archives"))
 		TRY(set_default(map_at(role, "cluster"), "archives", json_array(), err));

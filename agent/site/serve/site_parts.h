@@ -10,6 +10,7 @@
 #include "record/record.h"
 #include "site/render/render.h"
 #include "site/serve/site.h"
+#include "site/serve/site_arch.h"
 
 /* Writes a file beneath the folder, unless it is so already. Errors: errno, also for
  * bytes->failed. */
@@ -62,13 +63,14 @@ enum site_artifact {
 
 /* {url, sha256} of an artifact as the role is to have it; caller json_decref()s. source is the name of a container image, or the URL
  * of the CNI plugins or of a part of the runtime. What is not in the folder is fetched. Blocks. Errors: E_DIGEST; E_NOT_FOUND; that of the download; errno. */
-int site_artifact(struct site *site, enum site_artifact kind, const char *source,
-	json_t **ret, struct err *err) MUST_USE;
+int site_artifact(struct site *site, const struct architecture *arch,
+	enum site_artifact kind, const char *source, json_t **ret,
+	struct err *err) MUST_USE;
 
 /* Reads artifacts/SHA256SUMS; ret stays empty if there is none. Errors: those of fs_read(). */
 int site_read_lock(const struct site *site, struct buf *ret, struct err *err) MUST_USE;
 
-/* True if the artifact is in the folder or in its lock. */
+/* True if the artifact is in the folder or in its lock, for any architecture. */
 bool site_knows_artifact(
 	struct site *site, enum site_artifact kind, const char *source) MUST_USE;
 
@@ -78,8 +80,8 @@ int site_choose_plugins(
 
 /* Adjusts the default images to the versions that the site has fetched before, and to the layout of its mirror.
  * May fetch CoreDNS. Errors: as site_artifact(). */
-int site_choose_images(
-	struct site *site, struct cluster_params *params, struct err *err) MUST_USE;
+int site_choose_images(struct site *site, const struct architecture *arch,
+	struct cluster_params *params, struct err *err) MUST_USE;
 
 struct site_attempt {
 	unsigned int retry_after_s; /* that the server has asked for */
@@ -136,5 +138,24 @@ int site_put_json(const struct site *site, const char *path, const json_t *value
 
 /* Reads a JSON record that can be rebuilt. It is empty if it cannot be read. The caller json_decref()s. */
 json_t *site_read_json(const struct site *site, const char *path) MUST_USE;
+
+/* Writes a file for both TFTP and HTTP: UEFI fetches a boot loader by either, and the loader fetches what is beside it. */
+int site_put_twice(const struct site *site, const char *name, const struct buf *bytes,
+	struct err *err) MUST_USE;
+
+/* Writes the kernel, the initramfs and the boot loaders of each architecture, and calls site_write_trust(). */
+int site_write_netboot(struct site *site, struct err *err) MUST_USE;
+
+/* The name of the boot loader that UEFI machines get. */
+struct str_path site_uefi_loader(
+	const struct site *site, const struct architecture *arch) MUST_USE;
+
+/* Writes the kernel parameters for a unified kernel image, and warns if that image is outdated. Errors: as site_put(). */
+int site_write_cmdline(const struct site *site, const struct architecture *arch,
+	const char *text, struct err *err) MUST_USE;
+
+/* The path of one of an architecture's netboot files in the site directory. */
+struct str_path site_netboot_path(
+	const struct architecture *arch, const char *name) MUST_USE;
 
 #endif

@@ -161,6 +161,7 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 		.now = (int64_t)time(NULL),
 		.refresh = true,
 		.complete = site_complete_role,
+		.architecture = site_arch_of_machine,
 		.context = site};
 	char address[ADDRESS_TEXT_MAX], endpoint[URL_SERVER_SIZE], credentials[100];
 	int rc;
@@ -198,6 +199,20 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 	return rc;
 }
 
+/* nginx appends the architecture of the agent that asks. */
+static struct str_path served_to(const struct architecture *arch, const char *path)
+{
+	return str_path("%s%s", path, site_arch_tag("@", arch, "").text);
+}
+
+static bool is_taken(const struct strlist *taken, const char *path)
+{
+	for (size_t i = 0; i < ARCH_COUNT; i++)
+		if (strlist_has(taken, served_to(&architectures[i], path).text))
+			return true;
+	return false;
+}
+
 /* Where a machine asks for its role, beneath SERVED. Blades may share a serial, and boards a UUID. */
 static int name_role(const struct site *site, const struct cluster_machine *machine,
 	const struct strlist *taken, char ret[PATH_SIZE], struct err *err)
@@ -217,7 +232,7 @@ static int name_role(const struct site *site, const struct cluster_machine *mach
 		return err_set(err, E_ROLE,
 			"machine '%s': no file can be named after its serial: match it by uuid or mac",
 			machine->name);
-	if (strlist_has(taken, ret))
+	if (is_taken(taken, ret))
 		return err_set(err, E_ROLE,
 			"machine '%s': another one has the same %s, by which it asks for its role: take that key out of both matches",
 			machine->name, rack_key_name(key));
@@ -252,19 +267,26 @@ static int sweep(const struct site *site, const char *folder, const struct strli
 	return 0;
 }
 
-static int publish_role(const struct site *site, const struct cluster_machine *machine,
-	const struct render_files *files, bool is_dry, struct strlist *kept,
-	struct err *err)
-{
-	char path[PATH_SIZE], own[96], served[PATH_SIZE + 32];
-	size_t len = (size_t)snprintf(own, sizeof(own), "roles/%s.yaml", machine->name);
+struct publication {
+	const struct site *site;
+	const struct render_files *files;
+	bool is_dry;
+	struct strlist *kept;
+};
 
-	TRY(name_role(site, machine, kept, path, err));
+/* Serves the role `own`, with its signature and its earlier schemas, at path. */
+static int publish_variant(const struct publication *publication, const char *own,
+	const char *path, const struct architecture *arch, struct err *err)
+{
+	const struct render_files *files = publication->files;
+	const size_t len = strlen(own);
+
 	for (size_t i = 0; i < files->count; i++) {
 		const char *name = files->items[i].path;
 		const char *role = str_has_prefix(name, RECORD_SITE_SCHEMA "/")
 					   ? strstr(name, "roles/")
 					   : name;
+		struct str_path served;
 
 		if (!str_has_prefix(role, own) ||
 			(role[len] && strcmp(role + len, ".sig") != 0))
@@ -272,11 +294,36 @@ static int publish_role(const struct site *site, const struct cluster_machine *m
 		/* A role for a single address must not be public, and no running agent asks for it. */
 		if (role != name && str_has_prefix(path, SERVED "for/"))
 			continue;
-		(void)snprintf(served, sizeof(served), SERVED "%.*s%s%s",
-			(int)(role - name), name, &path[strlen(SERVED)], role + len);
-		TRY(OOM_IF(strlist_add(kept, served) < 0, err));
-		if (!is_dry)
-			TRY(site_put(site, served, &files->items[i].bytes, err));
+		served = served_to(arch, PATH(SERVED "%.*s%s%s", (int)(role - name), name,
+						 &path[strlen(SERVED)], role + len));
+		TRY(OOM_IF(strlist_add(publication->kept, served.text) < 0, err));
+		if (!publication->is_dry)
+			TRY(site_put(publication->site, served.text,
+				&files->items[i].bytes, err));
+	}
+	return 0;
+}
+
+/* With an explicit `arch`, every agent gets the role, and one of another architecture says why it rejects it. */
+static int publish_role(const struct publication *publication,
+	const struct cluster_machine *machine, struct err *err)
+{
+	char path[PATH_SIZE];
+
+	TRY(name_role(publication->site, machine, publication->kept, path, err));
+	for (size_t i = 0; i < ARCH_COUNT; i++) {
+		const struct architecture *arch =
+			machine->own.arch
+				? &architectures[i]
+				: site_arch_of_machine(publication->site, machine, i);
+
+		if (arch)
+			TRY(publish_variant(publication,
+				i && !machine->own.arch
+					? PATH("roles/%s@%s.yaml", machine->name,
+						  arch->go)
+					: PATH("roles/%s.yaml", machine->name),
+				path, arch, err));
 	}
 	return 0;
 }
@@ -285,15 +332,16 @@ static int publish_role(const struct site *site, const struct cluster_machine *m
 static int publish(const struct site *site, const struct render_files *files, bool is_dry,
 	struct strlist *kept, struct err *err)
 {
+	const struct publication publication = {site, files, is_dry, kept};
+
 	for (size_t m = 0; m < site->document.machine_count; m++)
-		TRY(publish_role(
-			site, &site->document.machines[m], files, is_dry, kept, err));
+		TRY(publish_role(&publication, &site->document.machines[m], err));
 	for (const struct tree_node *group = NULL;
-		(group = groups_next(&site->document, group));)
-		TRY(publish_role(site,
-			&(struct cluster_machine){
-				.name = group->key, .match.cloud = true},
-			files, is_dry, kept, err));
+		(group = groups_next(&site->document, group));) {
+		const struct cluster_machine instance = groups_instance(group);
+
+		TRY(publish_role(&publication, &instance, err));
+	}
 	return 0;
 }
 
@@ -451,8 +499,10 @@ int site_record_cluster(struct site *site, struct err *err)
 		TRY(name_role(site, first, &none, path, err));
 	if (site_put_cluster_record(site, err) == 0 && site_write_roles(site, err) == 0)
 		return 0;
-	if (*path) /* the first error is the one to report */
-		IGNORE_RESULT(fs_remove(site->env->sys, site->fd, path, NULL));
+	for (size_t i = 0; *path && i < ARCH_COUNT;
+		i++) /* the first error is the one to report */
+		IGNORE_RESULT(fs_remove(site->env->sys, site->fd,
+			served_to(&architectures[i], path).text, NULL));
 	return err->code;
 }
 

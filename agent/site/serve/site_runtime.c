@@ -129,14 +129,14 @@ static bool image_needs_runtime(const struct site *site, const json_t *role)
 	return false;
 }
 
-static int add_source(struct site *site, json_t *runtime, const struct part *part,
-	const char *url, struct err *err)
+static int add_source(struct site *site, const struct architecture *arch, json_t *runtime,
+	const struct part *part, const char *url, struct err *err)
 {
 	json_t *source = NULL;
 
 	if (json_object_get(runtime, part->name))
 		return 0;
-	TRY(site_artifact(site, part->kind, url, &source, err));
+	TRY(site_artifact(site, arch, part->kind, url, &source, err));
 	return OOM_IF(json_object_set_new(runtime, part->name, source) < 0, err);
 }
 
@@ -145,15 +145,20 @@ static int add_sources(struct site *site, json_t *role, struct err *err)
 	json_t *node = json_object_get(role, "node"),
 	       *own = json_object_get(node, "runtime");
 	json_t *runtime CLEANUP(json_done) = own ? json_copy(own) : json_object();
+	json_t *for_operator CLEANUP(json_done) = NULL;
+	const struct architecture *arch = site_arch_of_role(role);
 	char url[PATH_MAX];
 
 	for (const struct part *part = parts; part < parts + ARRAY_LEN(parts); part++) {
 		TRY(choose_url(site, part, url, err));
-		TRY(add_source(site, runtime, part, url, err));
+		TRY(add_source(site, arch, runtime, part, url, err));
 	}
 	if (strcmp(json_text_at(json_object_get(role, "cluster"), "role"), "worker") != 0)
-		TRY(add_source(site, runtime, &(struct part){"kubectl", SITE_KUBECTL, 0},
-			NULL, err));
+		TRY(add_source(site, arch, runtime,
+			&(struct part){"kubectl", SITE_KUBECTL, 0}, NULL, err));
+	if (json_object_get(runtime, "kubectl") && arch != ARCHITECTURE_OWN)
+		TRY(site_artifact(
+			site, ARCHITECTURE_OWN, SITE_KUBECTL, NULL, &for_operator, err));
 	TRY(OOM_IF(json_object_set(node, "runtime", runtime) < 0, err));
 	return site_need_runtime(site, err);
 }
@@ -189,7 +194,8 @@ int site_write_kubectl(struct site *site, struct err *err)
 	struct buf servers CLEANUP(buf_done) = BUF_INIT,
 			   text CLEANUP(buf_done) = BUF_INIT;
 	const struct str_path binary =
-		str_path("%s/" RECORD_SITE_ARTIFACTS "/kubectl-v%s", site->folder,
+		str_path("%s/" RECORD_SITE_ARTIFACTS "/%skubectl-v%s", site->folder,
+			site_arch_tag("", ARCHITECTURE_OWN, "-").text,
 			document->version ? document->version : "");
 	char url[URL_SERVER_SIZE];
 
@@ -205,7 +211,8 @@ int site_write_kubectl(struct site *site, struct err *err)
 					URL_API_PORT, url));
 	TRY(OOM_IF(servers.failed, err));
 	holes_expand(template_kubectl_sh,
-		HOLES({"version", document->version}, {"servers", buf_text(&servers)}),
+		HOLES({"binary", str_base_name(binary.text)},
+			{"servers", buf_text(&servers)}),
 		&text);
 	return site_put(site, RECORD_SITE_KUBECTL, &text, err);
 }

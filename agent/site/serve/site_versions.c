@@ -4,14 +4,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "arch.h"
 #include "base/fs.h"
 #include "formats/json.h"
 #include "kube/assets/versions.h"
 #include "site/addons/addons.h"
 #include "site/serve/site_parts.h"
 
-#define PLUGINS_FILE "cni-plugins-linux-" ARCH_GO "-"
+#define PLUGINS_FILE "cni-plugins-linux-"
 #define VERSION_SIZE 64
 
 /* Finds the next file name in the text that contains the prefix and then a version, followed by .tar or .tgz. */
@@ -43,8 +42,9 @@ int site_choose_plugins(struct site *site, char ret_url[PATH_MAX], struct err *e
 	TRY(site_read_lock(site, &lock, err));
 	for (const char *rest = buf_text(&lock);
 		next_version(&rest, PLUGINS_FILE, version);) {
+		const char *dash = strchr(version, '-'); /* ARCH-VERSION */
 		const struct str_path url = str_path("%.*s/%s/" PLUGINS_FILE "%s.tgz",
-			(int)(directory - given), given, version, version);
+			(int)(directory - given), given, dash ? dash + 1 : "", version);
 
 		if (site_knows_artifact(site, SITE_CNI, url.text))
 			(void)str_copy(ret_url, PATH_MAX, url.text);
@@ -122,8 +122,9 @@ static int keep_flannel(struct site *site, const char *registry, const char *nam
 }
 
 /* A copy of registry.k8s.io has coredns/coredns. A mirror that was filled for kubeadm has only coredns. */
-static int find_core_dns(struct site *site, const struct cluster_params *params,
-	char image[PARAMS_IMAGE_SIZE], struct err *err)
+static int find_core_dns(struct site *site, const struct architecture *arch,
+	const struct cluster_params *params, char image[PARAMS_IMAGE_SIZE],
+	struct err *err)
 {
 	const struct str_path flat =
 		str_path("%s/%s", params->repository, str_base_name(image));
@@ -132,7 +133,7 @@ static int find_core_dns(struct site *site, const struct cluster_params *params,
 	if (site_knows_artifact(site, SITE_IMAGE, image))
 		return 0;
 	if (!site_knows_artifact(site, SITE_IMAGE, flat.text)) {
-		const int rc = site_artifact(site, SITE_IMAGE, image, &source, err);
+		const int rc = site_artifact(site, arch, SITE_IMAGE, image, &source, err);
 
 		if (rc != -E_NOT_FOUND)
 			return rc;
@@ -141,7 +142,8 @@ static int find_core_dns(struct site *site, const struct cluster_params *params,
 	return 0;
 }
 
-int site_choose_images(struct site *site, struct cluster_params *params, struct err *err)
+int site_choose_images(struct site *site, const struct architecture *arch,
+	struct cluster_params *params, struct err *err)
 {
 	const struct role_images *given = &site->document.shared.images;
 
@@ -153,6 +155,6 @@ int site_choose_images(struct site *site, struct cluster_params *params, struct 
 			params->images.flannel_cni, err));
 	if (params->core_dns && !given->core_dns &&
 		strcmp(params->repository, PARAMS_REPOSITORY) != 0)
-		TRY(find_core_dns(site, params, params->images.core_dns, err));
+		TRY(find_core_dns(site, arch, params, params->images.core_dns, err));
 	return params_finish(params, err);
 }

@@ -26,6 +26,7 @@
 #include "site/serve/certificates.h"
 #include "site/serve/nodes.h"
 #include "site/serve/page.h"
+#include "site/serve/site_arch.h"
 
 /* kubelet renews its certificate of a year with 36 days left at the latest, so the certificate of a node that the
  * cluster has heard more recently has not expired (client-go, util/certificate/certificate_manager.go). */
@@ -60,6 +61,7 @@ struct watch {
 	json_t *proposal; /* an adoption that waits for its confirmation in the terminal */
 	json_t *adopted;  /* the answer to the page's last adoption */
 	struct erasure erasure;
+	struct arch_learner learner;
 	struct page_state page;
 	sigset_t ending;
 };
@@ -72,6 +74,7 @@ static void watch_done(struct watch *watch)
 	json_done(&watch->adopted);
 	json_done(&watch->page.view);
 	erasure_done(&watch->erasure);
+	arch_learner_done(&watch->learner);
 	nodes_done(&watch->nodes);
 	addons_follower_done(&watch->addons);
 	revisions_done(&watch->revisions);
@@ -273,6 +276,8 @@ static void track_machine(void *context, const char *line UNUSED, bool is_live)
 	revisions_take(&watch->revisions, watch->site, request, machine);
 	erasure_take_request(&watch->erasure, watch->site, request, machine, is_live);
 	bmc_take_request(&watch->bmcs, request, machine, is_live);
+	if (is_live && watch->keeps_folder)
+		arch_learner_take(&watch->learner, watch->site, request, machine);
 	if (is_live && machine && machine->name[0] && machine->has_new_warning)
 		screen_say_once(watch->site->screen, "warning: %s: %s", machine->name,
 			machine->warning);
@@ -505,6 +510,7 @@ static int update_folder(void *context, struct err *err UNUSED)
 		screen_say(site->screen,
 			"error: %s. The previous version is still served: save the cluster file to try again",
 			minor.text);
+	arch_learner_turn(&watch->learner, site);
 	if (watch->keeps_folder && *watch->address &&
 		site_learn_address(site, watch->address, watch->is_proven, &minor) < 0)
 		screen_say_once(site->screen, "error: %s", minor.text);

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs kubectl as the cluster's administrator. promenade serve overwrites this file.
 site=$(dirname "$(readlink -f "$0")")
-kubectl="$site/artifacts/kubectl-v@version@"
+kubectl="$site/artifacts/@binary@"
 export KUBECONFIG="$site/admin.conf"
 if [ ! -r "$KUBECONFIG" ]; then
 	echo "$0: cannot read $KUBECONFIG: use sudo, after the first control plane has booted" >&2

@@ -1,0 +1,123 @@
+# SPDX-License-Identifier: MIT
+"""arm64 and x86-64 machines in one site."""
+import hashlib
+import json
+import pathlib
+import tarfile
+
+import yaml
+from stage import DOCUMENT, INITRAMFS, LAB, TOP, WORK, Machine, Serve, has, pair, promenade, sh, until, write
+from testrig import os_tree, upstream
+
+EVERYTHING = {"defaults": None, "archives": None, "serve": {"nodeOS": True}}
+STOCK = ("promenade", "vmlinuz", "initramfs.cpio.zst", "node-os.raw.zst", "loaders/ipxe-arm64.efi")
+
+
+class X86(Machine):
+    agent = "promenade/1"
+
+    def request(self, path, body=None, port=8443, headers=None):
+        return super().request(path, body, port, {"User-Agent": self.agent, **(headers or {})})
+
+
+class Arm(X86):
+    agent = "promenade/1 (aarch64)"
+
+
+def install_package():
+    os_tree.write(pathlib.Path("/run/lib/promenade/arm64"), {name: f"arm64 {name}" for name in STOCK})
+
+
+def start_upstream():
+    server = upstream.start(WORK)
+    config = upstream.CONFIG.replace(b"amd64", b"arm64")
+    server.blobs[upstream.digest(config)] = config
+    server.manifest = server.index(amd64=upstream.MANIFEST, arm64=json.dumps(
+        {**json.loads(upstream.MANIFEST), "config": upstream.describe("config.v1+json", config)}).encode())
+    return server
+
+
+def downloads(role):
+    sources = [*role["artifacts"], *role["cni"]["plugins"], *role["cluster"]["archives"], *role["node"]["runtime"].values(), role["os"]["install"]["image"]]
+    return [LAB / "artifacts" / source["url"].rpartition("/")[2] for source in sources]
+
+
+def case_the_architecture_is_learned():
+    install_package()
+    server, first, worker = start_upstream(), pair()[0], Arm("w.1", 21)
+    write(first, worker, **EVERYTHING)
+    with Serve():
+        before = first.role()
+        assert not [url for _, url in server.asked if "arm64" in url] and not list(LAB.glob("artifacts/*arm64*"))
+        assert worker.request("/arm64/initramfs.cpio.zst", port=8480)[1].startswith(b"arm64 initramfs")
+        assert worker.request("/initramfs.cpio.zst", port=8480)[1].startswith(INITRAMFS)
+        role = worker.awaits_role()
+        assert role["arch"] == "arm64" and first.role() == before and "arch" not in before
+        assert set(downloads(role)) == set(LAB.glob("artifacts/*arm64*")), "it gets only arm64 files, and no others were fetched"
+        assert downloads(role)[-1].read_text() == "arm64 node-os.raw.zst"
+        with tarfile.open(downloads(role)[2]) as image:
+            assert any(b'"arm64"' in image.extractfile(one).read() for one in image if one.isfile())
+        assert any(url.endswith("/linux/arm64/kubelet") for _, url in server.asked)
+        assert b"CERTIFICATE" in (LAB / "serve/www/arm64/initramfs.cpio.zst").read_bytes() and "ttyS0" not in (LAB / "serve/www/arm64/cmdline").read_text()
+    with Serve():
+        assert worker.role() == role
+
+
+def case_a_rack_of_arm64_machines():
+    install_package()
+    server = start_upstream()
+    write(*pair(), **{**EVERYTHING, "defaults": {"arch": "aarch64"}})
+    with Serve():
+        assert X86("w1", 21).role()["arch"] == Arm("w1", 21).role()["arch"] == "arm64"
+    assert {url.rpartition("/")[2] for _, url in server.asked if "amd64" in url} == {"kubectl", "kubectl.sha256"}
+    has((LAB / "kubectl").read_text(), "artifacts/kubectl-v")
+
+
+def case_a_forged_request_takes_no_role_away():
+    install_package()
+    worker = X86("w1", 21)
+    write(*pair())
+    with Serve() as serve:
+        before = worker.role()
+        serve.settle()
+        assert Arm("w1", 21).awaits_role()["arch"] == "arm64"
+        assert worker.role() == before == yaml.safe_load((LAB / "roles/w1.yaml").read_text())
+
+
+def case_a_failure_affects_only_the_new_machine():
+    server, first, worker = start_upstream(), pair()[0], Arm("w1", 21)
+    server.manifest = upstream.MANIFEST
+    write(first, worker, **EVERYTHING)
+    with Serve() as serve:
+        assert worker.role() is None
+        serve.says("need the package promenade-arm64")
+        install_package()
+        assert worker.role() is None
+        serve.says("new arm64 machines get no role: .*pause.* is not built for arm64")
+        serve.takes(first, worker, X86("w2", 22), **EVERYTHING)
+        assert X86("w2", 22).role() and worker.role() is None
+
+
+def case_own_sources():
+    install_package()
+    machines = pair()[0], Arm("w1", 21, arch="arm64")
+    server = start_upstream()
+    for url, status, pattern in (("x86_64/cni-amd64.tgz?key=amd64", 0, "fetching"), ("cni.tgz", 2, "serve.sources: 'cni.tgz' is taken to be for x86-64")):
+        server.files = {r"\.sha256\?": WORK / "digest"}
+        (WORK / "digest").write_text(upstream.digest(upstream.LAYER))
+        write(*machines, defaults=None, serve={"sources": {"cni": f"https://mirror.example/{url}"}})
+        has(promenade("serve", "--write", DOCUMENT, status=status), pattern)
+    assert "mirror.example/aarch64/cni-arm64.tgz?key=amd64" in [url for _, url in server.asked]
+
+
+def case_a_cloud_group_has_both():
+    install_package()
+    sh(f"cp -r {TOP}/cloud-init {TOP}/initramfs/architectures.py /run/lib/promenade")
+    write(pair()[0], groups={"pool": {"instances": {}}}, serve={"runtime": False})
+    digest = hashlib.sha256(b"arm64 promenade").hexdigest()
+    has(promenade("user-data", DOCUMENT, "pool"), rf"{digest} http\S+/agent/{digest} aarch64")
+    with Serve():
+        for instance, arch in ((Arm("a", 31), "arm64"), (X86("b", 32), None)) * 2:
+            until(lambda instance=instance: instance.request("/roles/cloud/pool.yaml")[0] == 200)
+            assert yaml.safe_load(instance.request("/roles/cloud/pool.yaml")[1]).get("arch") == arch
+        assert instance.request(f"/agent/{digest}", port=8480)[1] == b"arm64 promenade"
