@@ -19,6 +19,7 @@ import time
 import accel
 
 OVMF_CODE = ("/usr/share/OVMF/OVMF_CODE_4M.fd", "/usr/share/OVMF/OVMF_CODE.fd")
+NO_PXE = [word for version in "46" for word in ("-fw_cfg", f"name=opt/org.tianocore/IPv{version}PXESupport,string=n")]
 HOST_ADDRESS = "10.0.2.2"  # the host's loopback, as slirp's guests see it
 DEFAULT_MAC = "52:54:00:70:72:01"
 DEFAULT_UUID = "4c4c4544-0050-524f-4d45-4e4144450001"
@@ -37,6 +38,7 @@ class Spec:
     disk_bus: str = "virtio"  # virtio, nvme, ahci, scsi; paths: two to one SCSI disk; mirror: DISK.mirror too
     disk_serial: str = "PROMENADE-DISK-1"
     firmware: str = "bios"  # bios, uefi, none (kernel and initrd given directly)
+    arm_firmware: str = ""  # AAVMF_CODE.fd: the machine is an emulated arm64 one, with uefi
     secure_boot: str = ""  # with uefi, whose keys it has: ms (Microsoft), snakeoil (/usr/share/ovmf has that key)
     tftp: str | None = None  # folder of boot.ipxe, snponly.efi, autoexec.ipxe
     hostname: str = ""  # that DHCP gives, with tftp
@@ -122,7 +124,7 @@ def _network_arguments(spec):
     # OVMF brings its own virtio driver; newer QEMU ROMs for UEFI are drivers only and older ones
     # a whole iPXE, so neither is used: snponly.efi is chained from TFTP.
     rom = ",romfile=" if spec.firmware != "bios" else ""
-    order = ",bootindex=1" if spec.sets_boot_order else ""
+    order = ",bootindex=1" if spec.sets_boot_order and not spec.arm_firmware else ""  # AAVMF would start its shell
     args = ["-netdev", netdev,
             "-device", f"virtio-net-pci,netdev=n0,mac={spec.mac},addr=0x3{order}{rom}"]
     for number in range(spec.extra_nics):
@@ -138,7 +140,7 @@ def _firmware_arguments(spec):
     if spec.firmware == "none":
         return ["-machine", "pc,graphics=off", "-kernel", spec.kernel, "-append", spec.cmdline] + (
             ["-initrd", spec.initrd] if spec.initrd else [])
-    code = next((path for path in OVMF_CODE if os.path.exists(path)), None)
+    code = spec.arm_firmware or next((path for path in OVMF_CODE if os.path.exists(path)), None)
     if not code:
         raise SystemExit("no UEFI firmware found: install the package 'ovmf'")
     variables = os.path.join(spec.run_dir, "efivars.fd")
@@ -147,7 +149,7 @@ def _firmware_arguments(spec):
     if not os.path.exists(variables):
         shutil.copyfile(code.replace("CODE", "VARS"), variables)
     # Without an entropy source OVMF leaves its PXE client out.
-    return ["-machine", "q35,graphics=off", "-device", "virtio-rng-pci",
+    return ["-machine", "virt,gic-version=3" if spec.arm_firmware else "q35,graphics=off", "-device", "virtio-rng-pci",
             "-drive", f"if=pflash,format=raw,readonly=on,file={code}",
             "-drive", f"if=pflash,format=raw,file={variables}"]
 
@@ -165,7 +167,8 @@ def _identity_arguments(spec):
 
 def command_line(spec, verdict_fd, agent_fd, qmp_fd):
     """The QEMU arguments of a spec. The three descriptors are connected sockets QEMU inherits."""
-    args = [accel.QEMU, "-accel", *accel.ARGUMENTS[spec.accel], "-cpu", accel.CPU[spec.accel],
+    program, cpu = ("qemu-system-aarch64", "neoverse-n1") if spec.arm_firmware else (accel.QEMU, accel.CPU[spec.accel])
+    args = [program, "-accel", *accel.ARGUMENTS[spec.accel], "-cpu", cpu,
             "-smp", str(spec.cpus), "-m", str(spec.memory_mib), "-nodefaults", "-no-user-config",
             "-display", "none", "-action", f"reboot={'reset' if spec.may_reboot else 'shutdown'}",
             "-chardev", "stdio,id=console,signal=off", "-serial", "chardev:console",

@@ -146,6 +146,10 @@ $(NIC_ANSWERS): qemu/nic/answers.c $(OBJECTS_musl)
 		$(LDFLAGS_musl) -o $@ $< $(filter-out %/command/main.o,$(OBJECTS_musl)) $(DEPS_LIBS_musl)
 long-programs: $(NIC_ANSWERS)
 
+# A static build of the parser's test tool, for tests/arm64/answers.py.
+$(BUILD)/role_mistakes: tests/golden/role_mistakes.c $(filter-out %/command/main.o,$(OBJECTS_musl))
+	$(Q)$(DEPS_CC_musl) $(CPPFLAGS_all) $(DEPS_CPPFLAGS_musl) $(CFLAGS_all) $(CFLAGS_musl) $(LDFLAGS_musl) -o $@ $^ $(DEPS_LIBS_musl)
+
 # What the agent makes of a machine's disks, for tests/qemu/storage.py.
 VOLUMES := $(BUILD)/musl/qemu/volumes
 $(VOLUMES): tests/qemu/volumes.c $(OBJECTS_musl)

@@ -409,6 +409,23 @@ class Step(Site):
         self.role(self.image, rest=f"cni: {{plugins: {{url: '{self.servers.base}/absent', sha256: '{sha(b'')}'}}}}")
         self.check_refused("404")
 
+    def test_a_blank_disk_gets_nothing_of_another_architecture(self):
+        def source(data):
+            return f"url: '{self.serve(data, sha(data))}', sha256: '{sha(data)}'"
+        arm, x86 = (b"\x7fELF".ljust(18, b"\1") + bytes([machine, 0]) + NOISE[:4076] for machine in (183, 62))
+        for rest in (f"artifacts: [{{{source(arm)}, path: /opt/kubelet, mode: '0755'}}]",
+                     f"cni: {{plugins: {{{source(gzip.compress(NOISE[:12 * MIB] + arm, 1))}}}}}"):
+            self.role(self.image, rest=rest)
+            self.check_refused("nothing was written: .*is for arm64, and this machine is x86-64")
+        self.role(patched(self.image, 1024, uuid.UUID("b921b045-1df0-41c3-af44-4c6f280d3fae").bytes_le))
+        self.check_refused("the image is for arm64")
+        untyped = disks.make_image(WORK / "made", files={f"usr/bin/{number}": arm for number in range(50)})
+        self.role(untyped, url=repr(self.serve(untyped, "os-aarch64.raw")))
+        self.check_refused("the image is for arm64")
+        self.role(self.image, rest=f"artifacts: [{{{source(arm)}, path: /opt/firmware}}]\ncni: {{plugins: {{{source(arm + NOISE[:2 * MIB] + x86)}}}}}")
+        self.install()
+        self.check_whole()
+
     def test_the_node_os_is_spread_over_either_kind_of_disk(self):
         sys.path += [f"{netboot.TOP}/initramfs", f"{netboot.TOP}/initramfs/node-os"]
         import node_disk

@@ -12,15 +12,15 @@ from testrig.commands import run
 sys.path.append(str(TOP / "qemu"))
 import accel  # noqa: E402
 import laptop  # noqa: E402
+import machine  # noqa: E402
 
 LOGS, WORK = TOP / "build/qemu/node-os", pathlib.Path("/srv")
-NO_PXE = [word for version in "46" for word in ("-fw_cfg", f"name=opt/org.tianocore/IPv{version}PXESupport,string=n")]
 
 
 def boot(name, sector, **more):
     sizes = [word for kind in ("logical", "physical") for word in ("-global", f"nvme.{kind}_block_size={sector}")]
     return laptop.Server(LOGS / f"{name}-{sector}", lambda _: None, disk=f"{WORK}/disk.qcow2", disk_bus="nvme", cpus=1,
-                         accel=accel.choose(TOP / "build/vmlinuz", TOP / "build/qemu"), extra=sizes + NO_PXE, **more)
+                         accel=accel.choose(TOP / "build/vmlinuz", TOP / "build/qemu"), extra=sizes + machine.NO_PXE, **more)
 
 
 def check_running(host, console):

@@ -49,9 +49,9 @@ ETC = {"etc/passwd": "root:x:0:0:root:/root:/sbin/nologin\nnobody:x:65534:65534:
 class Image:
     """What goes into one image: files by target path, symbolic links, a Debian tree, the process."""
 
-    def __init__(self, files, entrypoint, *, links=None, tree=(), user=None):
+    def __init__(self, files, entrypoint, *, links=None, tree=(), user=None, arch="amd64"):
         self.files, self.entrypoint, self.links = files, entrypoint, links or {}
-        self.tree, self.user = tree, user
+        self.tree, self.user, self.arch = tree, user, arch
 
 
 def kubernetes(program):
@@ -225,7 +225,7 @@ def archive(path, name, image, plain, compress):
         process["Entrypoint"] = image.entrypoint
     if image.user:
         process["User"] = image.user
-    config = json_blob({"architecture": "amd64", "os": "linux", "created": CREATED, "config": process,
+    config = json_blob({"architecture": image.arch, "os": "linux", "created": CREATED, "config": process,
                         "rootfs": {"type": "layers", "diff_ids": [digest_of(plain)]},
                         "history": [{"created": CREATED, "created_by": "images.py"}]})
     manifest = json_blob({
@@ -237,7 +237,7 @@ def archive(path, name, image, plain, compress):
         "schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json",
         "manifests": [{"mediaType": "application/vnd.oci.image.manifest.v1+json",
                        "digest": digest_of(manifest), "size": len(manifest),
-                       "platform": {"architecture": "amd64", "os": "linux"},
+                       "platform": {"architecture": image.arch, "os": "linux"},
                        "annotations": {"io.containerd.image.name": name,
                                        "org.opencontainers.image.ref.name": name.rpartition(":")[2]}}]})
     part = path.with_suffix(".tmp")

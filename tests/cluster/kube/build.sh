@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: MIT
 # Builds the real Kubernetes that the tests run against, and prints the folder with its programs.
 # `build.sh servers` builds the provisioning servers of agent/doc: Matchbox, and those of Tinkerbell.
-# usage: build.sh [newest|previous|older|patch|cni|runtime|helm|servers]
+# usage: build.sh [newest|previous|older|patch|cni|runtime|helm|servers|arm64]
 #   newest   the newest minor that builds here   older   the oldest that still gets patches
-#   previous the minor before the newest, with the etcd before the newest
+#   previous the minor before the newest, with the etcd before the newest   arm64   the newest kubelet for arm64
 #   patch    three programs of the newest, linked as its next patch release: something to upgrade to in seconds
 #   cni      the CNI plugins that flannel needs   runtime  containerd, runc and crictl, linked statically
 # The first three bring etcd, CoreDNS and flannel. KUBE_BIN=DIR prints DIR, after a look at what is in it.
@@ -31,6 +31,7 @@ newest) modules="etcd kubernetes coredns flannel flannel-cni" link=current ;;
 older) modules="etcd kubernetes-older coredns flannel flannel-cni" link=older ;;
 previous) modules="etcd-previous kubernetes-previous coredns flannel flannel-cni" link=previous ;;
 patch) modules="kubernetes-patch" link=patch ;;
+arm64) modules="kubernetes-arm64" link=arm64 ;;
 cni) modules="cni" link=cni ;;
 runtime) modules="containerd runc crictl" link=runtime ;;
 helm) modules="helm" link=helm ;;
@@ -45,6 +46,11 @@ if [ -n "${KUBE_BIN:-}" ] && { [ "$set" = newest ] || [ "$set" = older ]; }; the
 	echo "$KUBE_BIN"
 	exit 0
 fi
+
+source_of() { # FOLDER
+	set -- "${1%-patch}"
+	echo "${1%-arm64}"
+}
 
 # Version that a module is asked for in its go.mod.
 version_of() { # FOLDER MODULE
@@ -67,7 +73,7 @@ linker_flags() { # FOLDER
 	printf -- '-s -w '
 	case $1 in
 	kubernetes-patch) kubernetes_flags "$(version_of kubernetes k8s.io/kubernetes | awk -F '[.-]' '{ print $1 "." $2 "." $3 + 1 }')" ;;
-	kubernetes*) kubernetes_flags "$(version_of "$1" k8s.io/kubernetes)" ;;
+	kubernetes*) kubernetes_flags "$(version_of "$(source_of "$1")" k8s.io/kubernetes)" ;;
 	coredns) ;;
 	runc) printf -- '-extldflags -static' ;;
 	flannel) printf -- '-X github.com/flannel-io/flannel/pkg/version.Version=%s' \
@@ -80,7 +86,7 @@ compiler_flags="all=-dwarf=false"
 
 key_of() { # FOLDER
 	{
-		find "$here/${1%-patch}" -type f | LC_ALL=C sort | xargs cat
+		find "$here/$(source_of "$1")" -type f | LC_ALL=C sort | xargs cat
 		linker_flags "$1"
 		echo "$compiler_flags"
 		"$go" version
@@ -112,6 +118,7 @@ packages_of() { # FOLDER
 	coredns | tinkerbell) echo . ;;
 	flannel) echo . github.com/flannel-io/flannel/cmd/install_conf ;;
 	kubernetes-patch) printf "k8s.io/kubernetes/cmd/%s\n" kube-apiserver kubelet kubeadm ;;
+	kubernetes-arm64) echo k8s.io/kubernetes/cmd/kubelet ;;
 	*) echo tool ;;
 	esac
 }
@@ -122,11 +129,12 @@ build_module() { # FOLDER
 	[ ! -d "$part" ] || return 0
 	rm -rf "$top/$1.tmp" "$top/$1.work"
 	mkdir -p "$top/$1.tmp"
-	cp -r "$here/${1%-patch}" "$top/$1.work"
+	cp -r "$here/$(source_of "$1")" "$top/$1.work"
 	echo "kube/build.sh: building $1 with $("$go" version | cut -d ' ' -f 3)" >&2
 	(
 		cd "$top/$1.work"
 		[ "$1" != flannel ] || write_main
+		[ "$1" != kubernetes-arm64 ] || export GOARCH=arm64
 		cgo=0 flags=$GOFLAGS
 		[ "$1" != runc ] || cgo=1 flags="$flags -tags=seccomp,netgo,osusergo"
 		# shellcheck disable=SC2046 # packages are words

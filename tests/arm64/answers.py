@@ -1,0 +1,44 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""The cross-built agent in qemu-user: the golden cases of x86-64, and its use of the Arm crypto extensions."""
+import pathlib
+import re
+import subprocess
+import tempfile
+
+from testrig import TOP, site, tally
+from testrig.commands import run
+
+BUILD = TOP / "build/cross"
+QEMU = ("qemu-aarch64-static", "-cpu", "neoverse-n1")
+
+
+def run_golden(work, suite, program, *words):
+    wrapper = work / program
+    wrapper.write_text(f'#!/bin/sh\nexec {" ".join(QEMU)} "{BUILD / program}" "$@"\n')
+    wrapper.chmod(0o755)
+    done = subprocess.run([TOP / f"tests/golden/{suite}.py", wrapper, *words], capture_output=True, text=True, check=False)
+    assert done.returncode == 0 and re.search(r"^[1-9]\d* passed, 0 failed", done.stdout, re.M), done.stdout[-6000:] + done.stderr
+    print(suite, *words, "in qemu-user:", done.stdout.splitlines()[-1])
+
+
+def check_crypto(work):
+    """QEMU logs each instruction that it translates, and it translates only code that runs."""
+    server = site.Provision(work)
+    url = server.serve("/role.yaml", "{apiVersion: promenade/v1, kind: Role, name: one, arch: arm64}")
+    run(*QEMU, "-d", "in_asm", "-D", work / "trace", BUILD / "promenade", "validate", "--ca", work / "https.crt", url)
+    server.close()
+    assert set(re.findall(r"\b(sha256h|aese)\b", (work / "trace").read_text())) == {"sha256h", "aese"}
+
+
+def main():
+    with tempfile.TemporaryDirectory(prefix="arm64-") as name:
+        work = pathlib.Path(name)
+        for words in (("role", "role_mistakes"), ("role", "role_mistakes", "--cluster"), ("plan", "promenade"), ("check", "promenade")):
+            tally.call(" ".join(words), run_golden, work, *words)
+        tally.call("SHA-256 and AES use the crypto extensions", check_crypto, work)
+    tally.finish()
+
+
+if __name__ == "__main__":
+    main()
