@@ -143,11 +143,13 @@ def node_os_files(parts):
             f"{doc}/changelog.gz": (0o644, squeeze((HERE / "changelog").read_bytes()))}
 
 
-def foreign_files(parts):
-    """What a boot server of another architecture needs for machines of this one."""
+def foreign_files(parts, is_release=False):
+    """What a boot server of another architecture needs for machines of this one. A release has only what its sources cover."""
     top, doc = f"usr/lib/promenade/{ARCH.go}", f"{DOC}-{ARCH.debian}"
-    names = ["promenade", "vmlinuz", "initramfs.cpio.zst", *(f"loaders/{path.name}" for path in (parts.build / "loaders").glob("*.efi*"))]
-    files = {f"{top}/{name}": (0o644, (parts.build / name).read_bytes()) for name in names}
+    files = {f"{top}/{name}": (0o644, (parts.build / name).read_bytes()) for name in ("promenade", "vmlinuz", "initramfs.cpio.zst")}
+    if is_release:
+        return {**files, f"{doc}/copyright": (0o644, parts.copyright().encode())}
+    files.update({f"{top}/loaders/{path.name}": (0o644, path.read_bytes()) for path in (parts.build / "loaders").glob("*.efi*")})
     if (parts.build / "node-os.raw.zst").exists():
         files.update({f"{top if path.endswith('.zst') else doc}/{Path(path).name}": file for path, file in node_os_files(parts).items()})
     licences = (text_of(HERE / "node-os.copyright"), parts.copyright(), text_of(parts.build / "loaders/copyright"))
@@ -277,6 +279,8 @@ def write_release(parts, files, options):
     shutil.rmtree(out, ignore_errors=True)
     out.mkdir()
     write_deb(parts, files, out)
+    if "PROMENADE_ARCH" in os.environ:
+        write_deb(parts, foreign_files(parts, is_release=True), out, "foreign.control")
     write_tar(out / f"{name}-{ARCH.debian}.tar.gz", name, side_by_side(files))
     write_tar(out / f"{name}-source.tar.gz", f"{name}-source", source_files(parts))
     for path in (HERE / "NOTES.md", *kernel_source):

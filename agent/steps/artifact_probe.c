@@ -20,16 +20,15 @@ struct probe {
 	bool needs_digest, needs_census;
 };
 
-/* Roles from before the key `arch` are for the default architecture. */
-bool artifact_probe_is_doubtful(const struct role *role, const char *url)
+/* A URL that names no architecture was probably written for the default one. */
+bool artifact_probe_is_doubtful(const char *url)
 {
 	if (architecture_is_named(ARCHITECTURE_OWN, url))
 		return false;
 	for (size_t i = 0; i < ARCH_COUNT; i++)
-		if (architecture_is_named(&architectures[i], url) ||
-			(i && i == ARCH_INDEX && !role->arch))
+		if (architecture_is_named(&architectures[i], url))
 			return true;
-	return false;
+	return ARCH_INDEX != 0;
 }
 
 static int count_chunk(
@@ -101,10 +100,10 @@ static int run_probe(
 	return rc == -ECANCELED ? 0 : rc;
 }
 
-/* Other files and directories in `artifacts` may be data, such as firmware. */
+/* Other files and directories in `artifacts` may be data, such as firmware. Modules are compressed, and are checked by their release. */
 static bool has_binaries(enum step_kind kind, const struct artifact *artifact)
 {
-	return kind != STEP_KIND_IMAGES &&
+	return kind != STEP_KIND_IMAGES && artifact->kind != ARTIFACT_MODULES &&
 	       (kind != STEP_KIND_ARTIFACTS ||
 		       (artifact->kind == ARTIFACT_FILE && (artifact->mode & 0111)));
 }
@@ -140,8 +139,7 @@ static int probe_step(struct step_context *context, enum step_kind kind,
 	for (size_t i = 0; i < list.count; i++) {
 		const struct artifact *artifact = &list.items[i];
 		const bool is_doubtful =
-			artifact->url &&
-			artifact_probe_is_doubtful(context->role, artifact->url);
+			artifact->url && artifact_probe_is_doubtful(artifact->url);
 		struct probe probe = {.artifact = artifact,
 			.needs_digest = depth == ARTIFACT_PROBE_DIGESTS,
 			.needs_census = has_binaries(kind, artifact)};

@@ -12,7 +12,7 @@ enum artifact_probe {
 };
 
 /* True if the file at this URL may well be for another architecture, so that an additional download is worthwhile. */
-bool artifact_probe_is_doubtful(const struct role *role, const char *url) MUST_USE;
+bool artifact_probe_is_doubtful(const char *url) MUST_USE;
 
 /* Blocks on the network. Errors: E_ROLE for binaries of another architecture; E_DIGEST; those of fetch_streams(). */
 int artifact_probe_all(struct step_context *context, enum artifact_probe depth,

@@ -116,3 +116,8 @@ class GetAgent(unittest.TestCase):
             out.write(b"of last year")
         self.assertEqual(self.get(server.fixed(200, DATA)), 0)
         self.check_there()
+
+    def test_the_agent_for_this_architecture_is_chosen(self):
+        other = f"{'0' * 64} {self.server.url('/other')}"
+        self.assertEqual(self.get(server.fixed(200, DATA), lines=f"{other}\n{other} riscv64\n%s {os.uname().machine}\n", TOTAL_SECONDS=5), 0)
+        self.check_there()

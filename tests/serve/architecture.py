@@ -84,6 +84,30 @@ def case_a_forged_request_takes_no_role_away():
         assert worker.role() == before == yaml.safe_load((LAB / "roles/w1.yaml").read_text())
 
 
+def case_a_node_from_before_the_package_keeps_its_role():
+    worker = X86("w1", 21)
+    write(*pair())
+    with Serve():
+        before = worker.role()
+        until(lambda: worker.secret(".pem"))
+        install_package()
+        Arm("w1", 21).awaits_role()
+        assert worker.role() == before
+
+
+def case_an_add_on_needs_no_reboot():
+    install_package()
+    start_upstream()
+    machines, revisions = (pair()[0], Arm("w1", 21, arch="arm64")), []
+    for tag in "12":
+        (WORK / "pod.yaml").write_text(f"{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{containers: [{{image: 'mirror.example/a:{tag}'}}]}}}}")
+        write(*machines, **EVERYTHING, manifests=[{"file": "pod.yaml"}])
+        promenade("serve", "--write", DOCUMENT)
+        has((LAB / "roles/w1.yaml").read_text(), f"arm64-image-mirror.example_a_{tag}")
+        revisions.append((LAB / "revisions.json").read_text())
+    assert revisions[0] == revisions[1]
+
+
 def case_a_failure_affects_only_the_new_machine():
     server, first, worker = start_upstream(), pair()[0], Arm("w1", 21)
     server.manifest = upstream.MANIFEST

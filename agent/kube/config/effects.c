@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/architecture.h"
 #include "crypto/verify.h"
 #include "formats/json.h"
 #include "role/role_decode.h"
@@ -92,6 +93,14 @@ const struct effect *effect_of(const char *path)
 	return NULL;
 }
 
+static bool is_served_image(const char *url)
+{
+	for (size_t i = 1; *url && i < ARCH_COUNT; i++)
+		if (strstr(url, PATH("/artifacts/%s-image-", architectures[i].go)))
+			return true;
+	return strstr(url, "/artifacts/image-");
+}
+
 /* The URL of a pinned file does not count, so that a new address of the boot server reboots nothing. */
 static int collect(const char *path, json_t *value, bool is_worker, json_t *ret)
 {
@@ -105,7 +114,7 @@ static int collect(const char *path, json_t *value, bool is_worker, json_t *ret)
 		return 0;
 	/* The images that `serve` adds follow from other keys, or can be pulled. */
 	if ((effect && effect->is_for_control_planes && is_worker) ||
-		strstr(json_text_at(value, "url"), "/artifacts/image-"))
+		is_served_image(json_text_at(value, "url")))
 		return 0;
 	json_object_foreach(value, key, inner)
 	{

@@ -19,9 +19,14 @@
 
 const struct architecture *site_arch_usual(const struct site *site)
 {
-	return site->document.defaults.arch
-		       ? architecture_find(site->document.defaults.arch)
-		       : ARCHITECTURE_OWN;
+	const char *image = site->document.serve.image;
+
+	if (site->document.defaults.arch)
+		return architecture_find(site->document.defaults.arch);
+	for (size_t i = 0; image && i < ARCH_COUNT; i++)
+		if (architecture_is_named(&architectures[i], str_base_name(image)))
+			return &architectures[i];
+	return ARCHITECTURE_OWN;
 }
 
 const struct architecture *site_arch_of_role(const json_t *role)
@@ -159,6 +164,10 @@ static void add_learned(json_t *record, const char *key, const struct architectu
 {
 	if (!json_is_array(json_object_get(record, key)))
 		(void)json_object_set_new(record, key, json_array());
+	for (size_t i = 0; i < ARCH_COUNT; i++)
+		if (architecture_find(json_string_value(
+			    json_array_get(json_object_get(record, key), i))) == arch)
+			return;
 	(void)json_array_append_new(json_object_get(record, key), json_string(arch->go));
 }
 
@@ -204,18 +213,33 @@ void arch_learner_take(struct arch_learner *learner, struct site *site,
 		note(learner, site, machine, find_in_request(request));
 }
 
+/* A machine or group that ran before a second architecture was installed has no record. */
+static bool has_run(const struct site *site, json_t *applied, const char *name)
+{
+	for (void *at = json_object_iter(applied); at;
+		at = json_object_iter_next(applied, at))
+		if (strcmp(json_text_at(json_object_iter_value(at), "role"), name) == 0)
+			return true;
+	return fs_exists(site->fd, PATH(RECORD_SITE_RELEASED "/%s", name));
+}
+
 static int learn(struct site *site, json_t *machines, const struct architecture *arch,
 	struct err *err)
 {
 	json_t *before CLEANUP(json_done) = json_deep_copy(site->architectures);
+	json_t *applied CLEANUP(json_done) = site_read_json(site, RECORD_SITE_APPLIED);
 
 	TRY(OOM_IF(!before, err));
 	for (void *at = json_object_iter(machines); at;
 		at = json_object_iter_next(machines, at)) {
 		const char *key = json_object_iter_key(at);
+		const struct str_path name =
+			str_path("%.*s", (int)strcspn(key, " "), key);
 
-		screen_say_once(site->screen, "%.*s needs a role for %s",
-			(int)strcspn(key, " "), key, arch->name);
+		screen_say_once(
+			site->screen, "%s needs a role for %s", name.text, arch->name);
+		if (!json_object_get(before, key) && has_run(site, applied, name.text))
+			add_learned(site->architectures, key, site_arch_usual(site));
 		add_learned(site->architectures, key, arch);
 	}
 	if (site_write_roles(site, err) == 0)

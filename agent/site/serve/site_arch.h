@@ -11,7 +11,7 @@
 #include "site/rack/rack.h"
 #include "site/serve/site.h"
 
-/* What is assumed for a machine that has not asked yet: defaults.arch, or else this host's architecture. */
+/* What is assumed for a machine that has not asked yet: defaults.arch, or the architecture in the name of serve.image, or this host's. */
 const struct architecture *site_arch_usual(const struct site *site) MUST_USE;
 
 /* The architecture that a role is being completed for. */

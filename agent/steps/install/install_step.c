@@ -91,8 +91,7 @@ static int install_apply(
 	bool has_data = choice->action == INSTALL_DESTROY || replaces_other(context);
 	bool is_first = !has_data &&
 			strcmp(choice->disk->content, FACT_CONTENT_BLANK) == 0 &&
-			!artifact_probe_is_doubtful(
-				context->role, context->role->os.install.image.url);
+			!artifact_probe_is_doubtful(context->role->os.install.image.url);
 
 	if (context->steps->check_install(context, has_data, err) < 0 ||
 		(!is_first && pass_image(context, true, err) < 0))
