@@ -19,6 +19,8 @@ import machine  # noqa: E402
 import slot_images  # noqa: E402
 
 WORK = pathlib.Path("/srv")
+# These do not depend on the firmware.
+ONLY_UEFI = ("case_a_boot_from_diverged_halves_uses_one", "case_a_netboot_reports_the_pulled_disk")
 
 
 class Lab:
@@ -46,7 +48,7 @@ class Lab:
             if not (WORK / name).exists():
                 run("truncate", "-s", "3300M", WORK / name)
             extra += ["-drive", f"if=none,id={name},file={WORK / name},format=raw,discard=unmap,detect-zeroes=unmap",
-                      "-device", f"virtio-blk-pci,drive={name},serial=disk-{name},addr={ord(name) - 80:x}" + ("" if netboot else ",bootindex=1")]
+                      "-device", f"virtio-blk-pci,drive={name},serial=disk-{name},addr={ord(name) - 80:x}" + ("" if netboot else f",bootindex={ord(name)}")]
         return laptop.Server(self.logs, lambda line: print(f"    console: {line}", flush=True), survives_panic=True, firmware=self.firmware, cpus=1,
                              accel=accel.choose(TOP / "build/vmlinuz", TOP / "build/qemu"), sets_boot_order=netboot, watchdog=True, extra=extra)
 
@@ -129,7 +131,8 @@ class Mirror(Lab):
 
     def case_a_boot_from_diverged_halves_uses_one(self):
         before = {disk: run("cksum", WORK / disk) for disk in "ab"}
-        with self.boot("ab", netboot=False):
+        with self.boot("ab", netboot=False) as console:
+            console.says("Debian GNU/Linux 13", 600)
             self.shows("cat /var/data; grep -c UU /proc/mdstat; sync", "^data\n[ab]\n0\n")
         assert any(run("cksum", WORK / disk) == before[disk] for disk in "ab"), "both halves were written"
 
@@ -179,7 +182,7 @@ def main():
         bench()
         return
     lab = Rollback(name, "trialSeconds: 90") if name == "rollback" else Mirror(name, "mirror: true", name)
-    tally.call_in_order(lab, [case for case in vars(type(lab)) if case.startswith("case_")])
+    tally.call_in_order(lab, [case for case in vars(type(lab)) if case.startswith("case_") and (name == "uefi" or case not in ONLY_UEFI)])
     tally.finish()
 
 
