@@ -133,6 +133,10 @@ def role_files(given):
         return put("$own/role.url", check_url(role, "ROLE") + "\n", "0600"), f"role from {shown(role)}"
     text = read_text(role, "ROLE")
     validate(role, text)
+    for name, row in OTHERS.items():
+        has_agent = given[f"AGENT_{name}"] or given["SHA256"] or given["AGENT"] == "none"
+        if not has_agent and re.search(rf"(?mi)^arch: *\W?({row.go}|{row.machine}|{row.name})", text):
+            raise Mistake(f"ROLE={role} is for {row.name}: add AGENT_{name}=URL, or the SHA256= of that architecture's agent")
     return put("$own/role.yaml", text, "0600"), f"role {role} inline"
 
 
@@ -148,8 +152,8 @@ def other_agents(given):
     lines = {}
     for name, row in OTHERS.items():
         if given[f"AGENT_{name}"] or given[f"SHA256_{name}"]:
-            if given["AGENT"] in ("inline", "none"):
-                raise Mistake(f"AGENT_{name}= needs a URL in AGENT= too")
+            if "://" not in given["AGENT"] or given[f"AGENT_{name}"] in ("", given["AGENT"]):
+                raise Mistake(f"AGENT= and AGENT_{name}= need two different URLs; for {row.name} alone, use AGENT= and SHA256=")
             url = check_url(given[f"AGENT_{name}"], f"AGENT_{name}", ("https", "http"))
             sha256 = agent_digest(given, f"SHA256_{name}", os.path.join(os.path.dirname(BINARY), row.go, "promenade"))
             lines[row.name] = f"{sha256} {url} {row.machine}\n"

@@ -24,6 +24,7 @@ class Architecture(NamedTuple):
     dhcp_http: str  # the same for HTTP Boot
     root_type: str  # GPT type of a root partition (Discoverable Partitions Specification)
     elf: int  # e_machine
+    pe: int  # the machine type of EFI binaries, including the kernel
     audit: int  # AUDIT_ARCH_*, for seccomp
     has_bios: bool
     serial: str  # the usual serial console; "" if the kernel learns it from the firmware
@@ -33,10 +34,10 @@ class Architecture(NamedTuple):
 TABLE = [
     Architecture(name="x86-64", machine="x86_64", go="amd64", debian="amd64", loader="x86_64", efi="x64", efi_fallback="BOOTX64.EFI",
                  pxe="X86-64_EFI", dhcp_pxe="7", dhcp_http="16", root_type="4f68bce3-e8cd-4db1-96e7-fbcaf984b709", elf=62,
-                 audit=0xC000003E, has_bios=True, serial="ttyS0,115200", qemu_cpu="max"),
+                 pe=0x8664, audit=0xC000003E, has_bios=True, serial="ttyS0,115200", qemu_cpu="max"),
     Architecture(name="arm64", machine="aarch64", go="arm64", debian="arm64", loader="arm64", efi="aa64", efi_fallback="BOOTAA64.EFI",
                  pxe="ARM64_EFI", dhcp_pxe="11", dhcp_http="19", root_type="b921b045-1df0-41c3-af44-4c6f280d3fae", elf=183,
-                 audit=0xC00000B7, has_bios=False, serial="", qemu_cpu="neoverse-n1"),
+                 pe=0xAA64, audit=0xC00000B7, has_bios=False, serial="", qemu_cpu="neoverse-n1"),
 ]
 # The architecture of the URLs and files in a site directory that name none.
 DEFAULT = TABLE[0]

@@ -339,7 +339,7 @@ def main():
     parser.add_argument("source", metavar="FILE", type=pathlib.Path)
     parser.add_argument("--out", default="build", metavar="DIR", type=pathlib.Path)
     parser.add_argument("--name", help="of the result, without .raw.zst (that of FILE)")
-    parser.add_argument("--arch", type=architectures.find, default=architectures.TARGET)
+    parser.add_argument("--arch", type=architectures.find, default=architectures.TARGET, help="of the machines; default: this host's")
     parser.add_argument("--mbr", choices=("refuse", "convert"), default="refuse")
     options = parser.parse_args()
     if re.match("https?:/", str(options.source)):

@@ -57,6 +57,13 @@ def read(path, remedy):
     return path.read_bytes()
 
 
+def check_architecture(name, image, arch):
+    header = int.from_bytes(image[0x3c:0x40], "little")
+    for row in architectures.TABLE:
+        if row != arch and image[header:header + 6] == b"PE\0\0" + row.pe.to_bytes(2, "little"):
+            raise contents.Error(f"the {name} is for {row.name}, not for {arch.name}: correct --arch, --stock or --stub")
+
+
 def served(options):
     return options.site / "serve/www" / ("" if options.arch == architectures.DEFAULT else options.arch.go)
 
@@ -128,8 +135,10 @@ def main():
     options = arguments()
     out = options.out or (served(options) if options.site else Path()) / "promenade.efi"
     try:
-        stub = read(options.stub, "apt install systemd-boot-efi" if options.arch == architectures.HOST else f"install promenade-{options.arch.debian}")
+        stub = read(options.stub, "apt install systemd-boot-efi" if options.arch == architectures.HOST else f"install promenade-{options.arch.debian}, or correct --stock")
         kernel, initramfs, words = gather(options)
+        check_architecture("stub", stub, options.arch)
+        check_architecture("kernel", kernel, options.arch)
         write(add_sections(stub, {".osrel": b"ID=promenade\nPRETTY_NAME=Promenade\n", ".cmdline": words.encode(),
                                   ".initrd": initramfs, ".linux": kernel}), out, options)
     except (contents.Error, OSError) as error:

@@ -66,15 +66,23 @@ const char *step_kind_name(enum step_kind kind)
 	return kind < STEP_KIND_COUNT ? kind_names[kind] : "?";
 }
 
-int plan_match_role(const struct facts *facts, const struct role *role, struct err *err)
+static int check_architecture(
+	const struct facts *facts, const struct role *role, struct err *err)
 {
 	const struct architecture *arch = architecture_find(facts->arch);
-	struct strlist macs CLEANUP(strlist_done) = STRLIST_INIT;
 
 	if (role->arch && arch && architecture_find(role->arch) != arch)
 		return err_set(err, E_ROLE,
 			"the role is for %s, and this machine is %s: set 'arch: %s' for it, with downloads for that architecture",
 			role->arch, arch->name, arch->go);
+	return 0;
+}
+
+int plan_match_role(const struct facts *facts, const struct role *role, struct err *err)
+{
+	struct strlist macs CLEANUP(strlist_done) = STRLIST_INIT;
+
+	TRY(check_architecture(facts, role, err));
 	if (role->match.cloud && !facts->instance.id[0])
 		return err_set(err, E_ROLE_MATCH,
 			"the role is for a cloud VM, and this machine has no instance ID from cloud-init");
@@ -469,6 +477,7 @@ int plan_make(const struct facts *facts, const struct role *role,
 	const struct fact_partition *root = NULL;
 
 	TRY(role_check_bootstrap(role, err));
+	TRY(check_architecture(facts, role, err));
 	if (end == PLAN_END_PIVOT && role->os.install.present)
 		TRY(install_choose(facts, role, &install, err));
 	if (end == PLAN_END_PIVOT && install.action == INSTALL_KEEP)

@@ -24,8 +24,8 @@ class Arm(X86):
     agent = "promenade/1 (aarch64)"
 
 
-def install_package():
-    os_tree.write(pathlib.Path("/run/lib/promenade/arm64"), {name: f"arm64 {name}" for name in STOCK})
+def install_package(names=STOCK):
+    os_tree.write(pathlib.Path("/run/lib/promenade/arm64"), {name: f"arm64 {name}" for name in names})
 
 
 def start_upstream():
@@ -115,7 +115,7 @@ def case_a_failure_affects_only_the_new_machine():
     with Serve() as serve:
         assert worker.role() is None
         serve.says("need the package promenade-arm64")
-        install_package()
+        install_package(STOCK[:-1])  # a new boot loader would restart the servers
         assert worker.role() is None
         serve.says("new arm64 machines get no role: .*pause.* is not built for arm64")
         serve.takes(first, worker, X86("w2", 22), **EVERYTHING)
@@ -132,6 +132,14 @@ def case_own_sources():
         write(*machines, defaults=None, serve={"sources": {"cni": f"https://mirror.example/{url}"}})
         has(promenade("serve", "--write", DOCUMENT, status=status), pattern)
     assert "mirror.example/aarch64/cni-arm64.tgz?key=amd64" in [url for _, url in server.asked]
+
+
+def case_files_that_cannot_work():
+    (WORK / "Image").write_bytes(b"MZ".ljust(0x3c) + b"\x40\0\0\0PE\0\0\x64\xaa")
+    write(*pair(), serve={"kernel": "Image"})
+    has(promenade("serve", "--write", DOCUMENT, status=2), "is for arm64, and would be served to x86-64")
+    write(*pair(), groups={"pool": {"instances": {}, "arch": "arm64"}})
+    has(promenade("user-data", DOCUMENT, "pool", status=1), "install the package promenade-arm64")
 
 
 def case_a_cloud_group_has_both():

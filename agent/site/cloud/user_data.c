@@ -73,6 +73,21 @@ static int publish_agent(const struct site *site, const struct architecture *arc
 	return site_put(site, PATH(RECORD_SITE_AGENTS "/%s", digest), &agent, err);
 }
 
+static int check_agent(const struct site *site, const char *name, struct err *err)
+{
+	const struct cluster_machine *machine =
+		cluster_document_find(&site->document, name);
+	const struct architecture *arch = architecture_find(
+		machine ? machine->own.arch
+			: groups_instance(groups_find(&site->document, name)).own.arch);
+
+	return !arch || site_arch_is_installed(arch)
+		       ? 0
+		       : err_set(err, E_NOT_FOUND,
+				 "'%s' needs the %s agent: install the package promenade-%s",
+				 name, arch->name, arch->debian);
+}
+
 struct generator {
 	char python[PATH_MAX], script[PATH_MAX];
 	const struct user_data *request;
@@ -153,6 +168,7 @@ int user_data_write(struct site *site, struct user_data *request, struct err *er
 	bool has_token;
 
 	TRY(check_name(site, request->name, err));
+	TRY(check_agent(site, request->name, err));
 	machine = cluster_document_find(&site->document, request->name);
 	has_token =
 		site->document.version && (!machine || machine->role == ROLE_NODE_WORKER);

@@ -384,10 +384,12 @@ static int add_variant(struct render *render, const struct cluster_machine *mach
 		TRY(OOM_IF(json_object_set_new(role, "arch", json_string(arch->go)) < 0,
 			render->err));
 	TRY(OOM_IF(fill_role(render, machine, node, role) < 0, render->err));
-	if (input->complete)
-		TRY(input->complete(input->context,
-			input->document->version ? &render->params : NULL, role,
-			render->err));
+	if (input->complete && input->complete(input->context,
+				       input->document->version ? &render->params : NULL,
+				       role, render->err) < 0)
+		return arch == ARCHITECTURE_OWN ? render->err->code
+						: err_wrap(render->err, "'%s' is %s",
+							  machine->name, arch->name);
 	TRY(OOM_IF(write_role(render, role, path, &text) < 0, render->err));
 	TRY(check_role(render, machine, node, &text));
 	TRY(add_signature(render, path, &text));

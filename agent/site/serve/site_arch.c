@@ -261,7 +261,7 @@ void arch_learner_turn(struct arch_learner *learner, struct site *site)
 			learner->is_dirty = true;
 		} else {
 			screen_say_once(site->screen,
-				"error: new %s machines get no role: %s",
+				"error: new %s machines get no role: %s. This is tried again every minute",
 				architectures[i].name, err.text);
 			learner->retry_ms[i] = site->env->now_ms() + RETRY_MS;
 		}

@@ -496,7 +496,7 @@ static int describe_os(struct artifact *artifact, struct err *err)
 	if (!given) {
 		if (!site_arch_find_stock(arch, "node-os.raw.zst", original.path))
 			return err_set(err, E_NOT_FOUND,
-				"serve.nodeOS: the node OS is not installed: install the package promenade-%s, which 'make %sdeb' builds; or put its node-os.raw.zst beside Promenade's vmlinuz",
+				"serve.nodeOS: the node OS is not installed: install the package promenade-%s, which 'make %sdeb' builds; or put its node-os.raw.zst beside that architecture's vmlinuz",
 				arch == ARCHITECTURE_OWN ? "node-os" : arch->debian,
 				arch == ARCHITECTURE_OWN ? ""
 							 : PATH("ARCH=%s ", arch->go));

@@ -10,6 +10,7 @@
 
 #include "base/architecture.h"
 #include "base/fs.h"
+#include "base/le.h"
 #include "formats/boot_menu.h"
 #include "formats/holes.h"
 #include "site/serve/screen.h"
@@ -65,6 +66,24 @@ struct str_path site_netboot_path(const struct architecture *arch, const char *n
 	return str_path("serve/www/%s%s", site_arch_tag("", arch, "/").text, name);
 }
 
+/* A kernel with an EFI stub is a PE file. */
+static int check_kernel(const struct buf *kernel, const struct architecture *arch,
+	const char *path, struct err *err)
+{
+	const unsigned char *bytes = (const unsigned char *)kernel->bytes;
+	const size_t header = kernel->len < 0x40 ? kernel->len : le_read(bytes + 0x3c, 4);
+
+	if (header + 6 > kernel->len || memcmp(bytes + header, "PE\0", 4) != 0)
+		return 0;
+	for (const struct architecture *other = architectures;
+		other < architectures + ARCH_COUNT; other++)
+		if (other != arch && other->pe == le_read(bytes + header + 4, 2))
+			return err_set(err, E_ROLE,
+				"serve.kernel: '%s' is for %s, and would be served to %s machines: put '%s' into its name, or set defaults.arch",
+				path, other->name, arch->name, other->go);
+	return 0;
+}
+
 /* given is serve.kernel or serve.initramfs. Returns 1 if the file is missing for an architecture that may not be needed. */
 static int read_part(const struct site *site, const struct architecture *arch,
 	const char *name, const char *given, struct buf *ret, struct err *err)
@@ -88,6 +107,8 @@ static int read_part(const struct site *site, const struct architecture *arch,
 	}
 	if (rc == 0)
 		rc = read_path(path, ret, err);
+	if (rc == 0)
+		rc = check_kernel(ret, arch, path, err);
 	if (rc == 0 || is_usual)
 		return rc;
 	if (site_arch_is_installed(arch))
@@ -207,8 +228,11 @@ static int write_loader(const struct site *site, const struct architecture *arch
 		screen_say_once(site->screen,
 			"warning: machines that need %s do not boot: %s, or put that file into '%s/loaders'",
 			name.text,
-			site_install_command(expand(loaders[kind].package, arch).text)
-				.text,
+			arch == ARCHITECTURE_OWN || kind < SHIM
+				? site_install_command(
+					  expand(loaders[kind].package, arch).text)
+					  .text
+				: PATH("install the package promenade-%s", arch->debian),
 			site->folder);
 	return 0;
 }

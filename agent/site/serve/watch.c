@@ -464,6 +464,7 @@ static int take_document(struct watch *watch, struct err *err)
 	if (watch->keeps_folder)
 		screen_say(site->screen,
 			"the cluster file has changed, and its roles are served");
+	memset(watch->learner.retry_ms, 0, sizeof(watch->learner.retry_ms));
 	return OOM_IF(rack_set_document(&watch->rack, &site->document) < 0, err);
 }
 
