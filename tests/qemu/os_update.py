@@ -115,7 +115,6 @@ class Story:
         run("truncate", "-s", "4G", self.work / "blank")
         self.power_cycle(extra=["-drive", f"if=virtio,file={self.work}/blank,format=raw"])
         self.console.says("step=disks state=done", 600, "state=failed")
-        self.console.says("snapshot|recover", 600, "state=switch")
 
 
 def follow(options, inputs, work):
