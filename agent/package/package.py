@@ -199,7 +199,7 @@ def write_node_os_deb(parts, _files, _options):
 
 
 def write_foreign_deb(parts, _files, _options):
-    print(write_deb(parts, foreign_files(parts), parts.build, "foreign.control"))
+    print(write_deb(parts, foreign_files(parts), parts.build, "control.foreign"))
 
 
 def install(parts, files, options):
@@ -280,7 +280,7 @@ def write_release(parts, files, options):
     out.mkdir()
     write_deb(parts, files, out)
     if "PROMENADE_ARCH" in os.environ:
-        write_deb(parts, foreign_files(parts, is_release=True), out, "foreign.control")
+        write_deb(parts, foreign_files(parts, is_release=True), out, "control.foreign")
     write_tar(out / f"{name}-{ARCH.debian}.tar.gz", name, side_by_side(files))
     write_tar(out / f"{name}-source.tar.gz", f"{name}-source", source_files(parts))
     for path in (HERE / "NOTES.md", *kernel_source):
