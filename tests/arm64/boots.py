@@ -33,7 +33,7 @@ def zboot(kernel):
 
 def make_disk(pack):
     """An OS without the netboot kernel's modules. Its initramfs says how it was started."""
-    root, disk, esp = laptop.reset(WORK / "os"), WORK / "disk", WORK / "esp"
+    root, disk, esp = laptop.reset(WORK / "os"), WORK / "os.raw", WORK / "esp"
     os_tree.write(root, {"init": INIT, "sbin/init": INIT, "etc/os-release": "ID=test\n", "boot/grub/grub.cfg": MENU, "lib/modules/9.0/modules.dep": "",
                          "proc/.keep": "", "sys/.keep": "", "usr/bin/.keep": ""})
     shutil.copy(parts.BUILD / "kernel/busybox", root)

@@ -9,7 +9,7 @@
 bool arm64_is_kernel(int fd) MUST_USE;
 
 /* Loads such a kernel. initrd_fd may be -1. Both files are borrowed, and are read into memory.
- * Errors: EPERM under lockdown; E_KERNEL; E_FORMAT; E_TOO_BIG; errno. */
+ * Errors: EPERM or EACCES under lockdown; E_KERNEL; E_FORMAT; E_TOO_BIG; errno. */
 int arm64_load_kernel(const struct env *env, int kernel_fd, int initrd_fd,
 	const char *cmdline, struct err *err) MUST_USE;
 

@@ -369,7 +369,7 @@ int kexec_load(const struct step_context *context, const struct kexec_plan *plan
 	if (errno == ENOSYS && arm64_is_kernel(kernel)) {
 		const int rc = arm64_load_kernel(env, kernel, initrd, cmdline, err);
 
-		if (rc == -EPERM)
+		if (rc == -EPERM || rc == -EACCES) /* IMA refuses first */
 			return err_set(err, E_KERNEL,
 				"kexec: this netboot kernel allows none under lockdown or Secure Boot; %s",
 				other_way(context));
