@@ -26,6 +26,32 @@ ln -s /dev/null /etc/systemd/system-generators/systemd-ssh-generator
 systemctl --quiet enable systemd-networkd
 systemctl --quiet mask apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer e2scrub_reap.service
 
+# By default mdadm adds a late disk to a running array. If both have run separately, the kernel may then take them to be in sync.
+mkdir -p /etc/mdadm/mdadm.conf.d
+echo "POLICY domain=all action=include" >/etc/mdadm/mdadm.conf.d/promenade.conf
+cat >/usr/lib/udev/promenade-diverged <<'SCRIPT'
+#!/bin/sh
+# Succeeds if this member and the same partition of the disk that appeared first have both run alone.
+# udev then leaves it out, so that the root and /var come from the same disk.
+PATH=/usr/sbin:/usr/bin
+ran_alone() {
+	[ "$(mdadm --examine "$1" | grep -cE "Array UUID : $uuid|Device Role : Active|Array State : (A[.]|[.]A) ")" = 3 ]
+}
+uuid=$(mdadm --examine --export "$1" | sed -n 's/^MD_UUID=//p')
+ran_alone "$1" || exit 1
+ln -s "${1%"$2"}" /run/promenade-half 2>/dev/null
+first=$(readlink /run/promenade-half)$2
+[ "$first" != "$1" ] && ran_alone "$first"
+SCRIPT
+cat >/etc/udev/rules.d/63-promenade-mirror.rules <<'RULE'
+ACTION=="add", ENV{ID_FS_LABEL}=="any:promenade-*", PROGRAM="promenade-diverged $devnode $number", ENV{SYSTEMD_READY}="0"
+RULE
+cat >/etc/initramfs-tools/hooks/promenade-mirror <<'HOOK'
+#!/bin/sh
+[ "$1" = prereqs ] || cp --parents /etc/mdadm/mdadm.conf.d/promenade.conf /usr/lib/udev/promenade-diverged "$DESTDIR"
+HOOK
+chmod 755 /usr/lib/udev/promenade-diverged /etc/initramfs-tools/hooks/promenade-mirror
+
 echo RESUME=none >/etc/initramfs-tools/conf.d/resume
 echo FSTYPE=ext4 >/etc/initramfs-tools/conf.d/fstype
 rm /usr/sbin/update-initramfs
@@ -35,7 +61,7 @@ update-initramfs -c -k "$release"
 
 # Without these, the initramfs would mount one half of a mirror as a plain file system, and corrupt the mirror.
 mkdir -p /usr/lib/sysimage /boot/grub
-if [ "$(lsinitramfs "/boot/initrd.img-$release" | grep -cE 'bin/mdadm$|/raid1\.ko|/64-md-raid-assembly\.rules$')" -ge 3 ]; then
+if [ "$(lsinitramfs "/boot/initrd.img-$release" | grep -cE 'bin/mdadm$|/raid1\.ko|/64-md-raid-assembly\.rules$|mdadm\.conf\.d/promenade')" -ge 4 ]; then
 	touch /usr/lib/sysimage/raid
 fi
 

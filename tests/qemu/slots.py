@@ -133,8 +133,11 @@ class Mirror(Lab):
         before = {disk: run("cksum", WORK / disk) for disk in "ab"}
         with self.boot("ab", netboot=False) as console:
             console.says("Debian GNU/Linux 13", 600)
-            self.shows("cat /var/data; grep -c UU /proc/mdstat; sync", "^data\n[ab]\n0\n")
-        assert any(run("cksum", WORK / disk) == before[disk] for disk in "ab"), "both halves were written"
+            self.host.await_ssh()
+            said = self.host.ssh("for mount in / /var; do ls /sys/dev/block/$(mountpoint -d $mount)/slaves; done; cat /var/data; sync")
+            assert (used := re.fullmatch(r"vd([ab])4\nvd(?:\1)5\ndata\n([ab])\n", said)), said
+        other = "ab".replace(used[2], "")
+        assert run("cksum", WORK / other) == before[other], "both halves were written"
 
     def case_diverged_halves_need_approval(self):
         self.serve()
