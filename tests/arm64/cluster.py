@@ -46,7 +46,7 @@ class Story:
         run("truncate", "-s", "20G", cloud.work / "disk")
         file = cloud.file
         file["serve"] = {"nodeOS": True, "dhcp": {"range": "10.88.0.100-10.88.0.100"}, "cmdline": "quiet mitigations=off norandmaps", "sources": {
-            "containerd": "https://mirror.example/containerd-static-1.7.0-linux-amd64.tar.gz", "runc": "https://mirror.example/amd64/runc.amd64"}}
+            "containerd": "https://mirror.example/containerd-static-2.1.0-linux-amd64.tar.gz", "runc": "https://mirror.example/amd64/runc.amd64"}}
         file["machines"][0].update(file.pop("defaults"), advertiseAddress=CONTROL_PLANE)
         file["machines"].append({"name": "arm-01", "match": {"mac": machine.DEFAULT_MAC}, "cni": {"config": {"name": "10-pods.conflist", "content": json.dumps(NETWORK)}}})
         file["manifests"] = [{"file": "pod.yaml"}]
@@ -59,12 +59,12 @@ class Story:
         self.cloud.release(first.start())
         assert first.await_ready("cp-01")["status"]["nodeInfo"]["architecture"] == "amd64"
 
-    def boot(self, **more):
-        return laptop.Server(self.logs, lambda line: print(f"    console: {line}", flush=True), **parts.hardware(self.cloud.work / "disk", memory_mib=3072, **more))
+    def boot(self, name, **more):
+        return laptop.Server(self.logs / name, lambda line: print(f"    console: {line}", flush=True), **parts.hardware(self.cloud.work / "disk", memory_mib=3072, **more))
 
     def case_the_worker_runs_a_pod(self):
         kubectl = self.cloud.kubectl
-        with self.boot() as console:
+        with self.boot("install") as console:
             try:
                 console.says("state=switch", 1500, "state=held")
                 wait.until(lambda: kubectl("describe", "pod/uname", "node/arm-01", status=None), lambda: kubectl("logs", "uname", status=None) == "aarch64\n", 900, pause=10)
@@ -74,12 +74,12 @@ class Story:
             print(kubectl("get", "nodes,pods", "-owide"))
             assert self.cloud.node("arm-01")["status"]["nodeInfo"]["architecture"] == "arm64"
 
-    def case_the_disk_boots_without_the_server(self):
+    def case_the_disk_boots_with_secure_boot(self):
         def boot_id():
             return self.cloud.node("arm-01")["status"]["nodeInfo"]["bootID"]
         before = boot_id()
         self.cloud.stop_serving()
-        with self.boot(extra=[word.replace("PXE", "") for word in machine.NO_PXE]) as console:
+        with self.boot("disk", secure_boot="ms") as console:
             console.says("Promenade node OS", 300)
             wait.until("kubelet reports the new boot", lambda: boot_id() != before, 900, pause=10)
 

@@ -14,17 +14,18 @@ sys.path += [str(TOP / name) for name in ("qemu", "tests/qemu", "tests/cluster",
 import images  # noqa: E402
 
 BUILD = TOP / "build/arm64"
-PACKAGES = ("containerd", "runc", "containernetworking-plugins", "qemu-efi-aarch64")
+PACKAGES = {"trixie": ("runc", "containernetworking-plugins", "qemu-efi-aarch64"), "forky": ("containerd",)}
 
 
 @functools.cache
 def debian():
-    """Debian 13's arm64 packages in one tree. Debian 12's firmware has no Secure Boot."""
+    """Debian's arm64 packages in one tree. The suites have firmware with Secure Boot, and containerd 2."""
     tree = images.CACHE / "packages" / "-".join(("arm64", *PACKAGES))
     if not tree.exists():
         part = tree.with_suffix(".part")
         shutil.rmtree(part, ignore_errors=True)
-        run(TOP / "agent/deps/apt.sh", "download", "trixie", *PACKAGES, part, env={**os.environ, "APT_SH_ARCH": "arm64"})
+        for suite, names in PACKAGES.items():
+            run(TOP / "agent/deps/apt.sh", "download", suite, *names, part, env={**os.environ, "APT_SH_ARCH": "arm64"})
         for package in part.glob("*.deb"):
             run("dpkg-deb", "--extract", package, part)
         part.rename(tree)
