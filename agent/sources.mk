@@ -77,7 +77,7 @@ SRC_kube/pki := \
 	authorities identity kubeadm_certs kubeconfig kubeconfig_read pki pki_examine pki_expiry pki_external \
 	pki_stored pki_wanted ssh_key
 SRC_steps := \
-	artifact_probe artifact_step artifacts behind blobs checks cni expiry_report files hostname leftovers \
+	artifact_step artifacts behind blobs checks cni expiry_report files hostname leftovers \
 	made modules panic report_step run services state step sysctl time units
 SRC_steps/containers := \
 	engine engine_containerd engine_containerd_files engine_docker engine_docker_driver engine_docker_keep \
@@ -85,9 +85,9 @@ SRC_steps/containers := \
 SRC_steps/edit := \
 	edit exec_flags original own_units store trial unit_file
 SRC_steps/install := \
-	boot_entry data_claims data_mount data_step grow install_disk install_keep install_peek install_slots \
-	install_step install_stream install_wipe mirror_prepare mirror_step own_identity own_labels slot_carry \
-	slot_step slot_write
+	artifact_probe boot_entry data_claims data_mount data_step grow install_disk install_keep install_peek \
+	install_slots install_step install_stream install_wipe mirror_prepare mirror_step own_identity \
+	own_labels slot_carry slot_step slot_write
 SRC_steps/kernel := \
 	module_blocks sysctl_files
 SRC_steps/network := \

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "steps/artifact_probe.h"
+#include "steps/install/artifact_probe.h"
 #include "steps/edit/original.h"
 #include "steps/made.h"
 

@@ -13,7 +13,6 @@
 #include "base/le.h"
 #include "crypto/secret.h"
 #include "host/kexec/device_tree.h"
-#include "steps/root/kexec.h"
 
 /* The kernel's alignment and the limit of a device tree. It is a multiple of every page size. */
 #define ALIGN_BYTES ((size_t)2 << 20)

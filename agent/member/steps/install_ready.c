@@ -16,7 +16,7 @@
 #include "member/etcd/recover_check.h"
 #include "member/steps/steps.h"
 #include "member/worker/join.h"
-#include "steps/artifact_probe.h"
+#include "steps/install/artifact_probe.h"
 
 #define SECRET_BYTES_MAX (256U * 1024U)
 #define LOOK_MS 10000U

@@ -11,7 +11,7 @@
 #include "host/probe/block.h"
 #include "host/probe/probe.h"
 #include "record/record.h"
-#include "steps/artifact_probe.h"
+#include "steps/install/artifact_probe.h"
 #include "steps/install/install_parts.h"
 #include "steps/ops.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Checks a role's downloads without storing them. */
-#ifndef PROMENADE_STEPS_ARTIFACT_PROBE_H
-#define PROMENADE_STEPS_ARTIFACT_PROBE_H
+#ifndef PROMENADE_STEPS_INSTALL_ARTIFACT_PROBE_H
+#define PROMENADE_STEPS_INSTALL_ARTIFACT_PROBE_H
 
 #include "steps/step.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "steps/artifact_probe.h"
+#include "steps/install/artifact_probe.h"
 
 #include <errno.h>
 
