@@ -64,7 +64,7 @@ def emulator(binary: str | Path, name: str = "") -> list[str]:
     return []
 
 
-def literal(value: str | int) -> str:
+def literal(value: object) -> str:
     return f'"{value}"' if isinstance(value, str) else f"{value:#x}U"
 
 
