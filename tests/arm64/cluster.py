@@ -78,7 +78,6 @@ class Story:
         def boot_id():
             return self.cloud.node("arm-01")["status"]["nodeInfo"]["bootID"]
         before = boot_id()
-        self.cloud.stop_serving()
         with self.boot("disk", secure_boot="ms") as console:
             console.says("Promenade node OS", 300)
             wait.until("kubelet reports the new boot", lambda: boot_id() != before, 900, pause=10)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""The mirror on Debian's kernel, in one small VM of storage.py, with a kill at each write. Words choose cases by name."""
+"""The mirror on Debian's kernel, in two small VMs of storage.py, with a kill at each write. Words choose cases by name."""
 import pathlib
 import sys
 import tempfile
@@ -70,7 +70,8 @@ def main():
         image.write_bytes(small_os.make("one", slot_mib=26))
         image.chmod(0o755)
         programs = (str(image), *(f"{storage.TOP}/build/musl/{name}" for name in ("mirror_one", "install/install_one")))
-        storage.main({"mirror": storage.Kind("dm-mod raid1", "true", CASES, HELPERS, programs=programs, disk_mib=86, discard="unmap")}, "mirror_one")
+        storage.main({name: storage.Kind("dm-mod raid1", "true", cases, HELPERS, programs=programs, disk_mib=86, discard="unmap")
+                      for name, cases in (("mirror", CASES[:-1]), ("rebuild", CASES[-1:]))}, "mirror_one")
 
 
 if __name__ == "__main__":
