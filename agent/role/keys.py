@@ -21,11 +21,9 @@ must be valid without it. For the same reason, a new value needs a new key.
 What more than one key decides is in role_check.c for the agent and in rules.py for editors."""
 import pathlib
 import re
-import runpy
 
 from values import *  # pylint: disable=wildcard-import,unused-wildcard-import
 
-ARCHITECTURES = runpy.run_path(str(pathlib.Path(__file__).resolve().parents[2] / "initramfs/architectures.py"))["TABLE"]
 ARCH = ARCHITECTURES[0]
 VERSIONS = dict(re.findall(r'VERSION_(\w+) "v(.*)"', (pathlib.Path(__file__).resolve().parents[1] / "kube/assets/versions.h").read_text()))
 CNI_VERSION = "v" + VERSIONS["CNI_PLUGINS"]
@@ -280,7 +278,7 @@ ROLE = [
     Key("match.cloud", BOOL, "cloud", """
         Matches the cloud VM launched with this role's user-data. Use it instead of the other keys, whose values are
         unknown before the launch.""", since=3),
-    Key("arch", architecture(ARCHITECTURES), "arch", """
+    Key("arch", ARCHITECTURE, "arch", """
         The CPU architecture of the role's downloads. A machine of another architecture rejects the role. `x86_64` and
         `aarch64` are also accepted. Without this key, `promenade serve` learns the architecture from the machine.""", since=3),
 

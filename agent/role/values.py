@@ -4,6 +4,8 @@
 Each text is checked twice: by value_NAME() of role_value.h in the agent, and by a pattern of
 JSON Schema in editors. tests/golden/role.py shows both the same documents."""
 import dataclasses
+import pathlib
+import runpy
 
 UINT_MAX = 2**32 - 1
 
@@ -147,6 +149,10 @@ BOOT_WORDS = _text("boot_words", "1 to 1023 letters, digits, spaces and `_-.,:=/
                    r"^[A-Za-z0-9 _.,:=/@%+\[\]-]{1,1023}$")
 
 # Of Kubernetes and the engines
+ARCHITECTURES = runpy.run_path(str(pathlib.Path(__file__).resolve().parents[2] / "initramfs/architectures.py"))["TABLE"]
+_ARCHITECTURE_NAMES = "|".join(sorted({name for row in ARCHITECTURES for name in (row.go, row.machine, row.name)}))
+ARCHITECTURE = _text("architecture", " or ".join(f"`{row.go}`" for row in ARCHITECTURES),
+                     "^(" + "".join(f"[{one}{one.upper()}]" if one.isalpha() else one for one in _ARCHITECTURE_NAMES) + ")$")
 WORD = _text("word", "a name of a-z, 0-9 and hyphens", "^[a-z0-9][a-z0-9-]{0,62}$")
 IMAGE = _text("image", "the reference of a container image", "^[A-Za-z0-9][A-Za-z0-9._:/@-]{0,254}$")
 FLAG = _text("flag", "a flag without its dashes", "^[a-z][a-z0-9-]{0,62}$")
@@ -247,13 +253,6 @@ def choice(enum, prefix, words, absent=""):
     return Value("FIELD_CHOICE", f"enum {enum} %s", _listed([f"`{word}`" for word in constants]),
                  {"enum": list(constants)}, choices=constants, enum=enum,
                  unset=f"{prefix}_{absent}" if absent else "")
-
-
-def architecture(rows):
-    """Any name of a row of initramfs/architectures.py."""
-    names = "|".join(sorted({name for row in rows for name in (row.go, row.machine, row.name)}))
-    return _text("architecture", _listed([f"`{row.go}`" for row in rows]),
-                 "^(" + "".join(f"[{one}{one.upper()}]" if one.isalpha() else one for one in names) + ")$")
 
 
 def flag(yes, no):
