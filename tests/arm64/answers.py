@@ -4,13 +4,18 @@
 import pathlib
 import re
 import subprocess
+import sys
 import tempfile
 
 from testrig import TOP, site, tally
 from testrig.commands import run
 
+sys.path.append(str(TOP / "tests/golden"))
+import engines  # noqa: E402
+
 BUILD = TOP / "build/cross"
-QEMU = ("qemu-aarch64-static", "-cpu", "neoverse-n1")
+# Debian 12's qemu-user lacks openat2(). Debian 13's is linked statically, so it runs on both.
+QEMU = (f"{engines.fetch('trixie', 'qemu-user')}/usr/bin/qemu-aarch64", "-cpu", "neoverse-n1")
 
 
 def run_golden(work, suite, program, *words):
