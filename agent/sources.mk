@@ -52,7 +52,7 @@ SRC_fetch := \
 SRC_fetch/artifact := \
 	artifact artifact_place artifact_plugins artifact_remove artifact_space artifact_stamp
 SRC_fetch/unpack := \
-	unpack unpack_child unpack_confine unpack_member unpack_pipe unpack_ring unpack_rules
+	unpack unpack_child unpack_confine unpack_frames unpack_member unpack_pipe unpack_ring unpack_rules
 SRC_report := \
 	events inventory journal os_status phone_home syslog wait_news
 SRC_check := \

@@ -22,6 +22,7 @@ import zlib
 sys.dont_write_bytecode = True
 import architectures  # noqa: E402
 import image_files  # noqa: E402
+import image_frames  # noqa: E402
 
 MIB = 1 << 20
 # A machine needs as much memory to unpack as the window is large: 4 MiB. The number of threads does not
@@ -314,7 +315,7 @@ def show(sector, partitions):
     print(f"It needs a disk of at least {mib(least)} with sectors of {sector} bytes.", flush=True)
 
 
-def make(source, out, may_convert, arch):
+def make(source, out, may_convert, arch, is_one_frame):
     """Writes out, whole or not at all. Returns the warnings."""
     if out.exists() and out.samefile(source):
         raise ImageError("the result would replace it: add NAME=another to the command")
@@ -329,7 +330,11 @@ def make(source, out, may_convert, arch):
         os.truncate(raw, size)  # what a format has added behind the backup table
         show(sector, partitions)
         warned = list(warnings(raw, partitions, arch))
-        run(*ZSTD, "-o", scratch / "packed", raw)
+        if is_one_frame:
+            run(*ZSTD, "-o", scratch / "packed", raw)
+        else:
+            run("zstd", "--version")  # names the package if it is missing
+            image_frames.compress(raw, scratch / "packed", 9)
         os.replace(scratch / "packed", out)
         return warned
 
@@ -341,6 +346,7 @@ def main():
     parser.add_argument("--name", help="of the result, without .raw.zst (that of FILE)")
     parser.add_argument("--arch", type=architectures.find, default=architectures.TARGET, help="of the machines; default: this host's")
     parser.add_argument("--mbr", choices=("refuse", "convert"), default="refuse")
+    parser.add_argument("--one-frame", action="store_true", help="reproduce the digest of an earlier release; slower to install")
     options = parser.parse_args()
     if re.match("https?:/", str(options.source)):
         parser.error("FROM is a URL: download the file first, and compare it with its published checksum")
@@ -348,7 +354,7 @@ def main():
     name = re.sub(r"[^A-Za-z0-9._+-]", "-", options.name or SUFFIXES.sub("", options.source.name))
     out = options.out / f"{name}.raw.zst"
     try:
-        warned = make(options.source, out, options.mbr == "convert", options.arch)
+        warned = make(options.source, out, options.mbr == "convert", options.arch, options.one_frame)
     except (ImageError, OSError, tarfile.TarError) as error:
         print(f"image: convert '{options.source}': {error}", file=sys.stderr)
         return 1

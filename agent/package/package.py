@@ -29,7 +29,7 @@ DOC = "usr/share/doc/promenade"
 BUILDER = "usr/bin/promenade-node-os"
 # Files of the tree -> their folder. The pages keep their places, so that the links between them work.
 COPIED = {
-    **{f"initramfs/{name}.py": "usr/lib/promenade" for name in ("os_image", "image_files", "uki", "policy", "contents", "newc", "architectures")},
+    **{f"initramfs/{name}.py": "usr/lib/promenade" for name in ("os_image", "image_files", "image_frames", "uki", "policy", "contents", "newc", "architectures")},
     **dict.fromkeys(("initramfs/node-os/*.py", "initramfs/node-os/configure.sh", "initramfs/node-os/packages", "agent/deps/apt.sh"),
                     "usr/lib/promenade/node-os"),
     **{f"cloud-init/{name}": "usr/lib/promenade/cloud-init"

@@ -18,6 +18,7 @@ HERE = Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
 sys.path.append(str(HERE.parent))
 import architectures  # noqa: E402
+import image_frames  # noqa: E402
 import node_disk  # noqa: E402
 
 SUITE = "trixie"
@@ -64,7 +65,7 @@ def build(arch: architectures.Architecture, packages: list[str], out: Path) -> N
         work.chmod(0o755)
         os.environ["TMPDIR"] = "/var/tmp"
         tree = node_disk.Tree(arch, install_packages(arch, packages, work), work)
-        subprocess.run(["zstd", "-q", "-6", "-o", part, node_disk.assemble(tree)], check=True)
+        image_frames.compress(node_disk.assemble(tree), part, 6)
         shutil.copyfile(tree.root / "usr/lib/sysimage/packages", f"{out}.packages")
         part.replace(out)
 

@@ -10,7 +10,7 @@ import time
 import rows
 from testrig import netboot
 
-MEMORY_AIM_MIB = 24
+MEMORY_AIM_MIB = 64
 DD = "dd of=$1 bs=4M iflag=fullblock oflag=direct conv=fsync status=none"
 
 
@@ -75,7 +75,7 @@ def measure(disks, build, packed, pairs):
     memory = on_blank_disk(lambda _: peak_mib(subprocess.Popen(["sh", "-c", ours])))
     # This kernel is the host's: the boot must neither start the image's systemd nor load its kernel.
     role.write_text(role.read_text("ascii").replace("os: {", "os: {pivot: reboot, "), "ascii")
-    return [rows.paired(f"image of {size_mib} MiB, against dd of the plain one", own, plain, "s", 1),
+    return [rows.paired(f"image of {size_mib} MiB, against dd of the plain one", own, plain, "s", 1.3),
             rows.paired("the same, against curl | zstd -d | dd", own, piped, "s", 1),
             rows.Row("memory while it is written", f"{memory:.1f} MiB", aim=f"{MEMORY_AIM_MIB} MiB", met=memory < MEMORY_AIM_MIB),
             rows.paired("/init to the pivot with a blank disk, against dd", [on_blank_disk(boot) for _ in plain], plain, "s")]

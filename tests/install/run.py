@@ -23,6 +23,9 @@ from disks import MIB
 from testrig import netboot, tally, web, x509
 from testrig.commands import run
 
+sys.path.append(f"{netboot.TOP}/initramfs")
+import image_frames  # noqa: E402
+
 TOOL = os.path.join(netboot.TOP, "build/host/install/install_one")
 WORK = pathlib.Path("/run/install")  # in the memory of these namespaces
 KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIG5vdCBhIGtleQ ops"
@@ -166,6 +169,26 @@ class Step(Site):
         self.install()
         self.assertEqual(sha(self.disk.path.read_bytes()[MIB:43 * MIB]), sha(image[MIB:43 * MIB]))
 
+    def test_numbered_frames(self):
+        """The last frame is short or whole, and in either decompressor."""
+        self.use(self.new_disk(48, name="large"))
+        for generation, mib in enumerate((8, 9, 16, 24, 43), 1):
+            image = (disks.make_image(WORK / "made", mib)[:4 * MIB] + NOISE[:9 * MIB] + bytes(19 * MIB) + NOISE)[:mib * MIB]
+            (WORK / "raw").write_bytes(image)
+            image_frames.compress(WORK / "raw", WORK / "packed", 1)
+            packed = (WORK / "packed").read_bytes()
+            self.assertEqual(sha(zstd(packed, "-d")), sha(image))
+            self.role(packed, f"generation: {generation}")
+            self.install()
+            self.assertEqual(sha(self.disk.path.read_bytes()[MIB:(mib - 1) * MIB]), sha(image[MIB:-MIB]))
+        marks, chance = [found.start() for found in re.finditer(re.escape(packed[:8]), packed)], random.Random(1)
+        damaged = [packed + b"junk", packed * 2, packed[:marks[1]] + packed[marks[2]:], packed[:marks[3]], packed[:marks[2] + 9]]
+        for at in (chance.choice(marks[1:]) + chance.randrange(16) for _ in range(8)):
+            damaged.append(packed[:at] + bytes([packed[at] ^ 1 << chance.randrange(8)]) + packed[at + 1:])
+        for one in damaged:
+            self.role(one, "generation: 9")
+            self.check_refused("nothing was written: .*(damaged or cut short|ends before)")
+
     def test_zeros_over_old_bytes(self):
         """On a disk that makes them itself, and on one that cannot: ramfs has no holes."""
         image = disks.make_image(WORK / "made", 20)
@@ -195,7 +218,7 @@ class Step(Site):
                                   stdout=subprocess.PIPE, text=True) as tool:
                 while self.disk.sectors_written() == before and tool.poll() is None:
                     time.sleep(0.01)
-                os.kill(int(pathlib.Path(f"/proc/{tool.pid}/task/{tool.pid}/children").read_text("ascii")), signal.SIGKILL)
+                os.kill(int(pathlib.Path(f"/proc/{tool.pid}/task/{tool.pid}/children").read_text("ascii").split()[0]), signal.SIGKILL)
                 self.assertRegex(tool.stdout.read(), "was killed; .*memory")
 
     def test_a_file_far_larger_than_the_disk(self):

@@ -37,6 +37,7 @@ def install(folder, agent):
     shutil.copy(agent, folder / "promenade")
     shutil.copy(TOP / "initramfs/os_image.py", folder)
     shutil.copy(TOP / "initramfs/image_files.py", folder)
+    shutil.copy(TOP / "initramfs/image_frames.py", folder)
     shutil.copy(TOP / "initramfs/architectures.py", folder)
     (folder / "node-os.raw.zst").write_bytes(b"an OS\n")
     (folder / "vmlinuz").write_bytes(KERNEL)

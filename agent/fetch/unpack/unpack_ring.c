@@ -242,7 +242,7 @@ static void free_ring(struct unpack_ring *ring)
 int unpack_ring_start(const struct sys_ops *sys, struct unpack_ring *ret, struct err *err)
 {
 	int memory CLEANUP(fd_close) = memfd_create("chunks", MFD_CLOEXEC);
-	int feed[2] = {-1, -1}, turn[2] = {-1, -1}, room = UNPACK_CHUNK_BYTES / 2;
+	int feed[2] = {-1, -1}, turn[2] = {-1, -1}, room = RING_BYTES / 2;
 	void *chunks = MAP_FAILED;
 	pid_t pid;
 
@@ -254,7 +254,7 @@ int unpack_ring_start(const struct sys_ops *sys, struct unpack_ring *ret, struct
 		      ? -errno
 		      : proc_fork(sys, start_child,
 				&(struct child){sys, {feed[1], turn[1], memory}});
-	/* With the usual buffer the download only waits more often. */
+	/* Room for a whole frame, so that the other child can be fed meanwhile. Without it the download only waits more often. */
 	(void)setsockopt(feed[0], SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof(room));
 	fd_close(&feed[1]);
 	fd_close(&turn[1]);

@@ -3,7 +3,7 @@
  * From the server to the disk in one pass. Three work side by side, so that the slowest of network,
  * decompression and disk sets the pace:
  *
- *	this thread: fetch, hash  ->  confined child: decompress  ->  second thread: write
+ *	this thread: fetch, hash  ->  confined children: decompress  ->  second thread: write
  */
 #include <errno.h>
 #include <poll.h>
@@ -16,6 +16,7 @@
 #include "base/architecture.h"
 #include "crypto/verify.h"
 #include "fetch/fetch.h"
+#include "fetch/unpack/unpack_frames.h"
 #include "fetch/unpack/unpack_ring.h"
 #include "steps/install/install_parts.h"
 #include "steps/install/slot_parts.h"
@@ -33,7 +34,8 @@ struct flow {
 	struct install_disk *disk;
 	struct fetch_stream stream;
 	struct verify_sha256 *sha; /* NULL: no pass has begun */
-	struct unpack_ring ring;
+	struct unpack_ring rings[UNPACK_LANES];
+	struct unpack_frames frames;
 	pthread_t writer;
 	bool has_writer;
 	/* The writer's; the failure is read after it has ended. */
@@ -84,13 +86,26 @@ static int check_root_types(const unsigned char *chunk, struct err *err)
 	return check_census(&census, err);
 }
 
+static int next_chunk(struct flow *flow, const unsigned char **ret, struct err *err)
+{
+	return unpack_ring_next(
+		&flow->rings[unpack_frames_lane_at(&flow->frames, flow->done_bytes)], ret,
+		err);
+}
+
+static void stop_children(const struct flow *flow)
+{
+	for (size_t i = 0; i < UNPACK_LANES; i++)
+		unpack_ring_stop(&flow->rings[i]);
+}
+
 static int write_chunks(struct flow *flow, struct err *err)
 {
 	struct install_disk *disk = flow->disk;
 	struct architecture_census census = {
 		.counts[ARCH_INDEX] = 1}; /* a compressed root shows few binaries */
 	const unsigned char *chunk = NULL;
-	int len = unpack_ring_next(&flow->ring, &chunk, err);
+	int len = next_chunk(flow, &chunk, err);
 
 	if (len < 0)
 		return len;
@@ -104,7 +119,7 @@ static int write_chunks(struct flow *flow, struct err *err)
 		if (flow->done_bytes > disk->size_bytes + SLACK_BYTES)
 			return err_set(
 				err, E_ARCHIVE, "is far larger than its partitions");
-		len = unpack_ring_next(&flow->ring, &chunk, err);
+		len = next_chunk(flow, &chunk, err);
 		if (len < 0)
 			return len;
 		TRY((disk->slot ? slot_write_chunk : install_disk_write)(disk, chunk,
@@ -123,7 +138,7 @@ static void *run_writer(void *context)
 
 	flow->failure.code = write_chunks(flow, &flow->failure);
 	flow->has_ended = true;
-	unpack_ring_stop(&flow->ring);
+	stop_children(flow);
 	return NULL;
 }
 
@@ -144,9 +159,10 @@ static void join_writer(struct flow *flow)
 
 static void end_pass(struct flow *flow)
 {
-	unpack_ring_stop(&flow->ring);
+	stop_children(flow);
 	join_writer(flow);
-	unpack_ring_done(&flow->ring);
+	for (size_t i = 0; i < UNPACK_LANES; i++)
+		unpack_ring_done(&flow->rings[i]);
 	verify_sha256_free(&flow->sha);
 }
 
@@ -160,7 +176,9 @@ static int begin_pass(struct flow *flow, struct err *err)
 	flow->failure.code = 0;
 	flow->done_bytes = flow->total_bytes = 0;
 	TRY(verify_sha256_new(&flow->sha, err));
-	TRY(unpack_ring_start(flow->context->env->sys, &flow->ring, err));
+	flow->frames = (struct unpack_frames){.lane = 0};
+	for (size_t i = 0; i < UNPACK_LANES; i++)
+		TRY(unpack_ring_start(flow->context->env->sys, &flow->rings[i], err));
 	rc = pthread_create(&flow->writer, NULL, run_writer, flow);
 	flow->has_writer = rc == 0;
 	return rc ? err_errno(err, rc, "start to write the image") : 0;
@@ -190,7 +208,8 @@ static int await_child(struct flow *flow, short events, struct err *err)
 {
 	struct env *env = flow->context->env;
 	struct wait wait = {.what = flow->disk->choice->name, .since_ms = env->now_ms()};
-	struct pollfd feed = {.fd = flow->ring.feed_fd, .events = events};
+	struct pollfd feed = {
+		.fd = flow->rings[flow->frames.lane].feed_fd, .events = events};
 	uint64_t done = flow->done_bytes;
 
 	while (poll(&feed, 1, TURN_MS) <= 0) {
@@ -229,16 +248,20 @@ static int feed(void *context, const void *bytes, size_t len, struct err *err)
 
 	TRY(begin_pass(flow, err));
 	verify_sha256_update(flow->sha, bytes, len);
-	for (size_t at = 0; at < len && flow->has_writer;) {
-		ssize_t sent = send(flow->ring.feed_fd, (const char *)bytes + at,
-			len - at, MSG_NOSIGNAL | MSG_DONTWAIT);
+	for (size_t at = 0; at < len && flow->has_writer && !flow->frames.is_broken;) {
+		ssize_t sent = send(flow->rings[flow->frames.lane].feed_fd,
+			(const char *)bytes + at,
+			unpack_frames_limit(&flow->frames, len - at),
+			MSG_NOSIGNAL | MSG_DONTWAIT);
 
 		if (sent >= 0) {
+			unpack_frames_advance(
+				&flow->frames, (const char *)bytes + at, (size_t)sent);
 			at += (size_t)sent;
 		} else if (errno == EAGAIN) {
 			TRY(await_child(flow, POLLOUT, err));
 		} else {
-			unpack_ring_stop(&flow->ring);
+			stop_children(flow);
 			TRY(check_writer(flow, false, err));
 		}
 	}
@@ -257,7 +280,12 @@ static int finish(void *context, struct err *err)
 		end_pass(flow);
 		return err->code;
 	}
-	(void)shutdown(flow->ring.feed_fd, SHUT_WR);
+	if (flow->has_writer && flow->frames.count &&
+		(flow->frames.left_bytes || flow->frames.mark_len))
+		return err_set(err, E_INSTALL,
+			"the image is damaged or cut short; serve what `make image FROM=FILE` makes of the original, and put its URL and digest into the role");
+	for (size_t i = 0; i < UNPACK_LANES; i++)
+		(void)shutdown(flow->rings[i].feed_fd, SHUT_WR);
 	TRY(await_child(flow, 0, err));
 	return check_writer(flow, true, err);
 }
