@@ -133,7 +133,8 @@ static int follow_log(
 {
 	static const struct loop_part sealing = {take_request, take_code, announce, NULL};
 	struct following following = {{folders, .say = say}, path};
-	int rc = loop_run(path, &sealing, 1, &following, err);
+	int rc = loop_run(
+		path, &(struct loop_position){.offset = 0}, &sealing, 1, &following, err);
 
 	seal_follower_done(&following.seals);
 	return rc;

@@ -2,6 +2,7 @@
 #include "formats/json.h"
 
 #include <errno.h>
+#include <stdint.h>
 #include <string.h>
 
 #include <stddef.h>
@@ -69,4 +70,21 @@ int json_push(json_t *object, const char *path, json_t *item)
 bool json_same(const json_t *one, const json_t *other)
 {
 	return one == other || json_equal(one, other);
+}
+
+int json_index_put(json_t **index, const char *key, size_t position)
+{
+	if (!*index)
+		*index = json_object();
+	return json_object_set_new_nocheck(
+		       *index, key, json_integer((json_int_t)position)) < 0
+		       ? -ENOMEM
+		       : 0;
+}
+
+size_t json_index_get(const json_t *index, const char *key)
+{
+	const json_t *position = json_object_get(index, key);
+
+	return position ? (size_t)json_integer_value(position) : SIZE_MAX;
 }

@@ -32,4 +32,10 @@ int json_push(json_t *object, const char *path, json_t *item) MUST_USE;
 /* As json_equal(), but also true if both are NULL. */
 bool json_same(const json_t *one, const json_t *other) MUST_USE;
 
+/* Uses an object as a hash index into an array. *index may be NULL at first. Errors: -ENOMEM. */
+int json_index_put(json_t **index, const char *key, size_t position) MUST_USE;
+
+/* The position that was stored for a key, or SIZE_MAX. */
+size_t json_index_get(const json_t *index, const char *key) MUST_USE;
+
 #endif

@@ -27,6 +27,18 @@ const char *timeline_stage_of(const char *step)
 	return "settings";
 }
 
+const char *timeline_find_stage(const char *name)
+{
+	static const char *const names[] = {"firmware", "iPXE", "kernel", "failed tries",
+		"role", "checks", "install", "root", "settings", "downloads", "cluster",
+		"installed OS", "kubelet"};
+
+	for (size_t i = 0; name && i < ARRAY_LEN(names); i++)
+		if (strcmp(names[i], name) == 0)
+			return names[i];
+	return NULL;
+}
+
 void timeline_enter(struct timeline *timeline, const char *name, double at_s)
 {
 	if (!timeline->count || at_s > timeline->end_s)

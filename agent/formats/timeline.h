@@ -25,6 +25,9 @@ struct timeline {
  * stage it is told in. */
 const char *timeline_stage_of(const char *step) MUST_USE;
 
+/* The name of a stage in static storage, or NULL if name is NULL or no stage. */
+const char *timeline_find_stage(const char *name) MUST_USE;
+
 /* Notes that the machine is in this stage at that time; NULL: still in the last one. A second "role"
  * folds all since the first into "failed tries". Beyond the limit the last stage goes on. */
 void timeline_enter(struct timeline *timeline, const char *name, double at_s);

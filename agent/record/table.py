@@ -142,6 +142,8 @@ SITE = [
     Row("SITE_ANSWERS", "serve/https/enroll/", PUBLIC, "sealed, text", "", "Responses to enrollment requests, until they are fetched."),
     Row("SITE_AGENTS", "serve/www/agent/", PUBLIC, "binaries", "", "Every agent binary that user-data has referred to, by its SHA-256."),
     Row("SITE_VIEW", "serve/page/rack/rack.json", PUBLIC, "JSON", "", "The status page's data."),
+    Row("SITE_CHECKPOINT", "serve/checkpoint.jsonl", PRIVATE, "JSON lines", "",
+        "The state of the machines at a position in the log, from which a restart continues. It is ignored if it is damaged."),
     Row("SITE_LOCK", "serve/lock", PRIVATE, "empty", "", "Locked by the process that serves the directory."),
     Row("SITE_LOG", "serve/machines.jsonl", PRIVATE, "JSON lines", "",
         "Every request and event of a machine; lines with `dhcp` are requests to dnsmasq. The terminal and the status page are built from it."),

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "formats/json.h"
 #include "role/cloud/groups.h"
 #include "role/config/configuration.h"
 #include "role/rack/bmc_address.h"
@@ -30,31 +31,20 @@ static void check_machine(const struct tree_node *node,
 			"'advertiseAddress': only with 'role: control-plane'");
 }
 
-static bool is_same(const char *one, const char *other)
-{
-	return one == other || (one && other && strcmp(one, other) == 0);
-}
-
 /* One machine would take both roles. */
-static void check_match(const struct tree_node *machines,
-	const struct cluster_document *document, size_t index,
-	struct role_mistakes *mistakes)
+static void check_match(const struct tree_node *node, const struct role_match *match,
+	json_t **lines, struct role_mistakes *mistakes)
 {
-	const struct role_match *own = &document->machines[index].match;
-	const struct tree_node *node = machines->first, *twin = NULL;
+	const struct str_path key = str_path("%s\n%s\n%s", match->uuid ? match->uuid : "",
+		match->mac ? match->mac : "", match->serial ? match->serial : "");
+	const size_t twin = json_index_get(*lines, key.text);
 
-	for (size_t i = 0; i < index; i++, node = node->next) {
-		const struct role_match *other = &document->machines[i].match;
-
-		if (!twin && (own->uuid || own->mac || own->serial) &&
-			is_same(own->uuid, other->uuid) &&
-			is_same(own->mac, other->mac) &&
-			is_same(own->serial, other->serial))
-			twin = node;
-	}
-	if (twin)
+	if (twin != SIZE_MAX)
 		role_mistake_add(mistakes, tree_child(node, "match")->key_place,
-			"'match': the machine in line %u has the same", twin->place.line);
+			"'match': the machine in line %zu has the same", twin);
+	else if ((match->uuid || match->mac || match->serial) &&
+		 json_index_put(lines, key.text, node->place.line) < 0)
+		role_mistake_add(mistakes, node->place, "out of memory");
 }
 
 static void check_machines(const struct tree_node *machines,
@@ -64,6 +54,7 @@ static void check_machines(const struct tree_node *machines,
 	const struct tree_node *first = NULL;
 	const bool is_one =
 		document->resolve_endpoint || document->shared.virtual_address.address;
+	json_t *lines CLEANUP(json_done) = NULL;
 	bool has_control_plane = false;
 
 	role_check_unique(machines, "name", mistakes);
@@ -72,7 +63,7 @@ static void check_machines(const struct tree_node *machines,
 		const struct cluster_machine *machine = &document->machines[i];
 
 		check_machine(node, machine, mistakes);
-		check_match(machines, document, i, mistakes);
+		check_match(node, &machine->match, &lines, mistakes);
 		has_control_plane |= machine->role == ROLE_NODE_CONTROL_PLANE;
 		if (is_one && machine->role == ROLE_NODE_CONTROL_PLANE &&
 			!tree_child(node, "advertiseAddress"))
@@ -195,6 +186,8 @@ static int parse(const struct cluster_source *source, struct cluster_document *r
 	else if (ret->group_count)
 		return -E_ROLE; /* the machines' roles are not known */
 	if (!mistakes->count) {
+		for (size_t i = ret->machine_count; i-- > 0;)
+			TRY(json_index_put(&ret->positions, ret->machines[i].name, i));
 		groups_check(ret, root, mistakes);
 		bmc_check_machines(ret, root, mistakes);
 	}
@@ -263,6 +256,7 @@ void cluster_document_done(struct cluster_document *document)
 {
 	fields_free(&cluster_fields, document);
 	tree_done(&document->tree);
+	json_done(&document->positions);
 	strlist_done(&document->warnings);
 	strlist_done(&document->file_names);
 	strlist_done(&document->file_texts);
@@ -272,8 +266,7 @@ void cluster_document_done(struct cluster_document *document)
 const struct cluster_machine *cluster_document_find(
 	const struct cluster_document *document, const char *name)
 {
-	for (size_t i = 0; i < document->machine_count; i++)
-		if (strcmp(document->machines[i].name, name) == 0)
-			return &document->machines[i];
-	return NULL;
+	const size_t position = json_index_get(document->positions, name);
+
+	return position < document->machine_count ? &document->machines[position] : NULL;
 }

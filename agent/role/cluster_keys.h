@@ -34,6 +34,7 @@ struct cluster_serve {
 	char *listen; /* serve.listen */
 	unsigned int http_port; /* serve.httpPort */
 	unsigned int https_port; /* serve.httpsPort */
+	struct strlist mirrors; /* serve.mirrors */
 	bool netboot; /* serve.netboot */
 	char *bmc_credentials; /* serve.bmc.credentials */
 	char *range; /* serve.dhcp.range */
@@ -120,6 +121,7 @@ struct cluster_document {
 	struct cluster_machine *machines; /* machines */
 	size_t machine_count;
 	struct tree tree; /* of the whole file; each machine has its merged settings */
+	struct json_t *positions; /* of the machines in their array, by name */
 	struct strlist warnings; /* about the merge and the inventory */
 	struct strlist file_names, file_texts; /* of the components' and the registries' files */
 };

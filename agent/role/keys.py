@@ -728,6 +728,9 @@ SERVE = [
         The address that nginx listens on, for a boot server behind NAT. Default: `address`."""),
     Key("serve.httpPort", PORT.default(8480), "http_port", "For kernel, initramfs, boot scripts and artifacts."),
     Key("serve.httpsPort", PORT.default(8443), "https_port", "For roles, sealed credentials and events."),
+    Key("serve.mirrors", list_of(URL, 7), "mirrors", """
+        HTTP caches or copies of the boot server's */artifacts/*. Machines spread their downloads over them, and use the
+        boot server only if all of them fail."""),
     Key("serve.netboot", BOOL.default(True), "netboot", "With `false`, there is no DHCP, TFTP or netboot image, and only cloud VMs can be provisioned."),
     Key("serve.bmc", map_with(), None, "Access to the machines' BMCs."),
     Key("serve.bmc.credentials", TEXT.default("bmc.secrets"), "bmc_credentials", """
@@ -900,7 +903,7 @@ CLUSTER = [
     Key("inventory", TEXT, "inventory", """
         A CSV *file* with more machines, relative to the cluster file. Its columns are `name`, at least one of `mac`, `serial`,
         `uuid` and `bmc`, and optionally `role`, `groups`, `advertiseAddress` and `destroy`."""),
-    Key("machines", maps("cluster_machine", 1024), "machines", """
+    Key("machines", maps("cluster_machine", 5000), "machines", """
         The machines. One of them creates the cluster: see `bootstrap`. Required without `inventory`.
 
         A machine can also have the keys of `defaults`. Its settings are merged in this order: `defaults`, its `groups`,
@@ -927,6 +930,7 @@ CLUSTER = [
              partial=True),
     *part_of_role("machines[]", "own"),
     Member("", "struct tree tree", "of the whole file; each machine has its merged settings"),
+    Member("", "struct json_t *positions", "of the machines in their array, by name"),
     Member("", "struct strlist warnings", "about the merge and the inventory"),
     Member("", "struct strlist file_names, file_texts", "of the components' and the registries' files"),
 ]

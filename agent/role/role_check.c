@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "formats/json.h"
 #include "role/config/configuration.h"
 #include "role/role_decode.h"
 
@@ -257,19 +258,21 @@ static const struct tree_node *find_list(
 void role_check_unique(
 	const struct tree_node *list, const char *key, struct role_mistakes *mistakes)
 {
+	json_t *lines CLEANUP(json_done) = NULL;
+
 	for (const struct tree_node *item = list->first; item; item = item->next) {
-		const struct tree_node *node = tree_child(item, key),
-				       *first = list->first;
+		const struct tree_node *node = tree_child(item, key);
+		size_t first;
 
 		if (!node || node->kind != TREE_SCALAR)
 			continue;
-		while (!is_text(tree_child(first, key), node->text))
-			first = first->next;
-		if (first != item)
+		first = json_index_get(lines, node->text);
+		if (first != SIZE_MAX)
 			role_mistake_add(mistakes, node->place,
-				"'%s': '%s' is given twice; the first is in line %u", key,
-				role_show(node->text).text,
-				tree_child(first, key)->place.line);
+				"'%s': '%s' is given twice; the first is in line %zu",
+				key, role_show(node->text).text, first);
+		else if (json_index_put(&lines, node->text, node->place.line) < 0)
+			role_mistake_add(mistakes, node->place, "out of memory");
 	}
 }
 

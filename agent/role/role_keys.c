@@ -621,6 +621,7 @@ static const struct field_section map_serve = {.fields = (const struct field[]){
 	{.key = "listen", .type = FIELD_TEXT, .check = value_ipv4, .offset = offsetof(struct cluster_serve, listen)},
 	{.key = "httpPort", .type = FIELD_NUMBER, .min = 1, .max = 65535, .absent = 8480, .offset = offsetof(struct cluster_serve, http_port)},
 	{.key = "httpsPort", .type = FIELD_NUMBER, .min = 1, .max = 65535, .absent = 8443, .offset = offsetof(struct cluster_serve, https_port)},
+	{.key = "mirrors", .type = FIELD_TEXTS, .check = value_url, .hidden = true, .max = 7, .offset = offsetof(struct cluster_serve, mirrors)},
 	{.key = "netboot", .type = FIELD_BOOL, .absent = true, .offset = offsetof(struct cluster_serve, netboot)},
 	{.key = "bmc", .type = FIELD_SECTION, .section = &map_serve_bmc},
 	{.key = "dhcp", .type = FIELD_SECTION, .section = &map_serve_dhcp},
@@ -738,5 +739,5 @@ const struct field_section cluster_fields = {.fields = (const struct field[]){
 	{.key = "defaults", .type = FIELD_SECTION, .section = &map_defaults},
 	{.key = "groups", .type = FIELD_ITEMS, .check_key = value_word, .max = 256, .section = &map_groups, .offset = offsetof(struct cluster_document, groups)},
 	{.key = "inventory", .type = FIELD_TEXT, .check = value_text, .offset = offsetof(struct cluster_document, inventory)},
-	{.key = "machines", .type = FIELD_ITEMS, .max = 1024, .section = &map_machines, .offset = offsetof(struct cluster_document, machines)},
+	{.key = "machines", .type = FIELD_ITEMS, .max = 5000, .section = &map_machines, .offset = offsetof(struct cluster_document, machines)},
 	{.key = NULL}}};

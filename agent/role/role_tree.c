@@ -88,6 +88,13 @@ static void refuse_marks(
 			role_show((const char *)tag).text, builder->format->noun);
 }
 
+static unsigned int entry_limit(const struct tree_node *node)
+{
+	return node->kind == TREE_LIST && node->key && strcmp(node->key, "machines") == 0
+		       ? CLUSTER_MACHINES_MAX
+		       : TREE_ENTRIES_MAX;
+}
+
 /* Adds the node to the map or list that is open. One whose key is there already stays
  * outside the tree. */
 static int attach(struct builder *builder, struct tree_node *node)
@@ -100,10 +107,10 @@ static int attach(struct builder *builder, struct tree_node *node)
 		builder->tree->root = node;
 		return 0;
 	}
-	if (parent->count >= TREE_ENTRIES_MAX) {
+	if (parent->count >= entry_limit(parent)) {
 		role_mistake_add(builder->mistakes, node->place,
-			"more than %u %s that begins in line %u", TREE_ENTRIES_MAX,
-			parent->key && strcmp(parent->key, "machines") == 0
+			"more than %u %s that begins in line %u", entry_limit(parent),
+			entry_limit(parent) == CLUSTER_MACHINES_MAX
 				? "machines, which is the limit, in the list"
 				: "entries in the one",
 			parent->place.line);

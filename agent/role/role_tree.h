@@ -21,6 +21,7 @@
 #define TREE_ANCHORS_MAX 1024U
 /* Of a cluster file, after its aliases are expanded. */
 #define CLUSTER_EVENTS_MAX 500000U
+#define CLUSTER_MACHINES_MAX 5000U /* the most nodes that Kubernetes supports */
 #define CLUSTER_BYTES_MAX (4U << 20)
 
 /* TREE_REFUSED: already a mistake (alias, control character); decoding passes it by. */

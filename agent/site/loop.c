@@ -21,6 +21,7 @@
 struct lines {
 	int fd;
 	struct buf text; /* the last one, as far as it has come */
+	off_t offset;    /* of the next byte */
 };
 
 struct loop {
@@ -29,6 +30,7 @@ struct loop {
 	void *context;
 	struct err *err;
 	struct lines log, typed;
+	struct loop_position *position;
 	off_t history_len; /* of the log at the start */
 	bool is_live;      /* that much has been read */
 	uint64_t tick_ms;  /* when the last tick ended */
@@ -52,6 +54,7 @@ static void take_line(struct loop *loop, const char *line)
 	for (const struct loop_part *part = loop->parts; part < loop->end; part++)
 		if (part->line)
 			part->line(loop->context, line, loop->is_live);
+	loop->position->offset = loop->log.offset;
 }
 
 static void take_typed(struct loop *loop, const char *line)
@@ -75,6 +78,7 @@ static ssize_t read_lines(struct loop *loop, struct lines *lines,
 		if (lines->text.len + len <= LINE_LEN_MAX)
 			buf_add(&lines->text, chunk + at, len);
 		at += (ssize_t)len + (end != NULL);
+		lines->offset += (off_t)len + (end != NULL);
 		if (!end)
 			continue;
 		take(loop, buf_text(&lines->text));
@@ -102,6 +106,8 @@ static bool reopen(struct loop *loop)
 		return false;
 	fd_close(&loop->log.fd);
 	loop->log.fd = fd;
+	loop->log.offset = loop->position->offset = 0;
+	loop->position->rotations++;
 	buf_done(&loop->log.text);
 	return true;
 }
@@ -152,11 +158,11 @@ static int run(struct loop *loop, bool is_file)
 	return loop->rc < 0 ? loop->rc : 0;
 }
 
-int loop_run(const char *path, const struct loop_part *parts, size_t count, void *context,
-	struct err *err)
+int loop_run(const char *path, struct loop_position *position,
+	const struct loop_part *parts, size_t count, void *context, struct err *err)
 {
-	struct loop loop = {
-		path, parts, parts + count, context, err, .typed.fd = STDIN_FILENO};
+	struct loop loop = {path, parts, parts + count, context, err,
+		.typed.fd = STDIN_FILENO, .position = position};
 	struct stat status;
 	int rc;
 
@@ -164,6 +170,8 @@ int loop_run(const char *path, const struct loop_part *parts, size_t count, void
 	if (loop.log.fd < 0 || fstat(loop.log.fd, &status) < 0 ||
 		fcntl(loop.log.fd, F_SETFL, O_NONBLOCK) < 0)
 		return err_errno(err, errno, "open '%s'", path);
+	if (position->offset)
+		loop.log.offset = lseek(loop.log.fd, position->offset, SEEK_SET);
 	loop.history_len = status.st_size;
 	rc = run(&loop, S_ISREG(status.st_mode));
 	fd_close(&loop.log.fd);

@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/types.h>
 
 #include "base/err.h"
 
@@ -23,9 +24,16 @@ struct loop_part {
 	int (*tick)(void *context, struct err *err);
 };
 
+/* The end of the last line that the parts have received. The loop starts at offset. */
+struct loop_position {
+	off_t offset;
+	unsigned int rotations;
+};
+
 /* Blocks until a tick ends the loop or, if the log is a pipe, until its writer closes it. Errors: a negative result
  * of a tick; errno of opening and reading. */
-int loop_run(const char *path, const struct loop_part *parts, size_t count, void *context,
+int loop_run(const char *path, struct loop_position *position,
+	const struct loop_part *parts, size_t count, void *context,
 	struct err *err) MUST_USE;
 
 #endif

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "formats/json.h"
+#include "site/rack/rack_store.h"
 #include "site/rack/rack_view.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
@@ -66,6 +67,28 @@ static void check(const struct rack *rack)
 	}
 }
 
+/* A checkpoint gives the same page, and a damaged one crashes nothing. */
+static void check_stored(const struct rack *rack, const struct cluster_document *document,
+	const uint8_t *noise, size_t len)
+{
+	const struct rack_scene scene = {"lab", "1.34.2", "by-mac", 1800000000};
+	json_t *before CLEANUP(json_done) = rack_view(rack, &scene);
+
+	for (int is_damaged = 0; is_damaged <= (len > 0); is_damaged++) {
+		struct rack restored CLEANUP(rack_done) = {.count = 0};
+		struct buf text CLEANUP(buf_done) = BUF_INIT;
+		json_t *after CLEANUP(json_done) = NULL;
+
+		demand(rack_store(rack, &text) == 0);
+		if (is_damaged)
+			text.bytes[len % text.len] = (char)noise[len / 2];
+		demand(rack_restore(&restored, text.bytes) || is_damaged);
+		demand(rack_set_document(&restored, document) == 0);
+		after = rack_view(&restored, &scene);
+		demand(is_damaged || json_equal(before, after));
+	}
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
 	const struct cluster_document document = {
@@ -82,6 +105,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 	check(&rack);
 	demand(rack_set_document(&rack, &document) == 0);
 	check(&rack);
+	check_stored(&rack, &document, bytes, len);
 	free(text);
 	return 0;
 }

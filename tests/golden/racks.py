@@ -110,8 +110,8 @@ def case_limits():
         return "machines:\n" + "".join(
             f"- {{name: n{i}, match: {{serial: S{i}}}, network: {{ethernets: {{a: {{}}, b: {{}}}}, bonds: {{bond0: {{interfaces: [a, b], "
             f"addresses: [10.1.{i // 200}.{i % 200 + 1}/16], parameters: {{mode: 802.3ad}}}}}}}}}}\n" for i in range(count))
-    validate(machines(1024), "1024 machine", 0)
-    validate(machines(1025), "more than 1024 machines", 1)
+    validate(machines(5000), "5000 machine", 0)
+    validate(machines(5001), "more than 5000 machines", 1)
     validate("x-0: &a0 x\n" + "".join(f"x-{i + 1}: &a{i + 1} [{f'*a{i}, ' * 9}]\n" for i in range(9)) + ONE, "each alias expanded", 1)
 
 

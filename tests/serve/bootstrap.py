@@ -2,6 +2,8 @@
 """Once the cluster exists, no role bootstraps it again. tests/cluster/test_site.py has the same with a real cluster."""
 import json
 import shutil
+import time
+import urllib.parse
 
 import yaml
 from stage import DOCUMENT, LAB, WORK, Machine, Serve, has, pair, promenade, tree, until, write
@@ -13,17 +15,29 @@ ENDPOINT = "https://10.9.0.11:6443"
 
 class NodeList(web.Handler):
     def do_GET(self):
-        self.reply(self.server.status, json.dumps(
-            {"apiVersion": "v1", "kind": "NodeList", "metadata": {}, "items": self.server.nodes}).encode())
+        """The resourceVersion is the number of events so far."""
+        query, events = dict(urllib.parse.parse_qsl(self.path.partition("?")[2])), self.server.events
+        if "watch" in query:
+            time.sleep(int(query["timeoutSeconds"]))
+            return self.reply(self.server.status, "".join(json.dumps(one) + "\n" for one in events[int(query["resourceVersion"]):]).encode())
+        first = int(query.get("continue", 0))
+        end = first + int(query.get("limit", 500))
+        return self.reply(self.server.status, json.dumps({"apiVersion": "v1", "kind": "NodeList", "items": self.server.nodes[first:end], "metadata": {
+            "resourceVersion": str(len(events)), "continue": str(end) * (end < len(self.server.nodes))}}).encode())
 
 
 class ApiServer(web.Server):
     """Answers each request with `status` and a list of `nodes`. Its certificate is of the CA in the directory `pki`."""
 
     def __init__(self, address="10.9.0.11", pki=LAB / "pki", status=200, nodes=(), **certificate):
-        self.status, self.nodes = status, list(nodes)
+        self.status, self.nodes, self.events = status, list(nodes), []
         issued = x509.Certificate(pki / "ca").issue(WORK / "api", f"IP:{address}", **certificate)
         super().__init__(NodeList, address, 6443, pem=issued.pem)
+
+    def report(self, kind, name, is_ready):
+        """Adds an event that only a watch shows."""
+        self.events.append({"type": kind, "object": {"metadata": {"name": name, "resourceVersion": str(len(self.events) + 1)},
+                                                     "status": {"conditions": [{"type": "Ready", "status": str(is_ready), "reason": "Test"}]}}})
 
 
 def bootstrapping():

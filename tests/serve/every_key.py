@@ -41,6 +41,7 @@ CONTEXTS = {"os.install": INSTALL, "os.root.partition": {"os.root": {"disk": {"w
             "virtualAddress": {"virtualAddress.address": "10.9.0.98"}, "resolveEndpoint": {"endpoint": "https://a.example:6443"},
             **{f"serve.dhcp.{key}": {"serve.dhcp.range": "10.9.0.100-10.9.0.110"} for key in ("router", "dns")},
             "bmc.consoleCommand": {"bmc": {"url": "https://a", "console": "ssh"}}, "bmc.firmware": {"bmc.url": "ipmi://a"}, "bmc": {"bmc.url": "https://a"},
+            "serve.mirrors": {"defaults.cni": None},
             "serve.sources.cni": {"defaults.cni": None}, "serve.sources": {"serve.runtime": True}, "serve.image": {"defaults.os.root.label": "a"},
             "advertiseAddress": {"role": "control-plane"}, "bootstrap": {"role": "control-plane", "/endpoint": "https://a.example:6443"}}
 # These change no served file: the first ones affect only what `serve` does later, and the others get the value that was in effect.

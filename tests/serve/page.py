@@ -104,7 +104,7 @@ class History:
 def serve_nodes(states):
     """Stands in for the API server of 500 nodes, with a certificate of the cluster's CA."""
     since = datetime.datetime.fromtimestamp(time.time() - 1365, datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
-    ApiServer(nodes=[{"metadata": {"name": name}, "status": {"conditions": [
+    return ApiServer(nodes=[{"metadata": {"name": name}, "status": {"conditions": [
         {"type": "Ready", "status": str(is_ready), "reason": "KubeletNotReady", "lastTransitionTime": since}]}}
         for name, is_ready in states.items()])
 
@@ -270,8 +270,9 @@ def case_sealing_does_not_hold_the_page_up():
             log.writelines(json.dumps({"time": time.time(), "from": machine.address, "method": "GET", "uri": f"/sealed/{machine.name}.pem",
                                        "status": 404, "agent": f"promenade key/{x509.new_public_point()}"}) + "\n" for machine in (one, two))
         until(lambda: re.search(rf"-> FLOCK.* {serve.process.pid} ", pathlib.Path("/proc/locks").read_text()))
-        (LAB / "serve/page/fresh").mkdir()
-        (LAB / "serve/page/rack/rack.json").unlink()
+        view = (LAB / "serve/page/rack/rack.json").resolve()
+        view.with_name("fresh").mkdir()
+        view.unlink()
         time.sleep(1.1)
         os.close(lock)
         for words in ("w1: sealed", "The page stands still", "w2: sealed"):

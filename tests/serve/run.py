@@ -14,6 +14,7 @@ import downloads
 import every_key
 import expiry
 import folder
+import large
 import machines
 import page
 import policy_files
@@ -25,7 +26,7 @@ import terminal
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
          for module in (adoption, architecture, artifacts, bootstrap, cloud, configuration, downloads, every_key, expiry,
-                        folder, machines, page, policy_files, process, releases, safekeeping, terminal)
+                        folder, large, machines, page, policy_files, process, releases, safekeeping, terminal)
          for name, function in vars(module).items() if name.startswith("case_")}
 
 

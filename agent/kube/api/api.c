@@ -186,6 +186,31 @@ static int get_page(struct api *api, const char *path, const char *token, json_t
 	return rc;
 }
 
+int api_changes(struct api *api, const char *path,
+	char version[API_RESOURCE_VERSION_SIZE], json_t **ret, struct err *err)
+{
+	const struct str_path query = str_path(
+		"%s?watch=1&allowWatchBookmarks=true&timeoutSeconds=2&resourceVersion=%s",
+		path, version);
+	json_t *events CLEANUP(json_done) = json_array();
+	struct buf answer CLEANUP(buf_done) = BUF_INIT;
+
+	TRY(caller_run(api->caller, &(struct call){.method = "GET", .path = query.text},
+		&answer, err));
+	for (char *rest = answer.bytes, *line; (line = strsep(&rest, "\n")) && *line;) {
+		json_t *event CLEANUP(json_done) = json_loads(line, JSON_ALLOW_NUL, NULL);
+		const char *reached =
+			json_find_text(event, "object.metadata.resourceVersion");
+
+		if (!*reached || !str_copy(version, API_RESOURCE_VERSION_SIZE, reached))
+			return err_set(
+				err, E_CONFLICT, "the watch of '%s' has expired", path);
+		TRY(OOM_IF(json_array_append(events, event) < 0, err));
+	}
+	*ret = json_incref(events);
+	return 0;
+}
+
 int api_each(struct api *api, const char *path,
 	int (*visit)(void *context, const json_t *item, struct err *err), void *context,
 	struct err *err)

@@ -122,4 +122,11 @@ int api_object_path(
 int api_await(struct api *api, const char *path, unsigned int timeout_ms,
 	struct err *err) MUST_USE;
 
+#define API_RESOURCE_VERSION_SIZE 32
+
+/* Watches a collection for two seconds from a resourceVersion, which it advances. The caller owns the array of events.
+ * Errors: as api_get(); E_CONFLICT if the collection must be listed again. */
+int api_changes(struct api *api, const char *path,
+	char version[API_RESOURCE_VERSION_SIZE], json_t **ret, struct err *err) MUST_USE;
+
 #endif

@@ -45,7 +45,7 @@ static const struct effect effects[] = {
 		"existing tokens stop working unless you repeat the flag with the previous issuer"},
 	{"controllerManager.extraArgs.node-cidr-mask-size controllerManager.extraArgs.node-cidr-mask-size-ipv4 controllerManager.extraArgs.node-cidr-mask-size-ipv6",
 		EFFECT_REBOOT, true, "existing Nodes keep their ranges"},
-	{"checks os report timeouts endpoints exposeCAKeys secrets.url serve.cmdline serve.kernel serve.initramfs serve.secureBoot serve.ipxeDrivers",
+	{"checks os report timeouts endpoints exposeCAKeys secrets.url serve.cmdline serve.kernel serve.initramfs serve.secureBoot serve.ipxeDrivers serve.mirrors",
 		EFFECT_NEXT_BOOT, false, NULL},
 	{"os.modules.url node.runtime.containerd.url node.runtime.runc.url node.runtime.crictl.url node.runtime.kubectl.url",
 		EFFECT_NEXT_BOOT, false, NULL},
@@ -93,8 +93,12 @@ const struct effect *effect_of(const char *path)
 	return NULL;
 }
 
-static bool is_served_image(const char *url)
+static bool is_served_image(const json_t *source)
 {
+	const char *mirror =
+		json_string_value(json_array_get(json_object_get(source, "url"), 0));
+	const char *url = mirror ? mirror : json_text_at(source, "url");
+
 	for (size_t i = 1; *url && i < ARCH_COUNT; i++)
 		if (strstr(url, PATH("/artifacts/%s-image-", architectures[i].go)))
 			return true;
@@ -114,7 +118,7 @@ static int collect(const char *path, json_t *value, bool is_worker, json_t *ret)
 		return 0;
 	/* The images that `serve` adds follow from other keys, or can be pulled. */
 	if ((effect && effect->is_for_control_planes && is_worker) ||
-		is_served_image(json_text_at(value, "url")))
+		is_served_image(value))
 		return 0;
 	json_object_foreach(value, key, inner)
 	{

@@ -268,10 +268,10 @@ int inventory_add_machines(const struct buf *text, struct tree *tree,
 			sheet.ignored));
 	while ((rc = next_row(&sheet)) > 0) {
 		TRY(add_row(&sheet, machines));
-		if (machines->count > TREE_ENTRIES_MAX)
+		if (machines->count > CLUSTER_MACHINES_MAX)
 			return refuse(&sheet, E_TOO_BIG,
 				PATH("more than %u machines, which is the limit",
-					TREE_ENTRIES_MAX));
+					CLUSTER_MACHINES_MAX));
 	}
 	if (rc == -E_FORMAT || rc == -E_TOO_BIG)
 		return refuse(&sheet, E_ROLE,

@@ -490,7 +490,9 @@ int addons_add_archives(struct site *site, const struct architecture *arch,
 		}
 		if (json_is_object(archive) &&
 			!api_json_find(archives, "url", json_text_at(archive, "url")))
-			TRY(OOM_IF(json_array_append(archives, archive) < 0, err));
+			TRY(OOM_IF(
+				json_array_append_new(archives, json_copy(archive)) < 0,
+				err));
 	}
 	return 0;
 }

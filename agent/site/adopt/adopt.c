@@ -118,9 +118,9 @@ static int check_text(
 		return more || !mistakes.count
 			       ? err_wrap(err, "correct '%s' first", site->path)
 			       : err_set(err, E_USAGE, "%s", mistakes.items[0].text);
-	if (document.machine_count + more > TREE_ENTRIES_MAX)
+	if (document.machine_count + more > CLUSTER_MACHINES_MAX)
 		return err_set(err, E_TOO_BIG, "a cluster file takes at most %u machines",
-			TREE_ENTRIES_MAX);
+			CLUSTER_MACHINES_MAX);
 	return more ? 0 : site_choose_first(site, &document, &first, err);
 }
 

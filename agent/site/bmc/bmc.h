@@ -35,7 +35,8 @@ struct bmc_tender {
 	bool is_active; /* otherwise another process talks to the BMCs */
 	struct bmc_slot *slots;
 	size_t slot_count;
-	json_t *notes; /* RECORD_SITE_BMC_NOTES */
+	json_t *positions; /* of the slots, by URL */
+	json_t *notes;     /* RECORD_SITE_BMC_NOTES */
 	struct timespec passwords, document,
 		notes_changed;                   /* when those files last changed */
 	uint64_t round_ms, start_ms, publish_ms; /* not before then */

@@ -78,7 +78,7 @@ int bmc_control(const struct site *site, const char *action, const char *target,
 	bool is_forced, struct err *err)
 {
 	const struct cluster_document *document = &site->document;
-	pid_t children[TREE_ENTRIES_MAX] = {0};
+	pid_t children[CLUSTER_MACHINES_MAX] = {0};
 	bool has_failed = false, is_first = true;
 	size_t job = 0;
 

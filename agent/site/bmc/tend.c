@@ -53,17 +53,24 @@ struct bmc_slot {
 static struct bmc_slot *slot_of(
 	struct bmc_tender *tender, const struct cluster_machine *machine)
 {
-	struct bmc_slot slot = {.child = 0};
+	struct bmc_slot *slots;
+	size_t position;
 
 	if (!machine || !machine->bmc.url)
 		return NULL;
-	for (size_t i = 0; tender->slots && i < tender->slot_count; i++)
-		if (strcmp(tender->slots[i].url, machine->bmc.url) == 0)
-			return &tender->slots[i];
-	(void)str_copy(slot.url, sizeof(slot.url), machine->bmc.url);
-	return array_append(&tender->slots, &tender->slot_count, &slot, sizeof(slot)) < 0
-		       ? NULL
-		       : &tender->slots[tender->slot_count - 1];
+	position = json_index_get(tender->positions, machine->bmc.url);
+	if (tender->slots && position < tender->slot_count)
+		return &tender->slots[position];
+	position = tender->slot_count;
+	slots = reallocarray(tender->slots, position + 1, sizeof(*slots));
+	if (!slots)
+		return NULL;
+	tender->slots = slots;
+	if (json_index_put(&tender->positions, machine->bmc.url, position) < 0)
+		return NULL;
+	slots[position] = (struct bmc_slot){.child = 0};
+	(void)str_copy(slots[position].url, sizeof(slots->url), machine->bmc.url);
+	return &slots[tender->slot_count++];
 }
 
 static bool has_changed(int fd, const char *path, struct timespec *last)
@@ -415,7 +422,8 @@ void bmc_tend(struct bmc_tender *tender)
 		struct rack_machine *seen = &tender->rack->machines[i];
 		struct bmc_slot *slot = slot_of(tender, machine);
 
-		seen->bmc = (struct rack_bmc){.started = 0};
+		if (tender->slot_count)
+			seen->bmc = (struct rack_bmc){.started = 0};
 		if (!slot)
 			continue;
 		load_state(tender, slot, machine);
@@ -443,5 +451,6 @@ void bmc_tender_done(struct bmc_tender *tender)
 			(void)proc_wait(tender->slots[i].child);
 	}
 	free(tender->slots);
+	json_done(&tender->positions);
 	json_done(&tender->notes);
 }

@@ -77,7 +77,7 @@ int revisions_record(
 	return site_put_json(site, RECORD_SITE_REVISIONS, roles, err);
 }
 
-static void refresh(struct revisions *revisions, const struct site *site)
+void revisions_reload(struct revisions *revisions, const struct site *site)
 {
 	struct stat status;
 
@@ -133,7 +133,7 @@ void revisions_take(struct revisions *revisions, const struct site *site,
 {
 	const char *uri = json_text_at(request, "uri");
 
-	refresh(revisions, site);
+	revisions_reload(revisions, site);
 	if (json_object_size(revisions->asked) > ADDRESSES_MAX)
 		(void)json_object_clear(revisions->asked);
 	if (str_has_prefix(uri, "/roles/") && str_has_suffix(uri, ".yaml") &&
@@ -150,7 +150,8 @@ bool revisions_is_behind(
 {
 	const json_t *applied;
 
-	refresh(revisions, site);
+	if (!revisions->applied)
+		revisions_reload(revisions, site);
 	applied = json_object_get(revisions->applied, name);
 	return applied && strcmp(json_text_at(applied, "revision"),
 				  revision_at(json_object_get(revisions->roles,

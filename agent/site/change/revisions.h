@@ -25,6 +25,9 @@ int revisions_record(const struct site *site, const struct render_files *files,
 void revisions_take(struct revisions *revisions, const struct site *site,
 	const json_t *request, const struct rack_machine *machine);
 
+/* Reads the roles' revisions if their record has changed. revisions_take() does this too. */
+void revisions_reload(struct revisions *revisions, const struct site *site);
+
 /* True if the machine is known to run another revision than its role has now. */
 bool revisions_is_behind(
 	struct revisions *revisions, const struct site *site, const char *name) MUST_USE;

@@ -42,6 +42,7 @@ struct rack_machine *rack_enter_cloud(
 
 void rack_remove_instance(struct rack *rack, size_t index)
 {
+	json_decref(rack->machines[index].nics);
 	rack->count--;
 	rack->named_count--;
 	memmove(&rack->machines[index], &rack->machines[index + 1],

@@ -9,9 +9,8 @@
 
 #include "formats/json.h"
 #include "report/events.h"
-#include "role/cloud/groups.h"
 
-#define STRANGERS_MAX 1024U
+#define NICS_MAX 24U
 /* A DHCP client pauses for 65 s at most (RFC 2131, 4.1). What comes later is of another boot. */
 #define ASKING_S 70
 #define TIME_MAX_S 1e12
@@ -36,75 +35,6 @@ enum rack_key rack_key_of(const struct role_match *match, const char **ret_value
 const char *rack_key_name(enum rack_key key)
 {
 	return key == RACK_UUID ? "uuid" : key == RACK_MAC ? "mac" : "serial";
-}
-
-struct rack_machine *rack_find(const struct rack *rack, const char *name)
-{
-	for (size_t i = 0; i < rack->named_count; i++)
-		if (strcmp(rack->machines[i].name, name) == 0)
-			return &rack->machines[i];
-	return NULL;
-}
-
-static void keep_cloud_machine(
-	const struct rack *rack, const char *name, struct rack_machine *ret)
-{
-	const struct rack_machine *old = rack_find(rack, name);
-
-	if (old)
-		*ret = *old;
-	(void)str_copy(ret->name, sizeof(ret->name), name);
-	(void)str_copy(ret->user_data, sizeof(ret->user_data), name);
-}
-
-int rack_set_document(struct rack *rack, const struct cluster_document *document)
-{
-	const size_t count = document->machine_count;
-	struct rack_machine *all =
-		calloc(count + RACK_INSTANCES_MAX + STRANGERS_MAX, sizeof(*all));
-	size_t total = count, named;
-
-	if (!all)
-		return -ENOMEM;
-	for (size_t i = 0; i < count; i++) {
-		const char *value;
-		enum rack_key key = rack_key_of(&document->machines[i].match, &value);
-
-		if (document->machines[i].match.cloud) {
-			keep_cloud_machine(rack, document->machines[i].name, &all[i]);
-			continue;
-		}
-		for (size_t old = 0; old < rack->count; old++)
-			if (!rack->machines[old].user_data[0] &&
-				strcmp(rack->machines[old].ids[key], value) == 0) {
-				all[i] = rack->machines[old];
-				rack->machines[old].number = 0;
-				(void)json_object_del(
-					rack->inventories, all[i].ids[RACK_MAC]);
-			}
-		all[i].key = key;
-		(void)str_copy(all[i].ids[key], RACK_ID_SIZE, value);
-		(void)str_copy(
-			all[i].name, sizeof(all[i].name), document->machines[i].name);
-	}
-	strlist_done(&rack->groups);
-	for (const struct tree_node *group = NULL;
-		(group = groups_next(document, group));)
-		strlist_add(&rack->groups, group->key);
-	for (size_t old = rack->listed_count; old < rack->named_count; old++)
-		if (strlist_has(&rack->groups, rack->machines[old].user_data) &&
-			!cluster_document_find(document, rack->machines[old].name))
-			all[total++] = rack->machines[old];
-	named = total;
-	for (size_t old = rack->named_count; old < rack->count; old++)
-		if (rack->machines[old].number)
-			all[total++] = rack->machines[old];
-	free(rack->machines);
-	rack->machines = all;
-	rack->listed_count = count;
-	rack->named_count = named;
-	rack->count = total;
-	return rack->groups.failed ? -ENOMEM : 0;
 }
 
 /* The file of a role or of a boot script is named after a UUID, or after a MAC address with hyphens. */
@@ -208,30 +138,43 @@ static bool read_user_data(const struct rack *rack, const char *uri, char ret[80
 /* By the key under which its role is served. Else it is who had the address last. */
 static struct rack_machine *find_sender(struct rack *rack, const struct sender *sender)
 {
-	struct rack_machine *found = NULL;
+	const char *const addresses[] = {sender->ids[RACK_MAC], sender->address};
+	struct rack_machine *machine;
 	char user_data[80];
 
 	if (read_user_data(rack, sender->uri, user_data))
 		return rack_enter_cloud(rack, user_data, sender->name);
-	for (size_t i = 0; i < rack->named_count; i++) {
-		struct rack_machine *machine = &rack->machines[i];
-
-		if (!machine->user_data[0] &&
-			strcmp(machine->ids[machine->key], sender->ids[machine->key]) ==
-				0 &&
-			(!found || machine->key < found->key))
-			found = machine;
+	for (enum rack_key key = 0; key < RACK_KEYS; key++)
+		if ((machine = rack_find_match(rack, key, sender->ids[key])))
+			return machine;
+	for (size_t i = 0; i < ARRAY_LEN(addresses); i++)
+		if ((machine = rack_find_holder(rack, addresses[i])) &&
+			!contradicts(machine, sender))
+			return machine;
+	for (size_t i = rack->named_count; i < rack->count; i++) {
+		machine = &rack->machines[i];
+		if (((*addresses[0] &&
+			     strcmp(machine->ids[RACK_MAC], addresses[0]) == 0) ||
+			    strcmp(machine->address, sender->address) == 0) &&
+			!contradicts(machine, sender))
+			return machine;
 	}
-	for (size_t i = 0; i < rack->count && !found; i++) {
-		struct rack_machine *machine = &rack->machines[i];
-		bool has_mac = sender->ids[RACK_MAC][0] &&
-			       strcmp(machine->ids[RACK_MAC], sender->ids[RACK_MAC]) == 0;
+	return NULL;
+}
 
-		if ((has_mac || strcmp(machine->address, sender->address) == 0) &&
-			!machine->user_data[0] && !contradicts(machine, sender))
-			found = machine;
+/* An IP address belongs to one netbooted machine at a time. */
+static void release_address(struct rack *rack, const char *address)
+{
+	struct rack_machine *holder = rack_find_holder(rack, address);
+
+	if (holder) {
+		rack_index_addresses(rack, holder, false);
+		holder->address[0] = '\0';
+		rack_index_addresses(rack, holder, true);
 	}
-	return found;
+	for (size_t i = rack->named_count; i < rack->count; i++)
+		if (strcmp(rack->machines[i].address, address) == 0)
+			rack->machines[i].address[0] = '\0';
 }
 
 /* Where there is no room, the one that was silent for longest gives way. */
@@ -239,13 +182,15 @@ static struct rack_machine *add_stranger(struct rack *rack)
 {
 	struct rack_machine *place = &rack->machines[rack->named_count];
 
-	if (rack->count < rack->named_count + STRANGERS_MAX)
+	if (rack->count < rack->named_count + RACK_STRANGERS_MAX) {
 		place = &rack->machines[rack->count++];
-	else
+	} else {
 		for (size_t i = rack->named_count; i < rack->count; i++)
 			if (rack->machines[i].heard < place->heard)
 				place = &rack->machines[i];
-	(void)json_object_del(rack->inventories, place->ids[RACK_MAC]);
+		(void)json_object_del(rack->inventories, place->ids[RACK_MAC]);
+		json_decref(place->nics);
+	}
 	*place = (struct rack_machine){.state = RACK_UNSEEN, .number = ++rack->arrivals};
 	return place;
 }
@@ -320,19 +265,19 @@ static void take_wait(
 
 static void take_nics(struct rack_machine *machine, const json_t *nics)
 {
-	machine->nic_count = 0;
-	for (size_t i = 0; i < json_array_size(nics) && i < ARRAY_LEN(machine->nics);
-		i++) {
+	json_decref(machine->nics);
+	machine->nics = json_array();
+	for (size_t i = 0; i < json_array_size(nics) && i < NICS_MAX; i++) {
 		const json_t *from = json_array_get(nics, i);
-		struct rack_nic *nic = &machine->nics[machine->nic_count++];
+		char name[40], model[48], firmware[64], codes[64];
 
-		(void)str_show(nic->name, sizeof(nic->name), json_text_at(from, "name"));
+		(void)str_show(name, sizeof(name), json_text_at(from, "name"));
+		(void)str_show(model, sizeof(model), json_text_at(from, "model"));
 		(void)str_show(
-			nic->model, sizeof(nic->model), json_text_at(from, "model"));
-		(void)str_show(nic->firmware, sizeof(nic->firmware),
-			json_text_at(from, "firmware"));
-		(void)str_show(
-			nic->codes, sizeof(nic->codes), json_text_at(from, "codes"));
+			firmware, sizeof(firmware), json_text_at(from, "firmware"));
+		(void)str_show(codes, sizeof(codes), json_text_at(from, "codes"));
+		(void)json_array_append_new(machine->nics,
+			json_pack("[s, s, s, s]", name, model, firmware, codes));
 	}
 }
 
@@ -624,17 +569,16 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 	if (!machine && *sender.address && sender.ids[RACK_MAC][0] &&
 		str_has_prefix(sender.uri, "/roles/"))
 		machine = add_stranger(rack);
-	for (size_t i = 0; i < rack->count; i++)
-		if (!rack->machines[i].user_data[0] &&
-			strcmp(rack->machines[i].address, sender.address) == 0)
-			rack->machines[i].address[0] = '\0';
+	release_address(rack, sender.address);
 	if (!machine)
 		return NULL;
+	rack_index_addresses(rack, machine, false);
 	(void)str_show(machine->address, sizeof(machine->address), sender.address);
 	for (enum rack_key key = 0; key < RACK_KEYS; key++)
 		if (sender.ids[key][0] && (key != machine->key || !machine->name[0] ||
 						  machine->user_data[0]))
 			(void)str_copy(machine->ids[key], RACK_ID_SIZE, sender.ids[key]);
+	rack_index_addresses(rack, machine, true);
 	machine->heard = time > 0 && time < TIME_MAX_S ? (int64_t)time : 0;
 	if (machine->state == RACK_UNSEEN) /* its boot began in an earlier log */
 		set_state(machine, RACK_WORKING, "running");
@@ -653,12 +597,4 @@ struct rack_machine *rack_take(struct rack *rack, const json_t *request)
 	if (machine->state != RACK_PREPARED || !has_ended_in(machine, "kubelet"))
 		timeline_enter(&machine->timeline, stage, machine->heard ? time : 0);
 	return machine;
-}
-
-void rack_done(struct rack *rack)
-{
-	json_decref(rack->inventories);
-	strlist_done(&rack->groups);
-	free(rack->machines);
-	memset(rack, 0, sizeof(*rack));
 }

@@ -24,15 +24,10 @@ enum rack_state { RACK_UNSEEN, RACK_WORKING, RACK_WAITING, RACK_HELD, RACK_PREPA
 #define RACK_UNKNOWN_UUID                                                                \
 	"ffffffff-0000-0000-0000-" /* begins the stand-in for a UUID that a BMC has yet to report */
 #define RACK_INSTANCES_MAX 2048U
+#define RACK_STRANGERS_MAX 1024U
 #define RACK_TEXT_SIZE 512
 /* A machine that waits is heard each minute (base/wait.c), but a kernel may take several to find its network. */
 #define RACK_SILENT_S 300
-
-/* All texts of a machine are as str_show() makes them, but for its ids. */
-struct rack_nic {
-	char name[40], model[48], firmware[64];
-	char codes[64]; /* of the checks that warn or fail */
-};
 
 /* Set by the caller. */
 struct rack_bmc {
@@ -44,6 +39,7 @@ struct rack_bmc {
 		may_prove; /* the latter: a key on that console would be accepted now */
 };
 
+/* All texts of a machine are as str_show() makes them, but for its ids. */
 struct rack_machine {
 	char name[64];                     /* "": it is in no document */
 	unsigned int number;               /* by which the terminal adopts it */
@@ -81,8 +77,7 @@ struct rack_machine {
 	struct timeline timeline;                    /* of its last boot */
 	char os[160], mirror[16], disk_problem[200]; /* as its OS last reported them */
 	struct rack_bmc bmc;
-	struct rack_nic nics[24];
-	size_t nic_count;
+	json_t *nics; /* [[name, model, firmware, codes of the checks that warn or fail], ...] */
 };
 
 /* DHCP requests in a row, of a machine that may not be known by its MAC address yet. */
@@ -97,6 +92,7 @@ struct rack {
 	struct rack_machine *machines;
 	size_t count, named_count,
 		listed_count;  /* all; without the last kind; the first kind */
+	json_t *index;         /* rack_index.c */
 	struct strlist groups; /* that have instances */
 	unsigned int arrivals; /* the highest number */
 	json_t *inventories; /* of those that are in no document, by MAC address; as they were reported */
@@ -118,6 +114,18 @@ int rack_set_document(
 
 /* Takes one line of the log: a request to nginx, or {"time": SECONDS, "dhcp": MAC}. Returns its machine, good until the next change, or NULL. */
 struct rack_machine *rack_take(struct rack *rack, const json_t *request);
+
+/* The machine of the document whose role is served under this ID, or NULL. */
+struct rack_machine *rack_find_match(
+	const struct rack *rack, enum rack_key key, const char *id) MUST_USE;
+
+/* The netbooted machine of the document that last had this IP or MAC address, or NULL. */
+struct rack_machine *rack_find_holder(
+	const struct rack *rack, const char *address) MUST_USE;
+
+/* Adds a machine's addresses to the index for rack_find_holder(), or removes them before they change. */
+void rack_index_addresses(
+	struct rack *rack, const struct rack_machine *machine, bool is_added);
 
 /* The machine of this name, or NULL. */
 struct rack_machine *rack_find(const struct rack *rack, const char *name) MUST_USE;

@@ -82,23 +82,26 @@ static void add_cause(
 /* A group's machines are those in which a card of it is not healthy. */
 static void add_nics(json_t *groups, const struct rack_machine *machine)
 {
-	for (size_t i = 0; i < machine->nic_count; i++) {
-		const struct rack_nic *nic = &machine->nics[i];
+	for (size_t i = 0; i < json_array_size(machine->nics); i++) {
+		const char *name, *model, *firmware, *codes;
 		struct buf key CLEANUP(buf_done) = BUF_INIT;
 		json_t *group;
 
-		buf_printf(&key, "%s\n%s", nic->model, nic->firmware);
+		if (json_unpack(json_array_get(machine->nics, i), "[ssss]", &name, &model,
+			    &firmware, &codes) < 0)
+			continue;
+		buf_printf(&key, "%s\n%s", model, firmware);
 		group = join_group(groups, &key,
-			json_pack("{s:s, s:s, s:i, s:i, s:{}, s:[]}", "model", nic->model,
-				"firmware", nic->firmware, "count", 0, "unhealthy", 0,
-				"codes", "machines"),
-			nic->codes[0] ? machine->name : NULL);
+			json_pack("{s:s, s:s, s:i, s:i, s:{}, s:[]}", "model", model,
+				"firmware", firmware, "count", 0, "unhealthy", 0, "codes",
+				"machines"),
+			codes[0] ? machine->name : NULL);
 		add_one(group, "count");
-		if (!nic->codes[0])
+		if (!codes[0])
 			continue;
 		add_one(group, "unhealthy");
 		(void)json_object_set_new(
-			json_object_get(group, "codes"), nic->codes, json_true());
+			json_object_get(group, "codes"), codes, json_true());
 	}
 }
 
@@ -143,13 +146,8 @@ static json_t *view_machine(
 	const struct rack_machine *machine, const struct verdict *verdict)
 {
 	const bool is_own = strcmp(verdict->text, machine->text) == 0;
-	json_t *nics = json_array();
+	json_t *nics = machine->nics ? json_incref(machine->nics) : json_array();
 
-	for (size_t i = 0; i < machine->nic_count; i++)
-		(void)json_array_append_new(
-			nics, json_pack("[s, s, s, s]", machine->nics[i].name,
-				      machine->nics[i].model, machine->nics[i].firmware,
-				      machine->nics[i].codes));
 	return json_pack(
 		"{s:s, s:s, s:o, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o, s:o}",
 		"name", machine->name, "state", verdict->state, "text",
@@ -337,4 +335,30 @@ int rack_add_metrics(const json_t *view, struct buf *ret)
 	}
 	add_expiry_metrics(json_object_get(view, "certificates"), ret);
 	return ret->failed ? -ENOMEM : 0;
+}
+
+static uint64_t mix(uint64_t hash, uint64_t value)
+{
+	return (hash ^ value) * 0x100000001b3U; /* FNV-1a */
+}
+
+uint64_t rack_fingerprint(const struct rack *rack, const struct rack_scene *scene)
+{
+	uint64_t hash = rack->count;
+
+	for (size_t i = 0; i < EXPIRY_FILES; i++)
+		hash = mix(hash, (uint64_t)rack->expiries[i].expires);
+	for (size_t i = 0; i < rack->named_count; i++) {
+		const struct rack_machine *machine = &rack->machines[i];
+		struct verdict verdict;
+
+		rack_judge(machine, scene, &verdict);
+		for (const char *const *text = (const char *[]){verdict.state,
+			     verdict.line, machine->bmc.power, machine->bmc.text, NULL};
+			*text; text++)
+			for (const char *at = *text; *at; at++)
+				hash = mix(hash, (unsigned char)*at);
+		hash = mix(hash, (uint64_t)verdict.since);
+	}
+	return hash;
 }

@@ -11,4 +11,9 @@ json_t *rack_view(const struct rack *rack, const struct rack_scene *scene) MUST_
 /* Appends the metrics of a view, in Prometheus' text format. Errors: -ENOMEM. */
 int rack_add_metrics(const json_t *view, struct buf *ret) MUST_USE;
 
+/* A hash of what can change without a line in the log: the verdicts, the BMCs' answers and the site's certificates. It is much
+ * cheaper than a view. */
+uint64_t rack_fingerprint(
+	const struct rack *rack, const struct rack_scene *scene) MUST_USE;
+
 #endif

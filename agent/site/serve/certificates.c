@@ -1,11 +1,23 @@
 /* SPDX-License-Identifier: MIT */
 #include "site/serve/certificates.h"
 
+#include <stdlib.h>
+#include <sys/param.h>
 #include <time.h>
 
 /* A worker's credential lasts an hour at least, and is renewed when half of that is over. */
 #define REFRESH_S (20 * 60)
 #define LOOK_MS 3000U
+
+/* Rendering takes time for each machine, so a large site does it as rarely as its credentials allow, and at least every four hours. */
+static int64_t refresh_interval_s(const struct cluster_document *document)
+{
+	const size_t factor = MIN(MIN(1 + document->machine_count / 200,
+					  (size_t)document->credential_hours),
+		(size_t)12);
+
+	return REFRESH_S * (int64_t)factor;
+}
 
 /* The wall clock counts, because certificates also age while the host is suspended, or when its clock is stepped. */
 int certificates_renew(struct certificates *certificates, struct site *site,
@@ -16,8 +28,8 @@ int certificates_renew(struct certificates *certificates, struct site *site,
 
 	if (!certificates->refreshed)
 		certificates->refreshed = now;
-	is_time = now < certificates->refreshed - REFRESH_S ||
-		  now >= certificates->refreshed + REFRESH_S;
+	is_time = llabs(now - certificates->refreshed) >=
+		  refresh_interval_s(&site->document);
 	for (size_t i = 0; i < EXPIRY_FILES; i++) {
 		const struct expiry *file = &rack->expiries[i];
 		const int64_t due = file->is_due ? file->expires : 0;

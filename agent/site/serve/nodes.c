@@ -24,6 +24,9 @@
 #define PAUSE_MS 5000U
 #define PAUSE_EACH_MS 100U
 #define FAILURES_MAX 3U
+/* With more machines the lists are too rare, and a watch fills the time between them. */
+#define UNWATCHED_MAX 10U
+#define VERSION_MARK "@" /* in place of a name, before the resourceVersion of a list */
 
 /* The child's exit status, if not 0. */
 enum { ASK_SILENT = 1, ASK_REFUSED = 3 };
@@ -31,6 +34,8 @@ enum { ASK_SILENT = 1, ASK_REFUSED = 3 };
 struct question {
 	const struct site *site;
 	int answer;
+	bool wants_version;
+	char *version;
 };
 
 /* Seconds since the epoch of "2026-01-02T03:04:05Z"; 0 of anything else. */
@@ -105,11 +110,42 @@ int nodes_connect(const struct site *site, struct client *client, struct err *er
 static int list_nodes(struct question *question)
 {
 	struct client client CLEANUP(client_done) = {.api = NULL};
+	json_t *first CLEANUP(json_done) = NULL;
 	struct err err = ERR_INIT;
 
-	return nodes_connect(question->site, &client, &err) < 0 ||
-	       api_each(client.api, "/api/v1/nodes", print_to, &question->answer, &err) <
-		       0;
+	if (nodes_connect(question->site, &client, &err) < 0)
+		return 1;
+	if (question->wants_version &&
+		api_get(client.api, "/api/v1/nodes?limit=1", &first, &err) == 0)
+		(void)dprintf(question->answer, VERSION_MARK " %s\n",
+			json_find_text(first, "metadata.resourceVersion"));
+	return api_each(client.api, "/api/v1/nodes", print_to, &question->answer, &err) <
+	       0;
+}
+
+/* The child between two lists. It runs until it fails or is killed. */
+static int watch_nodes(void *context)
+{
+	const struct question *question = context;
+	struct client client CLEANUP(client_done) = {.api = NULL};
+	struct err err = ERR_INIT;
+
+	for (int rc = nodes_connect(question->site, &client, &err); rc == 0;
+		(void)usleep(100000)) {
+		json_t *events CLEANUP(json_done) = NULL;
+
+		rc = api_changes(
+			client.api, "/api/v1/nodes", question->version, &events, &err);
+		for (size_t i = 0; i < json_array_size(events); i++) {
+			const json_t *event = json_array_get(events, i);
+			json_t *node = json_object_get(event, "object");
+
+			if (strcmp(json_text_at(event, "type"), "DELETED") == 0)
+				(void)json_object_del(node, "status");
+			nodes_print(question->answer, node);
+		}
+	}
+	return ASK_SILENT;
 }
 
 /* The child. */
@@ -124,6 +160,20 @@ static int ask(void *context)
 			       cluster_record_probe(site->env, &site->document, site->fd)
 		       ? ASK_REFUSED
 		       : ASK_SILENT;
+}
+
+/* line is what follows the name, or NULL if the Node has no state. */
+static void take_state(struct rack_machine *machine, char *line)
+{
+	const char *since = strsep(&line, " ");
+	const char *heartbeat = strsep(&line, " ");
+
+	if (!machine)
+		return;
+	machine->node_heartbeat = line ? strtoll(heartbeat, NULL, 10) : 0;
+	if (line)
+		machine->node_since = strtoll(since, NULL, 10);
+	(void)str_show(machine->node, sizeof(machine->node), line ? line : "");
 }
 
 /* What an API server said before it fell silent is soon no longer true. */
@@ -150,44 +200,87 @@ void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack)
 	}
 	for (char *rest = text.bytes, *line; (line = strsep(&rest, "\n"));) {
 		const char *name = strsep(&line, " ");
-		struct rack_machine *machine = rack_find(rack, name);
-		const char *since = strsep(&line, " ");
-		const char *heartbeat = strsep(&line, " ");
 
-		if (*name)
+		if (line && strcmp(name, VERSION_MARK) == 0)
+			(void)str_copy(nodes->version, sizeof(nodes->version), line);
+		else if (*name)
 			strlist_add(&nodes->names, name);
-		if (!machine || !line)
-			continue;
-		machine->node_since = strtoll(since, NULL, 10);
-		machine->node_heartbeat = strtoll(heartbeat, NULL, 10);
-		(void)str_show(machine->node, sizeof(machine->node), line);
+		take_state(rack_find(rack, name), line);
 	}
+}
+
+static void stop_child(struct nodes *nodes)
+{
+	if (nodes->child <= 0)
+		return;
+	(void)kill(nodes->child, SIGKILL);
+	(void)proc_wait(nodes->child);
+	fd_close(&nodes->answer);
+	nodes->child = 0;
+}
+
+static void take_changes(struct nodes *nodes, struct rack *rack)
+{
+	char text[65536], *end;
+	const ssize_t len = pread(nodes->answer, text, sizeof(text), nodes->taken);
+
+	end = len > 0 ? memrchr(text, '\n', (size_t)len) : NULL;
+	if (!end)
+		return;
+	*end = '\0';
+	nodes->taken += end + 1 - text;
+	for (char *rest = text, *line; (line = strsep(&rest, "\n"));) {
+		struct rack_machine *machine = rack_find(rack, strsep(&line, " "));
+
+		take_state(machine, line);
+	}
+}
+
+static void reap_child(struct nodes *nodes, uint64_t now_ms, struct rack *rack)
+{
+	uint64_t pause_ms = PAUSE_EACH_MS * rack->named_count;
+	int status = 0;
+	const pid_t ended = waitpid(nodes->child, &status, WNOHANG);
+
+	if (ended == 0)
+		return;
+	if (!nodes->is_watching) {
+		nodes->has_answered = ended > 0 && WIFEXITED(status) &&
+				      (status == 0 || WEXITSTATUS(status) == ASK_REFUSED);
+		nodes_take_answer(nodes, status == 0, rack);
+	}
+	if (status) /* nothing reports changes now */
+		pause_ms /= 20;
+	fd_close(&nodes->answer);
+	nodes->child = 0;
+	nodes->next_ms = now_ms + PAUSE_MS + pause_ms;
 }
 
 void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack)
 {
-	struct question question = {site, -1};
-	int status = 0;
+	struct question question = {
+		site, -1, rack->named_count > UNWATCHED_MAX, nodes->version};
+	const uint64_t now_ms = site->env->now_ms();
 
-	if (nodes->child > 0) {
-		const pid_t ended = waitpid(nodes->child, &status, WNOHANG);
-
-		if (ended == 0)
-			return;
-		nodes->has_answered = ended > 0 && WIFEXITED(status) &&
-				      (status == 0 || WEXITSTATUS(status) == ASK_REFUSED);
-		nodes_take_answer(nodes, status == 0, rack);
-		fd_close(&nodes->answer);
-		nodes->child = 0;
-		nodes->next_ms = site->env->now_ms() + PAUSE_MS +
-				 PAUSE_EACH_MS * rack->named_count;
+	if (nodes->child > 0 && nodes->is_watching) {
+		take_changes(nodes, rack);
+		if (now_ms >= nodes->next_ms)
+			stop_child(nodes);
 	}
-	if (site->env->now_ms() < nodes->next_ms || !*site->first.name ||
-		!fs_exists(site->fd, RECORD_SITE_ADMIN))
+	if (nodes->child > 0)
+		reap_child(nodes, now_ms, rack);
+	if (nodes->child > 0 || (now_ms < nodes->next_ms && !*nodes->version) ||
+		!*site->first.name || !fs_exists(site->fd, RECORD_SITE_ADMIN))
 		return;
+	nodes->is_watching = *nodes->version;
+	nodes->taken = 0;
 	nodes->asked = (int64_t)time(NULL);
 	question.answer = nodes->answer = memfd_create("nodes", MFD_CLOEXEC);
-	nodes->child = nodes->answer < 0 ? 0 : proc_fork(site->env->sys, ask, &question);
+	nodes->child = nodes->answer < 0 ? 0
+					 : proc_fork(site->env->sys,
+						   nodes->is_watching ? watch_nodes : ask,
+						   &question);
+	*nodes->version = '\0';
 	if (nodes->child <= 0)
 		fd_close(&nodes->answer);
 }
@@ -195,10 +288,5 @@ void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack)
 void nodes_done(struct nodes *nodes)
 {
 	strlist_done(&nodes->names);
-	if (nodes->child <= 0)
-		return;
-	(void)kill(nodes->child, SIGKILL);
-	(void)proc_wait(nodes->child);
-	fd_close(&nodes->answer);
-	nodes->child = 0;
+	stop_child(nodes);
 }

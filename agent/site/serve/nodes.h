@@ -12,7 +12,10 @@
 /* Zeroed it is ready. */
 struct nodes {
 	pid_t child;
-	int answer; /* while there is a child */
+	int answer;       /* while there is a child */
+	bool is_watching; /* the child reports changes until the next list is due */
+	off_t taken;      /* how much of those has been read */
+	char version[API_RESOURCE_VERSION_SIZE]; /* from which to watch, or "" */
 	uint64_t next_ms;
 	unsigned int failures; /* in a row */
 	bool has_answered; /* the last child has reached an API server, even one that listed no nodes */

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/fs.h"
@@ -18,6 +19,8 @@
 #include "templates.h"
 
 #define FOLDER "serve/page/rack/"
+#define FRESH "serve/page/fresh"
+#define TIME_DIGITS 10 /* until the year 2286 */
 /* Each user of this host can read the hash, as nginx must. */
 #define PASSWORD_LEN_MIN 20U
 
@@ -63,59 +66,138 @@ int page_write(const struct site *site, struct err *err)
 	return 0;
 }
 
-static int replace(const struct site *site, const char *path, const struct buf *text,
-	struct err *err)
-{
-	static const char fresh[] = "serve/page/fresh";
-	int fd CLEANUP(fd_close) = openat(site->fd, fresh,
-		O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0644);
-	int rc = fd < 0 ? -errno
-			: fs_write_all(site->env->sys, fd, text->bytes, text->len);
+static const char *const data_files[] = {"rack.json", "metrics"};
 
-	if (rc == 0 && renameat(site->fd, fresh, site->fd, path) < 0)
-		rc = -errno;
-	return rc < 0 ? err_errno(err, -rc, "write '%s/%s'", site->folder, path) : 0;
+/* The name is the same at each start, so a killed process leaves nothing behind that accumulates. */
+void page_use_memory(const struct site *site, struct page_state *state)
+{
+	struct stat status;
+
+	if (fstat(site->fd, &status) < 0)
+		return;
+	(void)snprintf(state->memory, sizeof(state->memory),
+		"/run/promenade-page-%llx-%llx/", (unsigned long long)status.st_dev,
+		(unsigned long long)status.st_ino);
+	(void)mkdir(state->memory, 0755);
+	if (lstat(state->memory, &status) < 0 || status.st_uid != geteuid())
+		*state->memory = '\0';
+}
+
+static struct str_path path_of(const struct page_state *state, const char *name)
+{
+	return str_path("%s%s", *state->memory ? state->memory : FOLDER, name);
+}
+
+static int link_to_memory(
+	const struct site *site, const struct page_state *state, const char *name)
+{
+	const struct str_path link = str_path(FOLDER "%s", name),
+			      target = path_of(state, name);
+	char found[sizeof(target.text)] = "";
+
+	if (!*state->memory ||
+		(readlinkat(site->fd, link.text, found, sizeof(found) - 1) > 0 &&
+			strcmp(found, target.text) == 0))
+		return 0;
+	(void)unlinkat(site->fd, FRESH, 0);
+	return symlinkat(target.text, site->fd, FRESH) < 0 ||
+			       renameat(site->fd, FRESH, site->fd, link.text) < 0
+		       ? -errno
+		       : 0;
+}
+
+static int replace(const struct site *site, const struct page_state *state,
+	const char *name, const struct buf *text, struct err *err)
+{
+	const struct str_path fresh =
+		*state->memory ? path_of(state, "fresh") : str_path(FRESH);
+	int fd CLEANUP(fd_close) = -1, rc;
+
+	(void)unlinkat(site->fd, fresh.text, 0);
+	fd = openat(site->fd, fresh.text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+	rc = fd < 0 ? -errno : fs_write_all(site->env->sys, fd, text->bytes, text->len);
+	if (rc == 0)
+		rc = renameat(site->fd, fresh.text, site->fd, path_of(state, name).text) <
+				     0
+			     ? -errno
+			     : link_to_memory(site, state, name);
+	return rc < 0 ? err_errno(err, -rc, "write '%s/" FOLDER "%s'", site->folder, name)
+		      : 0;
 }
 
 static off_t offset_after(const struct buf *text, const char *words)
 {
 	const char *at = strstr(text->bytes, words) + strlen(words);
 
-	return at + strspn(at, " ") - text->bytes;
+	at += strspn(at, " ");
+	return strspn(at, "0123456789") == TIME_DIGITS ? at - text->bytes : 0;
 }
 
-/* The time has ten digits until the year 2286. */
-static bool patch_time(
-	const struct site *site, const char *path, off_t offset, const json_t *now)
+bool page_write_time(const struct site *site, const struct page_state *state, int64_t now)
 {
-	int fd CLEANUP(fd_close) =
-		openat(site->fd, path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
-	const struct str_path digits = str_path("%lld", json_integer_value(now));
+	const struct str_path digits = str_path("%lld", (long long)now);
 
-	return strlen(digits.text) == 10 && pwrite(fd, digits.text, 10, offset) == 10;
+	for (size_t i = 0; i < ARRAY_LEN(data_files); i++) {
+		int fd CLEANUP(fd_close) =
+			openat(site->fd, path_of(state, data_files[i]).text,
+				O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+
+		if (fd < 0 || !state->time_offsets[i] ||
+			strlen(digits.text) != TIME_DIGITS ||
+			pwrite(fd, digits.text, TIME_DIGITS, state->time_offsets[i]) !=
+				TIME_DIGITS)
+			return false;
+	}
+	return true;
 }
 
-int page_write_view(
-	const struct site *site, json_t *view, struct page_state *state, struct err *err)
+static bool is_written(
+	const struct site *site, const struct page_state *state, const struct buf *data)
+{
+	struct buf old CLEANUP(buf_done) = BUF_INIT;
+
+	return !*state->memory &&
+	       fs_read(site->fd, RECORD_SITE_VIEW, data->len + 1, &old, NULL) == 0 &&
+	       strcmp(buf_text(&old), data->bytes) == 0;
+}
+
+int page_write_view(const struct site *site, const json_t *view, struct page_state *state,
+	struct err *err)
 {
 	struct buf data CLEANUP(buf_done) = BUF_INIT,
 			metrics CLEANUP(buf_done) = BUF_INIT;
-	json_t *now = json_object_get(view, "now");
 
-	if (json_integer_value(json_object_get(state->view, "now")) >= 1000000000 &&
-		json_object_set(state->view, "now", now) == 0 &&
-		json_equal(state->view, view) &&
-		patch_time(site, RECORD_SITE_VIEW, state->time_offsets[0], now) &&
-		patch_time(site, FOLDER "metrics", state->time_offsets[1], now))
-		return 0;
-	json_done(&state->view);
 	TRY(OOM_IF(!view || json_add_line(&data, view) < 0 ||
 			   rack_add_metrics(view, &metrics) < 0,
 		err));
-	TRY(replace(site, RECORD_SITE_VIEW, &data, err));
-	TRY(replace(site, FOLDER "metrics", &metrics, err));
-	*state = (struct page_state){json_incref(view),
-		{offset_after(&data, "\"now\":"),
-			offset_after(&metrics, "\npromenade_updated_timestamp_seconds")}};
+	if (page_write_time(
+		    site, state, json_integer_value(json_object_get(view, "now"))) &&
+		is_written(site, state, &data))
+		return 0;
+	state->time_offsets[0] = 0;
+	TRY(replace(site, state, data_files[0], &data, err));
+	TRY(replace(site, state, data_files[1], &metrics, err));
+	state->time_offsets[0] = offset_after(&data, "\"now\":");
+	state->time_offsets[1] =
+		offset_after(&metrics, "\npromenade_updated_timestamp_seconds");
 	return 0;
+}
+
+void page_done(const struct site *site, struct page_state *state)
+{
+	int memory CLEANUP(fd_close) =
+		open(state->memory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (memory < 0)
+		return;
+	for (size_t i = 0; i < ARRAY_LEN(data_files); i++) {
+		struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+		if (fs_read(memory, data_files[i], SIZE_MAX / 2, &text, NULL) == 0)
+			(void)replace(site, &(struct page_state){.memory = ""},
+				data_files[i], &text, NULL);
+		(void)unlinkat(memory, data_files[i], 0);
+	}
+	(void)rmdir(state->memory);
+	*state = (struct page_state){.memory = ""};
 }

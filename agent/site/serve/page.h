@@ -13,15 +13,25 @@
  * Errors: errno. */
 int page_write(const struct site *site, struct err *err) MUST_USE;
 
-/* What was written last. Zeroed it is ready; the owner json_decref()s view. */
+/* Starts zeroed. */
 struct page_state {
-	json_t *view;
-	off_t time_offsets[2]; /* in rack.json and in the metrics */
+	char memory[64];       /* the directory in /run that has the data, or "" */
+	off_t time_offsets[2]; /* in rack.json and in the metrics; 0: not written */
 };
 
-/* Writes rack.json and the metrics of a rack_view(). They are made anew at each start, and so not flushed to the
- * disk. If only the time has changed, only that is written. Errors: errno. */
-int page_write_view(const struct site *site, json_t *view, struct page_state *state,
+/* Keeps the data in /run from now on, behind symbolic links, so that the page causes no disk writes. Only for an nginx that
+ * shares this process's mounts. If /run cannot be written, the data stays in the site directory. */
+void page_use_memory(const struct site *site, struct page_state *state);
+
+/* Writes rack.json and the metrics of a rack_view(). They are regenerated at each start, and so not flushed. Errors: errno. */
+int page_write_view(const struct site *site, const json_t *view, struct page_state *state,
 	struct err *err) MUST_USE;
+
+/* Updates only the time in both files. Returns false if they must be written again. */
+bool page_write_time(
+	const struct site *site, const struct page_state *state, int64_t now) MUST_USE;
+
+/* Moves the data from /run to the site directory. */
+void page_done(const struct site *site, struct page_state *state);
 
 #endif

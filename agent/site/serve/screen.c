@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #define TEXT_MAX 2048
-#define SAID_MAX 4096U
+#define SAID_MAX 32768U
 
 /* False where standard output is no terminal that can move its cursor. */
 static bool get_size(struct winsize *ret)
@@ -90,10 +90,11 @@ void screen_say_once(struct screen *screen, const char *fmt, ...)
 	va_start(args, fmt);
 	(void)str_show_args(text, sizeof(text), fmt, args);
 	va_end(args);
-	if (screen->said.count ==
+	if (json_object_size(screen->said) ==
 		SAID_MAX) /* a stranger's events must not silence the rest */
-		strlist_done(&screen->said);
-	if (!strlist_has(&screen->said, text) && strlist_add(&screen->said, text) == 0)
+		json_done(&screen->said);
+	if (!json_object_get(screen->said, text) &&
+		json_index_put(&screen->said, text, 0) == 0)
 		print(screen, text);
 }
 
@@ -141,6 +142,11 @@ void screen_show(struct screen *screen, struct strlist *block)
 	*block = (struct strlist)STRLIST_INIT;
 }
 
+bool screen_is_erased(const struct screen *screen)
+{
+	return !screen->rows && screen_room() != SIZE_MAX;
+}
+
 void screen_typed(struct screen *screen)
 {
 	if (screen->rows && isatty(0))
@@ -150,5 +156,5 @@ void screen_typed(struct screen *screen)
 void screen_done(struct screen *screen)
 {
 	strlist_done(&screen->block);
-	strlist_done(&screen->said);
+	json_done(&screen->said);
 }

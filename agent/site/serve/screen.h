@@ -8,12 +8,13 @@
 
 #include "base/compiler.h"
 #include "base/str.h"
+#include "formats/json.h"
 
 /* Zeroed it is ready. */
 struct screen {
 	struct strlist block; /* as it was shown last */
 	size_t rows;          /* between the first line of the block and the cursor */
-	struct strlist said;  /* by screen_say_once() */
+	json_t *said;         /* by screen_say_once() */
 };
 
 /* Prints a message of one line, as str_show() makes it. */
@@ -33,5 +34,8 @@ void screen_typed(struct screen *screen);
 
 /* Frees; the block stays on the terminal. */
 void screen_done(struct screen *screen);
+
+/* True if a message has removed the block from the terminal. */
+bool screen_is_erased(const struct screen *screen) MUST_USE;
 
 #endif

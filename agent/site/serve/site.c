@@ -229,6 +229,10 @@ static int check_settings(const struct cluster_serve *serve, struct err *err)
 	if (serve->image && strstr(serve->image, "://") &&
 		strncasecmp(serve->image, "https://", 8) != 0)
 		return err_set(err, E_ROLE, "serve.image must be a file or an https URL");
+	for (size_t i = 0; i < serve->mirrors.count; i++)
+		if (strchr(serve->mirrors.items[i], '?'))
+			return err_set(err, E_ROLE,
+				"serve.mirrors: a URL cannot have a query, because '/artifacts/FILE' is appended to it");
 	return check_dhcp(serve, err);
 }
 

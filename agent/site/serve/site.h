@@ -69,6 +69,7 @@ struct site {
 	bool lacks_runtime; /* it could not be fetched, and nobody has asked for it */
 	bool must_restart; /* site_write() has changed what a server reads when it starts */
 	struct strlist digests; /* site_artifacts.c: files that were hashed */
+	json_t *artifacts; /* the results of site_artifact(), only while roles are rendered */
 };
 
 /* Names the folder of the document at path, and opens it if it is there. Errors: errno, E_USAGE (the document's name

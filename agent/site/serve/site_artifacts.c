@@ -38,6 +38,7 @@ struct artifact {
 	char name[NAME_SIZE];
 	char source[PATH_MAX]; /* a URL, the name of an image, or a file */
 	bool has_digest;       /* beside it on the server */
+	bool is_one_frame;     /* an OS image is converted as earlier releases did */
 	/* Makes the file at path. NULL: it is downloaded. */
 	int (*make)(const struct artifact *artifact, const char *path,
 		struct site_attempt *ret, struct err *err);
@@ -302,7 +303,8 @@ static int convert_os(const struct artifact *artifact, const char *path,
 	path_of(artifact->site, UNFINISHED "/converted.raw.zst", made);
 	TRY(run(artifact->site,
 		(const char *[]){program, script, "--out", folder, "--name", "converted",
-			"--arch", artifact->arch->go, "--", artifact->source, NULL},
+			"--arch", artifact->arch->go, artifact->source,
+			artifact->is_one_frame ? "--one-frame" : NULL, NULL},
 		&lacks_runtime, err));
 	if (lacks_runtime)
 		TRY(site_need_runtime(artifact->site, err));
@@ -411,6 +413,10 @@ static int get_missing(struct artifact *artifact, const char *locked, struct err
 		return 1;
 	}
 	rc = bring(artifact, locked, err);
+	if (rc == -E_DIGEST && artifact->make == convert_os) {
+		artifact->is_one_frame = true;
+		rc = bring(artifact, locked, err);
+	}
 	if (rc == -E_NOT_FOUND && artifact->kind == SITE_IMAGE)
 		return err_wrap(err,
 			"an image does not exist or access is denied (check 'version' and 'images'; serve.md, \"Downloads\")");
@@ -588,7 +594,7 @@ bool site_knows_artifact(struct site *site, enum site_artifact kind, const char 
 	return false;
 }
 
-int site_artifact(struct site *site, const struct architecture *arch,
+static int provide(struct site *site, const struct architecture *arch,
 	enum site_artifact kind, const char *source, json_t **ret, struct err *err)
 {
 	struct artifact artifact = {.site = site, .arch = arch};
@@ -607,4 +613,20 @@ int site_artifact(struct site *site, const struct architecture *arch,
 		json_sprintf("%s/artifacts/%s", site->http, artifact.name), "sha256",
 		artifact.digest);
 	return OOM_IF(!*ret, err);
+}
+
+int site_artifact(struct site *site, const struct architecture *arch,
+	enum site_artifact kind, const char *source, json_t **ret, struct err *err)
+{
+	struct buf key CLEANUP(buf_done) = BUF_INIT;
+
+	TRY(OOM_IF(buf_printf(&key, "%s %d %s", arch->go, (int)kind,
+			   source ? source : "") < 0,
+		err));
+	*ret = json_copy(json_object_get(site->artifacts, key.bytes));
+	if (*ret)
+		return 0;
+	TRY(provide(site, arch, kind, source, ret, err));
+	(void)json_object_set_new(site->artifacts, key.bytes, json_copy(*ret));
+	return 0;
 }

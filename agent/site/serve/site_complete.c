@@ -275,10 +275,9 @@ static json_t *make_events_url(const struct site *site, const json_t *role)
 		*group ? group : json_text_at(role, "name"));
 }
 
-int site_complete_role(
-	void *context, struct cluster_params *params, json_t *role, struct err *err)
+static int complete_role(
+	struct site *site, struct cluster_params *params, json_t *role, struct err *err)
 {
-	struct site *site = context;
 	json_t *cluster = json_object_get(role, "cluster"), *engine;
 
 	(void)site_arch_require(site, site_arch_of_role(role));
@@ -313,6 +312,13 @@ int site_complete_role(
 		strcmp(json_text_at(engine, "name"), "docker") == 0)
 		return 0;
 	return complete_images(site, params, role, err);
+}
+
+int site_complete_role(
+	void *context, struct cluster_params *params, json_t *role, struct err *err)
+{
+	TRY(complete_role(context, params, role, err));
+	return site_add_mirrors(context, role, err);
 }
 
 int site_prefetch(struct site *site, struct err *err)

@@ -158,4 +158,7 @@ int site_write_cmdline(const struct site *site, const struct architecture *arch,
 struct str_path site_netboot_path(
 	const struct architecture *arch, const char *name) MUST_USE;
 
+/* Puts the URLs of serve.mirrors before each URL of an artifact in a complete role. Errors: -ENOMEM. */
+int site_add_mirrors(const struct site *site, json_t *role, struct err *err) MUST_USE;
+
 #endif

@@ -205,17 +205,17 @@ static struct str_path served_to(const struct architecture *arch, const char *pa
 	return str_path("%s%s", path, site_arch_tag("@", arch, "").text);
 }
 
-static bool is_taken(const struct strlist *taken, const char *path)
+static bool is_taken(const json_t *taken, const char *path)
 {
 	for (size_t i = 0; i < ARCH_COUNT; i++)
-		if (strlist_has(taken, served_to(&architectures[i], path).text))
+		if (json_object_get(taken, served_to(&architectures[i], path).text))
 			return true;
 	return false;
 }
 
 /* Where a machine asks for its role, beneath SERVED. Blades may share a serial, and boards a UUID. */
 static int name_role(const struct site *site, const struct cluster_machine *machine,
-	const struct strlist *taken, char ret[PATH_SIZE], struct err *err)
+	const json_t *taken, char ret[PATH_SIZE], struct err *err)
 {
 	const char *value;
 	enum rack_key key = rack_key_of(&machine->match, &value);
@@ -247,8 +247,8 @@ static int name_role(const struct site *site, const struct cluster_machine *mach
 }
 
 /* Removes the files beneath a folder that are not kept, and the folders of addresses that are over. */
-static int sweep(const struct site *site, const char *folder, const struct strlist *kept,
-	struct err *err)
+static int sweep(
+	const struct site *site, const char *folder, const json_t *kept, struct err *err)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 
@@ -256,13 +256,14 @@ static int sweep(const struct site *site, const char *folder, const struct strli
 		return 0;
 	for (size_t i = 0; i < names.count; i++) {
 		char path[PATH_SIZE];
-		bool is_needed = false;
+		const json_t *is_folder;
 
 		(void)snprintf(path, sizeof(path), "%s/%s", folder, names.items[i]);
-		for (size_t k = 0; k < kept->count && !is_needed; k++)
-			is_needed = str_is_beneath(kept->items[k], path);
-		TRY(is_needed ? sweep(site, path, kept, err)
-			      : fs_remove_tree(site->env->sys, site->fd, path, err));
+		is_folder = json_object_get(kept, path);
+		if (!is_folder)
+			TRY(fs_remove_tree(site->env->sys, site->fd, path, err));
+		else if (json_is_true(is_folder))
+			TRY(sweep(site, path, kept, err));
 	}
 	return 0;
 }
@@ -271,35 +272,56 @@ struct publication {
 	const struct site *site;
 	const struct render_files *files;
 	bool is_dry;
-	struct strlist *kept;
+	json_t *kept;      /* path: whether it is a directory */
+	json_t *positions; /* of the files, by path */
 };
+
+static int keep(json_t *kept, struct str_path path)
+{
+	TRY(json_object_set_nocheck(kept, path.text, json_false()));
+	for (char *slash; (slash = strrchr(path.text, '/'));) {
+		*slash = '\0';
+		TRY(json_object_set_nocheck(kept, path.text, json_true()));
+	}
+	return 0;
+}
+
+static int publish_file(const struct publication *publication, const char *name,
+	struct str_path served, struct err *err)
+{
+	const size_t position = json_index_get(publication->positions, name);
+
+	if (position >= publication->files->count)
+		return 0;
+	TRY(OOM_IF(keep(publication->kept, served) < 0, err));
+	return publication->is_dry
+		       ? 0
+		       : site_put(publication->site, served.text,
+				 &publication->files->items[position].bytes, err);
+}
 
 /* Serves the role `own`, with its signature and its earlier schemas, at path. */
 static int publish_variant(const struct publication *publication, const char *own,
 	const char *path, const struct architecture *arch, struct err *err)
 {
-	const struct render_files *files = publication->files;
-	const size_t len = strlen(own);
+	static const char *const suffixes[] = {".sig", ""};
+	/* A role for a single address must not be public, and no running agent asks for it. */
+	const unsigned int oldest =
+		str_has_prefix(path, SERVED "for/") ? role_schema : ROLE_SCHEMA_FIRST;
 
-	for (size_t i = 0; i < files->count; i++) {
-		const char *name = files->items[i].path;
-		const char *role = str_has_prefix(name, RECORD_SITE_SCHEMA "/")
-					   ? strstr(name, "roles/")
-					   : name;
-		struct str_path served;
+	for (unsigned int schema = role_schema; schema >= oldest; schema--) {
+		char prefix[32] = "";
 
-		if (!str_has_prefix(role, own) ||
-			(role[len] && strcmp(role + len, ".sig") != 0))
-			continue;
-		/* A role for a single address must not be public, and no running agent asks for it. */
-		if (role != name && str_has_prefix(path, SERVED "for/"))
-			continue;
-		served = served_to(arch, PATH(SERVED "%.*s%s%s", (int)(role - name), name,
-						 &path[strlen(SERVED)], role + len));
-		TRY(OOM_IF(strlist_add(publication->kept, served.text) < 0, err));
-		if (!publication->is_dry)
-			TRY(site_put(publication->site, served.text,
-				&files->items[i].bytes, err));
+		if (schema < role_schema)
+			(void)snprintf(prefix, sizeof(prefix), RECORD_SITE_SCHEMA "/%u/",
+				schema);
+		for (size_t i = 0; i < ARRAY_LEN(suffixes); i++)
+			TRY(publish_file(publication,
+				PATH("%s%s%s", prefix, own, suffixes[i]),
+				served_to(arch,
+					PATH(SERVED "%s%s%s", prefix,
+						&path[strlen(SERVED)], suffixes[i])),
+				err));
 	}
 	return 0;
 }
@@ -330,10 +352,15 @@ static int publish_role(const struct publication *publication,
 
 /* With is_dry only the names are checked. */
 static int publish(const struct site *site, const struct render_files *files, bool is_dry,
-	struct strlist *kept, struct err *err)
+	json_t *kept, struct err *err)
 {
-	const struct publication publication = {site, files, is_dry, kept};
+	json_t *positions CLEANUP(json_done) = json_object();
+	const struct publication publication = {site, files, is_dry, kept, positions};
 
+	for (size_t i = 0; i < files->count; i++)
+		TRY(OOM_IF(!positions || json_index_put(
+						 &positions, files->items[i].path, i) < 0,
+			err));
 	for (size_t m = 0; m < site->document.machine_count; m++)
 		TRY(publish_role(&publication, &site->document.machines[m], err));
 	for (const struct tree_node *group = NULL;
@@ -406,10 +433,14 @@ static int write_record(const struct site *site, struct err *err)
 
 int site_make_roles(struct site *site, struct render_files *ret, struct err *err)
 {
-	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
+	json_t *names CLEANUP(json_done) = json_object();
+	int rc;
 
-	TRY(render(site, ret, err));
-	return publish(site, ret, true, &names, err);
+	site->artifacts = json_object();
+	rc = render(site, ret, err);
+	json_done(&site->artifacts);
+	TRY(rc);
+	return publish(site, ret, true, names, err);
 }
 
 int site_check_roles(struct site *site, struct err *err)
@@ -438,8 +469,8 @@ static int write_revision(
 
 int site_put_roles(struct site *site, const struct render_files *files, struct err *err)
 {
-	struct strlist done CLEANUP(strlist_done) = STRLIST_INIT,
-			    kept CLEANUP(strlist_done) = STRLIST_INIT;
+	struct strlist done CLEANUP(strlist_done) = STRLIST_INIT;
+	json_t *kept CLEANUP(json_done) = json_object();
 	const bool had_authorities = fs_exists(site->fd, RECORD_SITE_PKI);
 
 	if (site->has_cluster)
@@ -456,15 +487,15 @@ int site_put_roles(struct site *site, const struct render_files *files, struct e
 		TRY(revisions_record(site, files, err));
 		TRY(drop_outdated_seals(site, files, err));
 		TRY(render_write(site->env->sys, site->fd, files, &done, err));
-		TRY(publish(site, files, false, &kept, err));
+		TRY(publish(site, files, false, kept, err));
 	}
 	if (!had_authorities && fs_exists(site->fd, RECORD_SITE_PKI))
 		screen_say(site->screen,
 			"made the cluster's CAs in '%s/pki': keep that folder safe and backed up. For kubectl: --kubeconfig %s/admin.conf",
 			site->folder, site->folder);
-	TRY(sweep(site, SERVED "for", &kept, err));
-	TRY(sweep(site, SERVED RECORD_SITE_SCHEMA, &kept, err));
-	TRY(sweep(site, SERVED "roles", &kept, err));
+	TRY(sweep(site, SERVED "for", kept, err));
+	TRY(sweep(site, SERVED RECORD_SITE_SCHEMA, kept, err));
+	TRY(sweep(site, SERVED "roles", kept, err));
 	TRY(site_write_kubectl(site, err));
 	return write_revision(site, files, err);
 }
@@ -492,11 +523,10 @@ int site_put_cluster_record(struct site *site, struct err *err)
 int site_record_cluster(struct site *site, struct err *err)
 {
 	const struct cluster_machine *first = find_first(&site->document, "");
-	const struct strlist none = STRLIST_INIT;
 	char path[PATH_SIZE] = "";
 
 	if (first && !site->first.joins)
-		TRY(name_role(site, first, &none, path, err));
+		TRY(name_role(site, first, NULL, path, err));
 	if (site_put_cluster_record(site, err) == 0 && site_write_roles(site, err) == 0)
 		return 0;
 	for (size_t i = 0; *path && i < ARCH_COUNT;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/statvfs.h>
 #include <time.h>
 
 #include "base/fs.h"
@@ -24,6 +25,7 @@
 #include "site/render/cluster_record.h"
 #include "site/seal/seal_follow.h"
 #include "site/serve/certificates.h"
+#include "site/serve/checkpoint.h"
 #include "site/serve/nodes.h"
 #include "site/serve/page.h"
 #include "site/serve/site_arch.h"
@@ -32,6 +34,10 @@
  * cluster has heard more recently has not expired (client-go, util/certificate/certificate_manager.go). */
 #define LAPSED_S (30 * 86400)
 #define PAGE_MS 1000U
+/* The views cost time for each machine, so a large site checks for changes less often. Without any, it still redraws them now
+ * and then, for a resized terminal or a certificate's age. */
+#define LOOK_US_PER_MACHINE 400U
+#define REDRAW_MS_PER_MACHINE 20U
 
 struct watch {
 	struct site *site;
@@ -51,7 +57,10 @@ struct watch {
 	struct strlist readmitted; /* "NAME HEARTBEAT" for each call of readmit() */
 	struct timespec changed,
 		seen; /* of the document: as it was read, and at the last turn */
-	uint64_t page_ms;
+	struct loop_position position, checkpoint;
+	uint64_t page_ms, look_ms, redraw_ms; /* not before then */
+	uint64_t fingerprint;
+	bool has_news, is_page_outdated;
 	/* The last code from the page, the name that its sender has given the request, and what was said to it. */
 	char code[16], code_id[40], answer[1024];
 	bool has_code, is_answering;
@@ -72,7 +81,7 @@ static void watch_done(struct watch *watch)
 	json_done(&watch->request);
 	json_done(&watch->proposal);
 	json_done(&watch->adopted);
-	json_done(&watch->page.view);
+	page_done(watch->site, &watch->page);
 	erasure_done(&watch->erasure);
 	arch_learner_done(&watch->learner);
 	nodes_done(&watch->nodes);
@@ -137,6 +146,7 @@ static void take_typed_code(void *context, const char *line)
 	struct watch *watch = context;
 
 	screen_typed(watch->site->screen);
+	watch->has_news = true;
 	if (erasure_take_line(&watch->erasure, watch->site, &watch->rack, line))
 		json_done(&watch->proposal);
 	else if (!adopt_take_line(watch->site, &watch->rack, line, &watch->proposal))
@@ -261,6 +271,7 @@ static void parse_line(void *context, const char *line, bool is_live UNUSED)
 
 	json_done(&watch->request);
 	watch->request = json_loads(line, 0, NULL);
+	watch->has_news = true;
 }
 
 static void track_machine(void *context, const char *line UNUSED, bool is_live)
@@ -362,7 +373,22 @@ static void write_page(struct watch *watch)
 		screen_say_once(site->screen,
 			"error: %s. The page stands still, and on a full disk no machine is heard or gets its credential",
 			err.text);
+}
+
+/* nginx cannot log on a full disk, and a page in memory would then look current without being so. Writing it to that disk reports the error. */
+static void update_page(struct watch *watch)
+{
+	const struct site *site = watch->site;
+	struct statvfs disk;
+
 	watch->page_ms = site->env->now_ms() + PAGE_MS;
+	if (fstatvfs(site->fd, &disk) == 0 && disk.f_blocks && !disk.f_bavail &&
+		*watch->page.memory)
+		page_done(site, &watch->page);
+	if (watch->is_page_outdated ||
+		!page_write_time(site, &watch->page, (int64_t)time(NULL)))
+		write_page(watch);
+	watch->is_page_outdated = false;
 }
 
 /* The block cuts long lines. Most failures come again at once, with their remedy. */
@@ -464,6 +490,7 @@ static int take_document(struct watch *watch, struct err *err)
 	if (watch->keeps_folder)
 		screen_say(site->screen,
 			"the cluster file has changed, and its roles are served");
+	watch->has_news = true;
 	memset(watch->learner.retry_ms, 0, sizeof(watch->learner.retry_ms));
 	return OOM_IF(rack_set_document(&watch->rack, &site->document) < 0, err);
 }
@@ -541,14 +568,14 @@ static int tend_servers(void *context, struct err *err)
 static int follow_file(void *context, struct err *err UNUSED)
 {
 	struct watch *watch = context;
+	const pid_t applier = watch->addons.child;
 
-	for (size_t i = 0; i < watch->rack.named_count; i++)
-		watch->rack.machines[i].is_behind = revisions_is_behind(
-			&watch->revisions, watch->site, watch->rack.machines[i].name);
-	if (watch->keeps_folder) {
-		revisions_save(&watch->revisions, watch->site);
-		addons_turn(&watch->addons, watch->site);
-	}
+	if (!watch->keeps_folder)
+		return 0;
+	addons_turn(&watch->addons, watch->site);
+	watch->has_news |= applier > 0 && watch->addons.child != applier;
+	revisions_save(&watch->revisions, watch->site);
+	checkpoint_save(watch->site, &watch->rack, &watch->position, &watch->checkpoint);
 	return 0;
 }
 
@@ -556,6 +583,41 @@ static int tend_bmcs(void *context, struct err *err UNUSED)
 {
 	bmc_tend(&((struct watch *)context)->bmcs);
 	return 0;
+}
+
+static void redraw(struct watch *watch)
+{
+	struct site *site = watch->site;
+
+	revisions_reload(&watch->revisions, site);
+	for (size_t i = 0; i < watch->rack.named_count; i++)
+		watch->rack.machines[i].is_behind = revisions_is_behind(
+			&watch->revisions, site, watch->rack.machines[i].name);
+	adopt_announce(site, &watch->rack);
+	if (is_usable(&watch->rack))
+		screen_say_once(site->screen,
+			"The cluster is up. In another terminal, type: %s",
+			next_command(site).text);
+	show(watch);
+	watch->redraw_ms =
+		site->env->now_ms() + REDRAW_MS_PER_MACHINE * watch->rack.count;
+	watch->has_news = false;
+	watch->is_page_outdated = true;
+}
+
+static void look_for_changes(struct watch *watch, uint64_t now_ms)
+{
+	const struct rack_scene scene = scene_of(watch->site);
+	const uint64_t before = watch->fingerprint;
+
+	watch->look_ms = now_ms + LOOK_US_PER_MACHINE * watch->rack.count / 1000;
+	if (watch->look_ms > now_ms + PAGE_MS)
+		watch->page_ms = now_ms;
+	note_releases(watch);
+	watch->fingerprint = rack_fingerprint(&watch->rack, &scene);
+	if (watch->has_news || watch->fingerprint != before ||
+		now_ms >= watch->redraw_ms || screen_is_erased(watch->site->screen))
+		redraw(watch);
 }
 
 static int refresh_views(void *context, struct err *err UNUSED)
@@ -566,15 +628,10 @@ static int refresh_views(void *context, struct err *err UNUSED)
 	nodes_turn(&watch->nodes, site, &watch->rack);
 	enrollment_tend(&watch->enrollment);
 	certificates_turn(&watch->certificates, site, &watch->rack);
-	note_releases(watch);
-	adopt_announce(site, &watch->rack);
-	if (is_usable(&watch->rack))
-		screen_say_once(site->screen,
-			"The cluster is up. In another terminal, type: %s",
-			next_command(site).text);
-	show(watch);
+	if (site->env->now_ms() >= watch->look_ms)
+		look_for_changes(watch, site->env->now_ms());
 	if (watch->keeps_folder && site->env->now_ms() >= watch->page_ms)
-		write_page(watch);
+		update_page(watch);
 	return 0;
 }
 
@@ -612,6 +669,10 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 	if (watch.folders.out_fd < 0)
 		return err_errno(err, -watch.folders.out_fd,
 			"open '%s/" RECORD_SITE_SEALED "'", site->folder);
+	if (servers)
+		page_use_memory(site, &watch.page);
+	checkpoint_load(site, &watch.rack, &watch.position);
+	watch.checkpoint = watch.position;
 	TRY(OOM_IF(rack_set_document(&watch.rack, &site->document) < 0, err));
 	(void)sigemptyset(&watch.ending);
 	(void)sigaddset(&watch.ending, SIGINT);
@@ -619,5 +680,5 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 	(void)sigprocmask(SIG_BLOCK, &watch.ending, NULL);
 	(void)signal(SIGTTIN, SIG_IGN); /* in the background nobody types */
 	(void)snprintf(log, sizeof(log), "%s/" RECORD_SITE_LOG, site->folder);
-	return loop_run(log, parts, ARRAY_LEN(parts), &watch, err);
+	return loop_run(log, &watch.position, parts, ARRAY_LEN(parts), &watch, err);
 }
