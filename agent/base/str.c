@@ -242,7 +242,10 @@ bool str_to_u64(const char *text, uint64_t max, uint64_t *ret)
 
 bool str_has_prefix(const char *text, const char *prefix)
 {
-	return strncmp(text, prefix, strlen(prefix)) == 0;
+	for (; *prefix; text++, prefix++)
+		if (*text != *prefix)
+			return false;
+	return true;
 }
 
 bool str_has_suffix(const char *text, const char *suffix)

@@ -177,10 +177,26 @@ static void put_word(struct shown *to, const char *text, const char *end, bool i
 	put(to, text, (size_t)(end - text));
 }
 
+/* The length of the start of a text that needs no escapes and has none of the signs that mark a secret. */
+static size_t plain_len(const char *text)
+{
+	size_t len = 0;
+
+	for (unsigned char c; (c = (unsigned char)text[len]) >= ' ' && c < 0x7f &&
+			      c != '@' && c != '%' && c != '?' && c != '#' && c != ';';)
+		len++;
+	return len;
+}
+
 bool str_show(char *dest, size_t size, const char *text)
 {
 	struct shown to = {.text = dest, .size = size};
+	const size_t plain = plain_len(text);
 
+	if (!text[plain] && plain < size) {
+		memmove(dest, text, plain + 1);
+		return true;
+	}
 	while (*text && !to.full) {
 		const char *end = text + strcspn(text, " ");
 

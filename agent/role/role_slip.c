@@ -59,7 +59,8 @@ struct role_slip role_slip_in_value(const char *text, enum role_slip_scope scope
 {
 	for (size_t offset = 0; text[offset]; offset++)
 		for (size_t i = 0; i < ARRAY_LEN(marks); i++)
-			if (is_slip(&marks[i], text, offset, scope))
+			if (text[offset] == *marks[i].begin &&
+				is_slip(&marks[i], text, offset, scope))
 				return (struct role_slip){offset,
 					scope == ROLE_SLIP_FILE ? unfilled_file
 								: marks[i].advice};

@@ -57,7 +57,7 @@ class Lab:
 
     def page_shows(self, key, pattern):
         def view():
-            return json.loads((self.host.home / "lab/serve/page/rack/rack.json").read_text())["machines"][0]
+            return json.loads(self.host.run("sudo cat lab/serve/page/rack/rack.json"))["machines"][0]
         wait.until(view, lambda: re.search(pattern, view().get(key, "")), 400, pause=1)
 
     def update(self, disks):

@@ -38,6 +38,7 @@ int addons_add_archives(struct site *site, const struct architecture *arch,
 struct addons_follower {
 	pid_t child;
 	int output;
+	bool has_news;   /* the problems have changed; the caller clears this */
 	bool is_pending; /* the file has changed since the cluster last answered */
 	uint64_t next_ms;
 	json_t *version;         /* site->addons, as the last child had it */

@@ -165,10 +165,13 @@ static void show_output(
 	for (char *rest = text.bytes, *line; (line = strsep(&rest, "\n"));) {
 		if (*line == '!')
 			strlist_add(&follower->problems, line + 1);
-		if (*line && !strlist_has(&before, line + 1))
-			screen_say(site->screen, "%sadd-ons: %s",
-				*line == '!' ? "warning: " : "", line + 1);
+		if (!*line || strlist_has(&before, line + 1))
+			continue;
+		screen_say(site->screen, "%sadd-ons: %s", *line == '!' ? "warning: " : "",
+			line + 1);
+		follower->has_news = true;
 	}
+	follower->has_news |= follower->problems.count != before.count;
 }
 
 void addons_turn(struct addons_follower *follower, const struct site *site)

@@ -408,6 +408,8 @@ static void follow_files(struct bmc_tender *tender)
 void bmc_tend(struct bmc_tender *tender)
 {
 	const struct site *site = tender->site;
+	const bool is_new_document =
+		memcmp(&tender->document, &site->changed, sizeof(site->changed)) != 0;
 	size_t room = 0;
 
 	if (tender->is_active && site->env->now_ms() >= tender->round_ms) {
@@ -416,14 +418,15 @@ void bmc_tend(struct bmc_tender *tender)
 	}
 	follow_files(tender);
 	publish(tender);
+	if (!tender->slot_count && !is_new_document)
+		return;
 	for (size_t i = 0;
 		i < site->document.machine_count && i < tender->rack->listed_count; i++) {
 		const struct cluster_machine *machine = &site->document.machines[i];
 		struct rack_machine *seen = &tender->rack->machines[i];
 		struct bmc_slot *slot = slot_of(tender, machine);
 
-		if (tender->slot_count)
-			seen->bmc = (struct rack_bmc){.started = 0};
+		seen->bmc = (struct rack_bmc){.started = 0};
 		if (!slot)
 			continue;
 		load_state(tender, slot, machine);

@@ -51,6 +51,19 @@ static int add_revision(json_t *roles, const char *name, const struct buf *text,
 		err);
 }
 
+/* The record is written before the roles, so after a crash it may be ahead of the file. */
+static bool is_recorded(
+	const struct site *site, const struct render_file *file, const json_t *history)
+{
+	struct stat status;
+
+	return json_array_size(history) &&
+	       fstatat(site->fd, file->path, &status, 0) == 0 &&
+	       (double)status.st_mtime >=
+		       json_number_value(json_array_get(json_array_get(history, 0), 0)) &&
+	       render_is_written(site->fd, file->path, &file->bytes);
+}
+
 int revisions_record(
 	const struct site *site, const struct render_files *files, struct err *err)
 {
@@ -67,6 +80,8 @@ int revisions_record(
 			!str_has_suffix(file->path, ".yaml"))
 			continue;
 		*strrchr(name.text, '.') = '\0';
+		if (is_recorded(site, file, json_object_get(roles, name.text)))
+			continue;
 		/* The role of an earlier release is the first revision. */
 		if (!json_object_get(roles, name.text) &&
 			record_read(site->fd, file->path, &old, NULL) == 0)
@@ -103,8 +118,12 @@ static bool is_event(const json_t *event, const char *names, const char *result)
 static void take_event(struct revisions *revisions, const json_t *request,
 	const struct rack_machine *machine)
 {
+	static const char *const words[] = {"prepare", "WARN",
+		REPORT_FALLBACK}; /* other events are not worth parsing */
 	json_t *event CLEANUP(json_done) =
-		json_loads(json_text_at(request, "event"), 0, NULL);
+		str_contains_any(json_text_at(request, "event"), words, ARRAY_LEN(words))
+			? json_loads(json_text_at(request, "event"), 0, NULL)
+			: NULL;
 	const char *from = json_text_at(request, "from"),
 		   *role = *machine->user_data ? machine->user_data : machine->name,
 		   *revision = "";

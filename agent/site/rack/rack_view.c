@@ -92,9 +92,11 @@ static void add_nics(json_t *groups, const struct rack_machine *machine)
 			continue;
 		buf_printf(&key, "%s\n%s", model, firmware);
 		group = join_group(groups, &key,
-			json_pack("{s:s, s:s, s:i, s:i, s:{}, s:[]}", "model", model,
-				"firmware", firmware, "count", 0, "unhealthy", 0, "codes",
-				"machines"),
+			json_object_get(groups, buf_text(&key))
+				? NULL
+				: json_pack("{s:s, s:s, s:i, s:i, s:{}, s:[]}", "model",
+					  model, "firmware", firmware, "count", 0,
+					  "unhealthy", 0, "codes", "machines"),
 			codes[0] ? machine->name : NULL);
 		add_one(group, "count");
 		if (!codes[0])
@@ -172,6 +174,48 @@ static json_t *view_machine(
 		view_timeline(machine, verdict));
 }
 
+static uint64_t mix(uint64_t hash, uint64_t value)
+{
+	hash = (hash ^ value) * 0x9e3779b97f4a7c15U;
+	return hash ^ hash >> 32;
+}
+
+static uint64_t mix_text(uint64_t hash, const char *text)
+{
+	for (; *text; text++)
+		hash = mix(hash, (unsigned char)*text);
+	return hash;
+}
+
+static uint64_t mix_verdict(uint64_t hash, const struct verdict *verdict)
+{
+	return mix(mix_text(mix_text(hash, verdict->state), verdict->line),
+		(uint64_t)verdict->since);
+}
+
+/* The machine's JSON text, and the members that the metrics need. */
+static json_t *serialize_machine(const struct rack_machine *machine,
+	const struct verdict *verdict, json_t *previous)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	json_t *view CLEANUP(json_done) = NULL;
+	uint64_t hash = mix_verdict(0, verdict), word;
+
+	for (size_t at = 0; at < sizeof(*machine); at += sizeof(word)) {
+		memcpy(&word, (const char *)machine + at, sizeof(word));
+		hash = mix(hash, word);
+	}
+	if (previous &&
+		json_integer_value(json_object_get(previous, "hash")) == (json_int_t)hash)
+		return json_incref(previous);
+	view = view_machine(machine, verdict);
+	if (json_add_line(&text, view) < 0)
+		return NULL;
+	return json_pack("{s:s, s:I, s:s, s:s, s:O*}", "json", text.bytes, "hash",
+		(json_int_t)hash, "name", machine->name, "alert", verdict->alert, "heard",
+		json_object_get(view, "heard"));
+}
+
 /* A person copies this into the document, so that the machine's own words stand in a comment alone. */
 static void add_stranger(json_t *lines, const struct rack_machine *machine)
 {
@@ -232,7 +276,8 @@ static void append_groups(json_t *list, json_t *groups, const char *state)
 					     0)(void) json_array_append(list, group);
 }
 
-json_t *rack_view(const struct rack *rack, const struct rack_scene *scene)
+json_t *rack_view_cached(
+	const struct rack *rack, const struct rack_scene *scene, json_t **cache)
 {
 	json_t *causes CLEANUP(json_done) = json_object(),
 		       *nics CLEANUP(json_done) = json_object();
@@ -254,7 +299,9 @@ json_t *rack_view(const struct rack *rack, const struct rack_scene *scene)
 			add_cause(causes, machine, &verdict);
 		add_nics(nics, machine);
 		(void)json_array_append_new(json_object_get(view, "machines"),
-			view_machine(machine, &verdict));
+			cache ? serialize_machine(
+					machine, &verdict, json_array_get(*cache, i))
+			      : view_machine(machine, &verdict));
 	}
 	for (size_t i = rack->named_count; i < rack->count; i++)
 		add_stranger(json_object_get(view, "strangers"), &rack->machines[i]);
@@ -262,7 +309,32 @@ json_t *rack_view(const struct rack *rack, const struct rack_scene *scene)
 		append_groups(json_object_get(view, "causes"), causes, states[i]);
 	append_groups(json_object_get(view, "nics"), nics, NULL);
 	add_expiries(view, rack, scene->now);
+	if (cache) {
+		json_decref(*cache);
+		*cache = json_incref(json_object_get(view, "machines"));
+	}
 	return view;
+}
+
+json_t *rack_view(const struct rack *rack, const struct rack_scene *scene)
+{
+	return rack_view_cached(rack, scene, NULL);
+}
+
+int rack_add_json(json_t *view, struct buf *ret)
+{
+	const json_t *machines = json_object_get(view, "machines");
+	json_t *rest CLEANUP(json_done) = json_copy(view);
+
+	(void)json_object_del(rest, "machines");
+	TRY(json_add_line(ret, rest));
+	ret->len--; /* the closing brace */
+	buf_add_str(ret, ", \"machines\": [");
+	for (size_t i = 0; i < json_array_size(machines); i++) {
+		buf_add_str(ret, i ? ", " : "");
+		buf_add_str(ret, json_text_at(json_array_get(machines, i), "json"));
+	}
+	return buf_add_str(ret, "]}");
 }
 
 static void add_family(struct buf *ret, const char *name, const char *help)
@@ -337,11 +409,6 @@ int rack_add_metrics(const json_t *view, struct buf *ret)
 	return ret->failed ? -ENOMEM : 0;
 }
 
-static uint64_t mix(uint64_t hash, uint64_t value)
-{
-	return (hash ^ value) * 0x100000001b3U; /* FNV-1a */
-}
-
 uint64_t rack_fingerprint(const struct rack *rack, const struct rack_scene *scene)
 {
 	uint64_t hash = rack->count;
@@ -353,12 +420,8 @@ uint64_t rack_fingerprint(const struct rack *rack, const struct rack_scene *scen
 		struct verdict verdict;
 
 		rack_judge(machine, scene, &verdict);
-		for (const char *const *text = (const char *[]){verdict.state,
-			     verdict.line, machine->bmc.power, machine->bmc.text, NULL};
-			*text; text++)
-			for (const char *at = *text; *at; at++)
-				hash = mix(hash, (unsigned char)*at);
-		hash = mix(hash, (uint64_t)verdict.since);
+		hash = mix_text(mix_text(mix_verdict(hash, &verdict), machine->bmc.power),
+			machine->bmc.text);
 	}
 	return hash;
 }

@@ -8,6 +8,14 @@
 /* The content of rack.json. Caller owns it. Without memory it is NULL, or lacks parts. */
 json_t *rack_view(const struct rack *rack, const struct rack_scene *scene) MUST_USE;
 
+/* The same with each machine already serialized, which is repeated only if the machine has changed since the previous call.
+ * *cache is NULL at first, and the caller json_decref()s it. */
+json_t *rack_view_cached(
+	const struct rack *rack, const struct rack_scene *scene, json_t **cache) MUST_USE;
+
+/* Appends rack.json for such a view. Errors: -ENOMEM. */
+int rack_add_json(json_t *view, struct buf *ret) MUST_USE;
+
 /* Appends the metrics of a view, in Prometheus' text format. Errors: -ENOMEM. */
 int rack_add_metrics(const json_t *view, struct buf *ret) MUST_USE;
 

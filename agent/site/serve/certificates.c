@@ -91,7 +91,7 @@ void certificates_turn(
 
 	if (site->env->now_ms() < certificates->look_ms)
 		return;
-	certificates->look_ms = site->env->now_ms() + LOOK_MS;
+	certificates->look_ms = site->env->now_ms() + LOOK_MS + 2 * rack->named_count;
 	expiry_read_all(site->fd, now, rack->expiries);
 	for (size_t i = 0; i < EXPIRY_FILES; i++)
 		is_renewing |= rack->expiries[i].is_due &&

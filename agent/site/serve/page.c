@@ -161,13 +161,13 @@ static bool is_written(
 	       strcmp(buf_text(&old), data->bytes) == 0;
 }
 
-int page_write_view(const struct site *site, const json_t *view, struct page_state *state,
-	struct err *err)
+int page_write_view(
+	const struct site *site, json_t *view, struct page_state *state, struct err *err)
 {
 	struct buf data CLEANUP(buf_done) = BUF_INIT,
 			metrics CLEANUP(buf_done) = BUF_INIT;
 
-	TRY(OOM_IF(!view || json_add_line(&data, view) < 0 ||
+	TRY(OOM_IF(!view || rack_add_json(view, &data) < 0 ||
 			   rack_add_metrics(view, &metrics) < 0,
 		err));
 	if (page_write_time(

@@ -23,8 +23,8 @@ struct page_state {
  * shares this process's mounts. If /run cannot be written, the data stays in the site directory. */
 void page_use_memory(const struct site *site, struct page_state *state);
 
-/* Writes rack.json and the metrics of a rack_view(). They are regenerated at each start, and so not flushed. Errors: errno. */
-int page_write_view(const struct site *site, const json_t *view, struct page_state *state,
+/* Writes rack.json and the metrics of a rack_view_cached(). They are regenerated at each start, and so not flushed. Errors: errno. */
+int page_write_view(const struct site *site, json_t *view, struct page_state *state,
 	struct err *err) MUST_USE;
 
 /* Updates only the time in both files. Returns false if they must be written again. */

@@ -64,9 +64,10 @@ struct site {
 	/* From the last roles that were made. */
 	json_t *addons; /* see site/addons/addons.h */
 	struct cluster_params params;
-	bool has_cluster;   /* it is known to exist, even if that could not be recorded */
-	bool has_probed;    /* site_write() has looked for the cluster */
-	bool lacks_runtime; /* it could not be fetched, and nobody has asked for it */
+	bool has_cluster; /* it is known to exist, even if that could not be recorded */
+	bool has_chosen_images; /* for the parameters that all of those roles share */
+	bool has_probed;        /* site_write() has looked for the cluster */
+	bool lacks_runtime;     /* it could not be fetched, and nobody has asked for it */
 	bool must_restart; /* site_write() has changed what a server reads when it starts */
 	struct strlist digests; /* site_artifacts.c: files that were hashed */
 	json_t *artifacts; /* the results of site_artifact(), only while roles are rendered */

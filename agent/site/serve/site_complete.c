@@ -146,7 +146,9 @@ static int complete_images(
 {
 	const struct cluster_images *names = &params->images;
 
-	TRY(site_choose_images(site, site_arch_of_role(role), params, err));
+	if (!site->has_chosen_images)
+		TRY(site_choose_images(site, site_arch_of_role(role), params, err));
+	site->has_chosen_images = true;
 	TRY(name_image(role, "coreDNS", names->core_dns,
 		params->minor < 21 || strstr(names->core_dns, "/coredns/coredns:"), err));
 	TRY(name_image(role, "flannel", names->flannel,
@@ -299,7 +301,8 @@ static int complete_role(
 	else if (site->first.joins &&
 		 json_object_set_new(cluster, "action", json_string("join")) < 0)
 		return ERR_OOM(err);
-	if (!site->document.endpoint && !site->document.endpoints.count)
+	if (!site->document.endpoint && !site->document.endpoints.count &&
+		strcmp(json_text_at(cluster, "role"), "worker") != 0)
 		warn_of_new_disk(site);
 	TRY(complete_kubelet(site, role, err));
 	TRY(complete_plugins(site, role, err));

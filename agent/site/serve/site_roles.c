@@ -437,6 +437,7 @@ int site_make_roles(struct site *site, struct render_files *ret, struct err *err
 	int rc;
 
 	site->artifacts = json_object();
+	site->has_chosen_images = false;
 	rc = render(site, ret, err);
 	json_done(&site->artifacts);
 	TRY(rc);

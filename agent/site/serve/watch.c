@@ -37,7 +37,7 @@
 /* The views cost time for each machine, so a large site checks for changes less often. Without any, it still redraws them now
  * and then, for a resized terminal or a certificate's age. */
 #define LOOK_US_PER_MACHINE 400U
-#define REDRAW_MS_PER_MACHINE 20U
+#define REDRAW_MS_PER_MACHINE 60U
 
 struct watch {
 	struct site *site;
@@ -59,6 +59,7 @@ struct watch {
 		seen; /* of the document: as it was read, and at the last turn */
 	struct loop_position position, checkpoint;
 	uint64_t page_ms, look_ms, redraw_ms; /* not before then */
+	json_t *rows;                         /* for rack_view_cached() */
 	uint64_t fingerprint;
 	bool has_news, is_page_outdated;
 	/* The last code from the page, the name that its sender has given the request, and what was said to it. */
@@ -82,6 +83,7 @@ static void watch_done(struct watch *watch)
 	json_done(&watch->proposal);
 	json_done(&watch->adopted);
 	page_done(watch->site, &watch->page);
+	json_done(&watch->rows);
 	erasure_done(&watch->erasure);
 	arch_learner_done(&watch->learner);
 	nodes_done(&watch->nodes);
@@ -271,7 +273,7 @@ static void parse_line(void *context, const char *line, bool is_live UNUSED)
 
 	json_done(&watch->request);
 	watch->request = json_loads(line, 0, NULL);
-	watch->has_news = true;
+	watch->has_news |= !json_object_get(watch->request, "dhcp");
 }
 
 static void track_machine(void *context, const char *line UNUSED, bool is_live)
@@ -314,11 +316,11 @@ static void note_releases(struct watch *watch)
 	for (size_t i = 0; i < watch->rack.named_count; i++) {
 		struct rack_machine *machine = &watch->rack.machines[i];
 
-		machine->lacks_code =
-			machine->lacks_code &&
-			!fs_exists(
-				watch->folders.out_fd, PATH("%s.json", machine->name)) &&
-			!fs_exists(watch->folders.out_fd, PATH("%s.pem", machine->name));
+		if (machine->lacks_code)
+			machine->lacks_code = !fs_exists(watch->folders.out_fd,
+						      PATH("%s.json", machine->name)) &&
+					      !fs_exists(watch->folders.out_fd,
+						      PATH("%s.pem", machine->name));
 	}
 }
 
@@ -353,7 +355,8 @@ static void write_page(struct watch *watch)
 {
 	const struct site *site = watch->site;
 	const struct rack_scene scene = scene_of(site);
-	json_t *view CLEANUP(json_done) = rack_view(&watch->rack, &scene);
+	json_t *view CLEANUP(json_done) =
+		rack_view_cached(&watch->rack, &scene, &watch->rows);
 	struct err err = ERR_INIT;
 
 	if (*watch->answer)
@@ -568,12 +571,12 @@ static int tend_servers(void *context, struct err *err)
 static int follow_file(void *context, struct err *err UNUSED)
 {
 	struct watch *watch = context;
-	const pid_t applier = watch->addons.child;
 
 	if (!watch->keeps_folder)
 		return 0;
 	addons_turn(&watch->addons, watch->site);
-	watch->has_news |= applier > 0 && watch->addons.child != applier;
+	watch->has_news |= watch->addons.has_news;
+	watch->addons.has_news = false;
 	revisions_save(&watch->revisions, watch->site);
 	checkpoint_save(watch->site, &watch->rack, &watch->position, &watch->checkpoint);
 	return 0;
