@@ -125,7 +125,7 @@ def module_archive(path):
 def os_image(guest, path):
     """The disk in a guest's folder, as a qcow2, through the script of `make image`."""
     script = os.path.join(REPOSITORY, "initramfs", "os_image.py")
-    kept = os.path.join(guest, sha256(script)[:12], "debian.raw.zst")
+    kept = os.path.join(guest, sha256(script)[:12] + sha256(script.replace("os_image.py", "image_frames.py"))[:6], "debian.raw.zst")
     if not os.path.exists(kept):
         with tempfile.TemporaryDirectory(dir=guest) as scratch:
             qcow2 = os.path.join(scratch, "debian.qcow2")

@@ -14,7 +14,7 @@ import signal
 import subprocess
 import sys
 import time
-import unittest
+import unittest.mock
 import uuid
 import zlib
 
@@ -183,11 +183,16 @@ class Step(Site):
             self.assertEqual(sha(self.disk.path.read_bytes()[MIB:(mib - 1) * MIB]), sha(image[MIB:-MIB]))
         marks, chance = [found.start() for found in re.finditer(re.escape(packed[:8]), packed)], random.Random(1)
         damaged = [packed + b"junk", packed * 2, packed[:marks[1]] + packed[marks[2]:], packed[:marks[3]], packed[:marks[2] + 9]]
-        for at in (chance.choice(marks[1:]) + chance.randrange(16) for _ in range(8)):
+        for at in (marks[-1] - 1, *(chance.choice(marks[1:]) + chance.randrange(16) for _ in range(8))):
             damaged.append(packed[:at] + bytes([packed[at] ^ 1 << chance.randrange(8)]) + packed[at + 1:])
         for one in damaged:
             self.role(one, "generation: 9")
             self.check_refused("nothing was written: .*(damaged or cut short|ends before)")
+        (WORK / "raw").write_bytes(disks.make_image(WORK / "made", 32))
+        with unittest.mock.patch("image_frames.FRAME_BYTES", 4 * MIB):
+            image_frames.compress(WORK / "raw", WORK / "packed", 1)
+        self.role((WORK / "packed").read_bytes(), "generation: 9")
+        self.check_refused("do not hold 8 MiB")
 
     def test_zeros_over_old_bytes(self):
         """On a disk that makes them itself, and on one that cannot: ramfs has no holes."""

@@ -5,7 +5,6 @@
 #include <string.h>
 
 /* As initramfs/image_frames.py writes them. A mark is a skippable frame (RFC 8878, 3.1.2), so it can go to any lane. */
-#define FRAME_BYTES (8U << 20)
 #define MARK_MAGIC 0x184d2a5bU
 
 size_t unpack_frames_limit(const struct unpack_frames *frames, size_t len)
@@ -44,5 +43,5 @@ void unpack_frames_advance(struct unpack_frames *frames, const void *bytes, size
 
 size_t unpack_frames_lane_at(const struct unpack_frames *frames, uint64_t offset)
 {
-	return frames->count ? offset / FRAME_BYTES % UNPACK_LANES : 0;
+	return frames->count ? offset / UNPACK_FRAME_BYTES % UNPACK_LANES : 0;
 }

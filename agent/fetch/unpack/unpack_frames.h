@@ -11,6 +11,7 @@
 #include "base/compiler.h"
 
 #define UNPACK_LANES 2U
+#define UNPACK_FRAME_BYTES (8U << 20)
 
 /* Starts zeroed. */
 struct unpack_frames {

@@ -99,6 +99,25 @@ static void stop_children(const struct flow *flow)
 		unpack_ring_stop(&flow->rings[i]);
 }
 
+/* The other child verifies its last frame's checksum only after it has handed that frame over. */
+static int check_frames(struct flow *flow, struct err *err)
+{
+	const size_t other =
+		(unpack_frames_lane_at(&flow->frames, flow->done_bytes) + 1) %
+		UNPACK_LANES;
+	const unsigned char *chunk = NULL;
+	const int len = flow->frames.count > 1
+				? unpack_ring_next(&flow->rings[other], &chunk, err)
+				: 0;
+
+	if (len < 0)
+		return len;
+	return len || flow->frames.count != (flow->done_bytes + UNPACK_FRAME_BYTES - 1) /
+						    UNPACK_FRAME_BYTES
+		       ? err_set(err, E_ARCHIVE, "has frames that do not hold 8 MiB each")
+		       : 0;
+}
+
 static int write_chunks(struct flow *flow, struct err *err)
 {
 	struct install_disk *disk = flow->disk;
@@ -127,6 +146,8 @@ static int write_chunks(struct flow *flow, struct err *err)
 		architecture_count(&census, chunk, (size_t)len);
 		flow->done_bytes += (uint64_t)len;
 	}
+	if (flow->frames.count)
+		TRY(check_frames(flow, err));
 	return flow->done_bytes < flow->total_bytes
 		       ? err_set(err, E_ARCHIVE, "ends before its last partition does")
 		       : check_census(&census, err);
