@@ -135,14 +135,7 @@ Alert on `promenade_held` rather than `promenade_machines`, which counts a held 
 `promenade_held` stays at 1 until the machine passes the failed step or boots again.
 `min(promenade_certificate_expiry_timestamp_seconds)` gives the earliest expiry.
 
-## Data source
-
-Every second, `promenade serve` summarizes the log `lab/serve/machines.jsonl` in two files: the metrics and `/rack/rack.json`.
-The status page displays `rack.json`, whose `certificates` are sorted by `expires`, earliest first. Both URLs require the
-password, but every local user of the boot server can read the files on disk.
-
-The files are not updated while `serve` reads the log at startup, downloads files or regenerates the roles. When the log reaches
-64 MiB, `serve` starts a new log, except with `--watch`. After the next restart, the data reflects only the new log.
+The metrics are updated together with [the status page's data](page.md#the-data).
 """
 
 

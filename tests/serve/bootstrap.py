@@ -2,12 +2,11 @@
 """Once the cluster exists, no role bootstraps it again. tests/cluster/test_site.py has the same with a real cluster."""
 import json
 import shutil
-import time
 import urllib.parse
 
 import yaml
 from stage import DOCUMENT, LAB, WORK, Machine, Serve, has, pair, promenade, tree, until, write
-from testrig import web, x509
+from testrig import wait, web, x509
 
 RECORD = LAB / "cluster-exists"
 ENDPOINT = "https://10.9.0.11:6443"
@@ -18,7 +17,7 @@ class NodeList(web.Handler):
         """The resourceVersion is the number of events so far."""
         query, events = dict(urllib.parse.parse_qsl(self.path.partition("?")[2])), self.server.events
         if "watch" in query:
-            time.sleep(int(query["timeoutSeconds"]))
+            wait.within(int(query["timeoutSeconds"]), lambda: events[int(query["resourceVersion"]):])
             return self.reply(self.server.status, "".join(json.dumps(one) + "\n" for one in events[int(query["resourceVersion"]):]).encode())
         first = int(query.get("continue", 0))
         end = first + int(query.get("limit", 500))

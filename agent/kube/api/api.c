@@ -186,29 +186,49 @@ static int get_page(struct api *api, const char *path, const char *token, json_t
 	return rc;
 }
 
-int api_changes(struct api *api, const char *path,
-	char version[API_RESOURCE_VERSION_SIZE], json_t **ret, struct err *err)
+static int take_events(void *context, const void *bytes, size_t len, struct err *err)
 {
-	const struct str_path query = str_path(
-		"%s?watch=1&allowWatchBookmarks=true&timeoutSeconds=2&resourceVersion=%s",
-		path, version);
-	json_t *events CLEANUP(json_done) = json_array();
-	struct buf answer CLEANUP(buf_done) = BUF_INIT;
+	struct api_watch *watch = context;
+	struct buf *unread = &watch->unread;
 
-	TRY(caller_run(api->caller, &(struct call){.method = "GET", .path = query.text},
-		&answer, err));
-	for (char *rest = answer.bytes, *line; (line = strsep(&rest, "\n")) && *line;) {
-		json_t *event CLEANUP(json_done) = json_loads(line, JSON_ALLOW_NUL, NULL);
+	TRY(add_to_item(unread, bytes, len, err));
+	for (const char *end; (end = strchr(buf_text(unread), '\n'));) {
+		const size_t taken = (size_t)(end - unread->bytes) + 1;
+		json_t *event CLEANUP(json_done) =
+			json_loadb(unread->bytes, taken, JSON_ALLOW_NUL, NULL);
 		const char *reached =
 			json_find_text(event, "object.metadata.resourceVersion");
 
-		if (!*reached || !str_copy(version, API_RESOURCE_VERSION_SIZE, reached))
-			return err_set(
-				err, E_CONFLICT, "the watch of '%s' has expired", path);
-		TRY(OOM_IF(json_array_append(events, event) < 0, err));
+		if (!*reached ||
+			!str_copy(watch->version, sizeof(watch->version), reached))
+			return err_set(err, E_CONFLICT, "the watch of '%s' has expired",
+				watch->path);
+		watch->visit(watch->context, event);
+		unread->len -= taken;
+		memmove(unread->bytes, end + 1, unread->len + 1);
 	}
-	*ret = json_incref(events);
 	return 0;
+}
+
+int api_watch(struct api *api, struct api_watch *watch, struct err *err)
+{
+	const struct str_path query = str_path(
+		"%s?watch=1&allowWatchBookmarks=true&timeoutSeconds=20&resourceVersion=%s",
+		watch->path, watch->version);
+	const struct call call = {.method = "GET",
+		.path = query.text,
+		.once = true,
+		.write = take_events,
+		.context = watch};
+	int rc;
+
+	/* A stream gets a single attempt, so another request first selects a server that answers. */
+	TRY(caller_run(api->caller,
+		&(struct call){.method = "GET", .path = PATH("%s?limit=1", watch->path)},
+		NULL, err));
+	rc = caller_run(api->caller, &call, NULL, err);
+	secret_done(&watch->unread);
+	return rc;
 }
 
 int api_each(struct api *api, const char *path,

@@ -124,9 +124,16 @@ int api_await(struct api *api, const char *path, unsigned int timeout_ms,
 
 #define API_RESOURCE_VERSION_SIZE 32
 
-/* Watches a collection for two seconds from a resourceVersion, which it advances. The caller owns the array of events.
- * Errors: as api_get(); E_CONFLICT if the collection must be listed again. */
-int api_changes(struct api *api, const char *path,
-	char version[API_RESOURCE_VERSION_SIZE], json_t **ret, struct err *err) MUST_USE;
+struct api_watch {
+	const char *path; /* of a collection */
+	char version
+		[API_RESOURCE_VERSION_SIZE]; /* where to start; each event advances it */
+	void (*visit)(void *context, json_t *event);
+	void *context;
+	struct buf unread; /* private */
+};
+
+/* Hands over events as they arrive, for 20 seconds. Errors: as api_get(); E_CONFLICT if the collection must be listed again. */
+int api_watch(struct api *api, struct api_watch *watch, struct err *err) MUST_USE;
 
 #endif

@@ -56,4 +56,10 @@ void bmc_tend(struct bmc_tender *tender);
 /* Stops the children, and frees everything. */
 void bmc_tender_done(struct bmc_tender *tender);
 
+/* The URLs of the BMCs that have yet to select the network for the next boot, as the keys of an object that the caller owns. */
+json_t *bmc_list_unarmed(const struct bmc_tender *tender) MUST_USE;
+
+/* Takes such an object, or NULL, after a restart. */
+void bmc_restore_unarmed(struct bmc_tender *tender, const json_t *urls);
+
 #endif

@@ -457,3 +457,24 @@ void bmc_tender_done(struct bmc_tender *tender)
 	json_done(&tender->positions);
 	json_done(&tender->notes);
 }
+
+json_t *bmc_list_unarmed(const struct bmc_tender *tender)
+{
+	json_t *urls = json_object();
+
+	for (size_t i = 0; i < tender->slot_count; i++)
+		if (tender->slots[i].must_arm)
+			(void)json_object_set(urls, tender->slots[i].url, json_true());
+	return urls;
+}
+
+void bmc_restore_unarmed(struct bmc_tender *tender, const json_t *urls)
+{
+	for (size_t i = 0; urls && i < tender->site->document.machine_count; i++) {
+		struct bmc_slot *slot =
+			slot_of(tender, &tender->site->document.machines[i]);
+
+		if (slot)
+			slot->must_arm = json_object_get(urls, slot->url) != NULL;
+	}
+}

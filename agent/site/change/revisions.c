@@ -92,7 +92,7 @@ int revisions_record(
 	return site_put_json(site, RECORD_SITE_REVISIONS, roles, err);
 }
 
-void revisions_reload(struct revisions *revisions, const struct site *site)
+bool revisions_reload(struct revisions *revisions, const struct site *site)
 {
 	struct stat status;
 
@@ -103,10 +103,11 @@ void revisions_reload(struct revisions *revisions, const struct site *site)
 	if (fstatat(site->fd, RECORD_SITE_REVISIONS, &status, 0) < 0 ||
 		(status.st_ctime == revisions->loaded.tv_sec &&
 			status.st_ctim.tv_nsec == revisions->loaded.tv_nsec))
-		return;
+		return false;
 	revisions->loaded = status.st_ctim;
 	json_done(&revisions->roles);
 	revisions->roles = site_read_json(site, RECORD_SITE_REVISIONS);
+	return true;
 }
 
 static bool is_event(const json_t *event, const char *names, const char *result)

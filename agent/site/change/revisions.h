@@ -25,8 +25,8 @@ int revisions_record(const struct site *site, const struct render_files *files,
 void revisions_take(struct revisions *revisions, const struct site *site,
 	const json_t *request, const struct rack_machine *machine);
 
-/* Reads the roles' revisions if their record has changed. revisions_take() does this too. */
-void revisions_reload(struct revisions *revisions, const struct site *site);
+/* Reads the roles' revisions if their record has changed, and returns whether it had. revisions_take() does this too. */
+bool revisions_reload(struct revisions *revisions, const struct site *site);
 
 /* True if the machine is known to run another revision than its role has now. */
 bool revisions_is_behind(

@@ -35,7 +35,7 @@ struct question {
 	const struct site *site;
 	int answer;
 	bool wants_version;
-	char *version;
+	const char *version;
 };
 
 /* Seconds since the epoch of "2026-01-02T03:04:05Z"; 0 of anything else. */
@@ -123,28 +123,29 @@ static int list_nodes(struct question *question)
 	       0;
 }
 
+static void print_event(void *fd, json_t *event)
+{
+	json_t *node = json_object_get(event, "object");
+
+	if (strcmp(json_text_at(event, "type"), "DELETED") == 0)
+		(void)json_object_del(node, "status");
+	nodes_print(*(const int *)fd, node);
+}
+
 /* The child between two lists. It runs until it fails or is killed. */
 static int watch_nodes(void *context)
 {
-	const struct question *question = context;
+	struct question *question = context;
+	struct api_watch watch = {.path = "/api/v1/nodes",
+		.visit = print_event,
+		.context = &question->answer};
 	struct client client CLEANUP(client_done) = {.api = NULL};
 	struct err err = ERR_INIT;
 
-	for (int rc = nodes_connect(question->site, &client, &err); rc == 0;
-		(void)usleep(100000)) {
-		json_t *events CLEANUP(json_done) = NULL;
-
-		rc = api_changes(
-			client.api, "/api/v1/nodes", question->version, &events, &err);
-		for (size_t i = 0; i < json_array_size(events); i++) {
-			const json_t *event = json_array_get(events, i);
-			json_t *node = json_object_get(event, "object");
-
-			if (strcmp(json_text_at(event, "type"), "DELETED") == 0)
-				(void)json_object_del(node, "status");
-			nodes_print(question->answer, node);
-		}
-	}
+	(void)str_copy(watch.version, sizeof(watch.version), question->version);
+	if (nodes_connect(question->site, &client, &err) == 0)
+		while (api_watch(client.api, &watch, &err) == 0)
+			(void)usleep(100000);
 	return ASK_SILENT;
 }
 

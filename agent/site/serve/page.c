@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/fs.h"
@@ -20,6 +21,7 @@
 
 #define FOLDER "serve/page/rack/"
 #define FRESH "serve/page/fresh"
+#define ROOM_BYTES (16U << 20)
 #define TIME_DIGITS 10 /* until the year 2286 */
 /* Each user of this host can read the hash, as nginx must. */
 #define PASSWORD_LEN_MIN 20U
@@ -68,19 +70,32 @@ int page_write(const struct site *site, struct err *err)
 
 static const char *const data_files[] = {"rack.json", "metrics"};
 
-/* The name is the same at each start, so a killed process leaves nothing behind that accumulates. */
+static bool has_room(const char *path)
+{
+	struct statvfs space;
+
+	return statvfs(path, &space) == 0 &&
+	       space.f_bavail * space.f_frsize >= ROOM_BYTES;
+}
+
+/* The name is the same at each start, so a killed process leaves nothing behind that accumulates. nginx cannot log on a full
+ * disk, and a page in memory would then look current without being so. Writing it to that disk reports the error. */
 void page_use_memory(const struct site *site, struct page_state *state)
 {
+	struct page_state fresh = {.memory = ""};
 	struct stat status;
 
 	if (fstat(site->fd, &status) < 0)
 		return;
-	(void)snprintf(state->memory, sizeof(state->memory),
+	(void)snprintf(fresh.memory, sizeof(fresh.memory),
 		"/run/promenade-page-%llx-%llx/", (unsigned long long)status.st_dev,
 		(unsigned long long)status.st_ino);
-	(void)mkdir(state->memory, 0755);
-	if (lstat(state->memory, &status) < 0 || status.st_uid != geteuid())
-		*state->memory = '\0';
+	(void)mkdir(fresh.memory, 0755);
+	if (lstat(fresh.memory, &status) < 0 || status.st_uid != geteuid() ||
+		!has_room(fresh.memory) || !has_room(site->folder))
+		*fresh.memory = '\0';
+	if (strcmp(fresh.memory, state->memory) != 0)
+		*state = fresh;
 }
 
 static struct str_path path_of(const struct page_state *state, const char *name)

@@ -20,7 +20,7 @@ struct page_state {
 };
 
 /* Keeps the data in /run from now on, behind symbolic links, so that the page causes no disk writes. Only for an nginx that
- * shares this process's mounts. If /run cannot be written, the data stays in the site directory. */
+ * shares this process's mounts. While /run cannot be written, the data goes to the site directory. Call it before each update. */
 void page_use_memory(const struct site *site, struct page_state *state);
 
 /* Writes rack.json and the metrics of a rack_view_cached(). They are regenerated at each start, and so not flushed. Errors: errno. */

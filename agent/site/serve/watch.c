@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/statvfs.h>
 #include <time.h>
 
 #include "base/fs.h"
@@ -21,11 +20,12 @@
 #include "site/change/revisions.h"
 #include "site/cloud/enrollment.h"
 #include "site/loop.h"
+#include "site/rack/checkpoint.h"
 #include "site/rack/rack_view.h"
 #include "site/render/cluster_record.h"
 #include "site/seal/seal_follow.h"
 #include "site/serve/certificates.h"
-#include "site/serve/checkpoint.h"
+#include "site/serve/machine_list.h"
 #include "site/serve/nodes.h"
 #include "site/serve/page.h"
 #include "site/serve/site_arch.h"
@@ -302,14 +302,6 @@ static void track_machine(void *context, const char *line UNUSED, bool is_live)
 		note_address(watch, request, false);
 }
 
-static void add_line(const struct rack_machine *machine, const char *text, int width,
-	struct strlist *ret)
-{
-	strlist_printf(ret, "%-*s  %-15s  %s", width,
-		machine->name[0] ? machine->name : PATH("?%u", machine->number),
-		machine->address, text);
-}
-
 /* A machine that waits learns of its release only when it asks again. */
 static void note_releases(struct watch *watch)
 {
@@ -378,72 +370,17 @@ static void write_page(struct watch *watch)
 			err.text);
 }
 
-/* nginx cannot log on a full disk, and a page in memory would then look current without being so. Writing it to that disk reports the error. */
 static void update_page(struct watch *watch)
 {
 	const struct site *site = watch->site;
-	struct statvfs disk;
 
 	watch->page_ms = site->env->now_ms() + PAGE_MS;
-	if (fstatvfs(site->fd, &disk) == 0 && disk.f_blocks && !disk.f_bavail &&
-		*watch->page.memory)
-		page_done(site, &watch->page);
+	if (watch->servers)
+		page_use_memory(site, &watch->page);
 	if (watch->is_page_outdated ||
 		!page_write_time(site, &watch->page, (int64_t)time(NULL)))
 		write_page(watch);
 	watch->is_page_outdated = false;
-}
-
-/* The block cuts long lines. Most failures come again at once, with their remedy. */
-static void say_whole_cause(const struct site *site, const struct rack_machine *machine)
-{
-	if (machine->state == RACK_HELD && machine->name[0] &&
-		(machine->remedy[0] || (int64_t)time(NULL) - machine->heard > 1))
-		screen_say_once(site->screen, "%s: %s%s%s", machine->name, machine->text,
-			machine->remedy[0] ? ". " : "", machine->remedy);
-}
-
-/* Where the terminal has no room for all, those that need a person come first, and those that are done are counted. */
-static void show(struct watch *watch)
-{
-	const struct site *site = watch->site;
-	const struct rack_scene scene = scene_of(site);
-	const char *end = *site->first.name ? "Ready" : "prepared";
-	const size_t room = screen_room(), count = watch->rack.count;
-	struct strlist block CLEANUP(strlist_done) = STRLIST_INIT;
-	size_t done = 0;
-	int width = 1;
-
-	for (size_t i = 0; i < count; i++)
-		if ((int)strlen(watch->rack.machines[i].name) > width)
-			width = (int)strlen(watch->rack.machines[i].name);
-	strlist_add(&block, "");
-	for (int pass = 0; pass < (count < room ? 1 : 3); pass++)
-		for (size_t i = 0; i < count; i++) {
-			const struct rack_machine *machine = &watch->rack.machines[i];
-			struct verdict verdict;
-			bool is_done;
-			int rank;
-
-			rack_judge(machine, &scene, &verdict);
-			is_done = strcmp(verdict.state, "ready") == 0;
-			rank = verdict.needs_person                              ? 0
-			       : is_done || strcmp(verdict.state, "unseen") == 0 ? 2
-										 : 1;
-			done += pass == 0 && is_done;
-			if (pass == 0 && room != SIZE_MAX && verdict.needs_person)
-				say_whole_cause(site, machine);
-			if ((count < room || rank == pass) && block.count < room)
-				add_line(machine, verdict.line, width, &block);
-		}
-	if (block.failed)
-		return;
-	free(block.items[0]);
-	if (asprintf(&block.items[0], "%zu of %zu machines are %s", done,
-		    watch->rack.named_count, end) < 0)
-		block.items[0] = NULL;
-	else
-		screen_show(site->screen, &block);
 }
 
 static bool is_same_time(const struct timespec *one, const struct timespec *other)
@@ -525,6 +462,30 @@ static int check_served(const struct site *site, struct err *err)
 		"the process that served '%s' has ended: run this again", site->path);
 }
 
+static void save_checkpoint(struct watch *watch)
+{
+	json_t *pending CLEANUP(json_done) = json_pack("{s:O*, s:O*, s:o*}", "asked",
+		watch->revisions.asked, "offered", watch->erasure.offered, "unarmed",
+		bmc_list_unarmed(&watch->bmcs));
+
+	revisions_save(&watch->revisions, watch->site);
+	checkpoint_save(watch->site, &watch->rack, watch->position.offset, pending);
+	watch->checkpoint = watch->position;
+}
+
+static void load_checkpoint(struct watch *watch)
+{
+	json_t *pending CLEANUP(json_done) =
+		checkpoint_load(watch->site, &watch->rack, &watch->position);
+
+	watch->checkpoint = watch->position;
+	(void)revisions_reload(&watch->revisions, watch->site);
+	(void)json_object_update(
+		watch->revisions.asked, json_object_get(pending, "asked"));
+	watch->erasure.offered = json_incref(json_object_get(pending, "offered"));
+	bmc_restore_unarmed(&watch->bmcs, json_object_get(pending, "unarmed"));
+}
+
 static int check_signals(void *context, struct err *err UNUSED)
 {
 	return sigtimedwait(&((struct watch *)context)->ending, NULL,
@@ -578,7 +539,8 @@ static int follow_file(void *context, struct err *err UNUSED)
 	watch->has_news |= watch->addons.has_news;
 	watch->addons.has_news = false;
 	revisions_save(&watch->revisions, watch->site);
-	checkpoint_save(watch->site, &watch->rack, &watch->position, &watch->checkpoint);
+	if (checkpoint_is_due(&watch->position, &watch->checkpoint))
+		save_checkpoint(watch);
 	return 0;
 }
 
@@ -588,11 +550,10 @@ static int tend_bmcs(void *context, struct err *err UNUSED)
 	return 0;
 }
 
-static void redraw(struct watch *watch)
+static void redraw(struct watch *watch, const struct rack_scene *scene)
 {
 	struct site *site = watch->site;
 
-	revisions_reload(&watch->revisions, site);
 	for (size_t i = 0; i < watch->rack.named_count; i++)
 		watch->rack.machines[i].is_behind = revisions_is_behind(
 			&watch->revisions, site, watch->rack.machines[i].name);
@@ -601,7 +562,7 @@ static void redraw(struct watch *watch)
 		screen_say_once(site->screen,
 			"The cluster is up. In another terminal, type: %s",
 			next_command(site).text);
-	show(watch);
+	machine_list_show(site, &watch->rack, scene);
 	watch->redraw_ms =
 		site->env->now_ms() + REDRAW_MS_PER_MACHINE * watch->rack.count;
 	watch->has_news = false;
@@ -616,11 +577,12 @@ static void look_for_changes(struct watch *watch, uint64_t now_ms)
 	watch->look_ms = now_ms + LOOK_US_PER_MACHINE * watch->rack.count / 1000;
 	if (watch->look_ms > now_ms + PAGE_MS)
 		watch->page_ms = now_ms;
+	watch->has_news |= revisions_reload(&watch->revisions, watch->site);
 	note_releases(watch);
 	watch->fingerprint = rack_fingerprint(&watch->rack, &scene);
 	if (watch->has_news || watch->fingerprint != before ||
 		now_ms >= watch->redraw_ms || screen_is_erased(watch->site->screen))
-		redraw(watch);
+		redraw(watch, &scene);
 }
 
 static int refresh_views(void *context, struct err *err UNUSED)
@@ -672,10 +634,7 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 	if (watch.folders.out_fd < 0)
 		return err_errno(err, -watch.folders.out_fd,
 			"open '%s/" RECORD_SITE_SEALED "'", site->folder);
-	if (servers)
-		page_use_memory(site, &watch.page);
-	checkpoint_load(site, &watch.rack, &watch.position);
-	watch.checkpoint = watch.position;
+	load_checkpoint(&watch);
 	TRY(OOM_IF(rack_set_document(&watch.rack, &site->document) < 0, err));
 	(void)sigemptyset(&watch.ending);
 	(void)sigaddset(&watch.ending, SIGINT);
@@ -683,5 +642,10 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 	(void)sigprocmask(SIG_BLOCK, &watch.ending, NULL);
 	(void)signal(SIGTTIN, SIG_IGN); /* in the background nobody types */
 	(void)snprintf(log, sizeof(log), "%s/" RECORD_SITE_LOG, site->folder);
-	return loop_run(log, &watch.position, parts, ARRAY_LEN(parts), &watch, err);
+	TRY(loop_run(log, &watch.position, parts, ARRAY_LEN(parts), &watch, err));
+	/* The log may be rotated before the next start. */
+	if (keeps_folder && watch.position.offset != watch.checkpoint.offset &&
+		fs_exists(site->fd, RECORD_SITE_CHECKPOINT))
+		save_checkpoint(&watch);
+	return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "site/serve/checkpoint.h"
+#include "site/rack/checkpoint.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -32,48 +32,52 @@ static int open_log(const struct site *site)
 	return openat(site->fd, RECORD_SITE_LOG, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 }
 
-void checkpoint_load(
+json_t *checkpoint_load(
 	const struct site *site, struct rack *rack, struct loop_position *ret)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	int log CLEANUP(fd_close) = open_log(site);
+	json_t *head CLEANUP(json_done) = NULL;
 	struct stat status;
 
 	*ret = (struct loop_position){.offset = 0};
 	if (log < 0 || fstat(log, &status) < 0)
-		return;
+		return NULL;
 	if (fs_read(site->fd, RECORD_SITE_CHECKPOINT, CHECKPOINT_BYTES_MAX, &text,
 		    NULL) == 0) {
 		char *rest = text.bytes, mark[65];
-		json_t *head CLEANUP(json_done) =
-			json_loads(strsep(&rest, "\n"), 0, NULL);
-		const off_t offset = json_integer_value(json_object_get(head, "offset"));
+		off_t offset;
 
+		head = json_loads(strsep(&rest, "\n"), 0, NULL);
+		offset = json_integer_value(json_object_get(head, "offset"));
 		if (rack_restore(rack, rest) && mark_log(log, offset, mark) &&
 			strcmp(mark, json_text_at(head, "mark")) == 0)
 			ret->offset = offset;
 	}
 	if (status.st_size - ret->offset > REPLAY_BYTES_MAX)
 		ret->offset = status.st_size - REPLAY_BYTES_MAX;
+	return json_incref(json_object_get(head, "pending"));
 }
 
-void checkpoint_save(const struct site *site, const struct rack *rack,
-	const struct loop_position *now, struct loop_position *saved)
+bool checkpoint_is_due(const struct loop_position *now, const struct loop_position *saved)
+{
+	return now->rotations != saved->rotations ||
+	       now->offset - saved->offset >= INTERVAL_BYTES;
+}
+
+void checkpoint_save(
+	const struct site *site, const struct rack *rack, off_t offset, json_t *pending)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
-	int log CLEANUP(fd_close) = -1;
+	int log CLEANUP(fd_close) = open_log(site);
+	char *more CLEANUP(str_free) = json_dumps(pending, JSON_COMPACT);
 	struct err err = ERR_INIT;
-	char mark[65];
+	char mark[65] = "";
 
-	if (now->rotations == saved->rotations &&
-		now->offset - saved->offset < INTERVAL_BYTES)
-		return;
-	*saved = *now;
-	log = open_log(site);
-	if (log < 0 || !mark_log(log, now->offset, mark))
-		return;
-	buf_printf(&text, "{\"offset\":%lld,\"mark\":\"%s\"}\n", (long long)now->offset,
-		mark);
+	(void)mark_log(log, offset,
+		mark); /* fails if the log was just rotated, which is then read from its start */
+	buf_printf(&text, "{\"offset\":%lld,\"mark\":\"%s\",\"pending\":%s}\n",
+		(long long)offset, mark, more ? more : "{}");
 	if (OOM_IF(rack_store(rack, &text) < 0, &err) < 0 ||
 		record_write(site->env->sys, site->fd, RECORD_SITE_CHECKPOINT, &text,
 			&err) < 0)
