@@ -9,6 +9,9 @@ from testrig.commands import run
 sys.path += [str(TOP / "initramfs"), str(TOP / "initramfs/node-os")]
 import node_disk  # noqa: E402
 
+MENU = "/boot/grub/grub.cfg"
+# Kernel parameters for an emulated CPU, which qemu/rig.py explains.
+EMULATED = "no_timer_check mitigations=off norandmaps systemd.default_device_timeout_sec=600"
 PANICS = {"/usr/sbin/init": "#!/bin/sh\nexit 1\n"}
 HANGS = {"/usr/sbin/init": "#!/bin/sh\nexec sleep infinity\n"}
 # Only the hardware watchdog ends this.
@@ -21,7 +24,8 @@ def make(path, files=None, slot_mib=4096):
     """Writes a raw image in which /usr/lib/variant has the file's name, and these scripts replace their files."""
     run("zstd", "-qdf", "--sparse", (TOP / "build/node-os.raw.zst").resolve(), "-o", path)
     root = json.loads(run("sfdisk", "--json", path))["partitiontable"]["partitions"][2]
-    for name, text in {"/usr/lib/variant": path.stem, **(files or {})}.items():
+    menu = run("debugfs", "-R", f"cat {MENU}", f"{path}?offset={root['start'] * 512}").replace(" quiet", f" quiet {EMULATED}")
+    for name, text in {"/usr/lib/variant": path.stem, MENU: menu, **(files or {})}.items():
         script = path.with_suffix(".file")
         script.write_text(text)
         script.chmod(0o755)
