@@ -49,6 +49,8 @@ class Story:
             "containerd": "https://mirror.example/containerd-static-2.1.0-linux-amd64.tar.gz", "runc": "https://mirror.example/amd64/runc.amd64"}}
         file["machines"][0].update(file.pop("defaults"), advertiseAddress=CONTROL_PLANE)
         file["machines"].append({"name": "arm-01", "match": {"mac": machine.DEFAULT_MAC}, "cni": {"config": {"name": "10-pods.conflist", "content": json.dumps(NETWORK)}}})
+        # On an emulated CPU, udev may need more than systemd's 90 seconds to find /var.
+        file["machines"][-1]["node"] = {"files": [{"path": "/etc/systemd/system.conf.d/slow.conf", "content": "[Manager]\nDefaultDeviceTimeoutSec=600\n"}]}
         file["manifests"] = [{"file": "pod.yaml"}]
         (cloud.work / "pod.yaml").write_text(yaml.safe_dump(POD))
         cloud.save()
