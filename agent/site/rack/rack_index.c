@@ -29,7 +29,8 @@ struct rack_machine *rack_find(const struct rack *rack, const char *name)
 {
 	struct rack_machine *found = look_up(rack, "name", name);
 
-	for (size_t i = rack->listed_count; !found && i < rack->named_count; i++)
+	for (size_t i = rack->listed_count;
+		!found && rack->machines && i < rack->named_count; i++)
 		if (strcmp(rack->machines[i].name, name) == 0)
 			found = &rack->machines[i];
 	return found;

@@ -62,7 +62,7 @@ const struct architecture *site_arch_of_machine(
 struct str_path site_arch_tag(
 	const char *before, const struct architecture *arch, const char *after)
 {
-	return arch == ARCHITECTURE_DEFAULT ? (struct str_path){""}
+	return arch == ARCHITECTURE_DEFAULT ? str_path("%s", "")
 					    : str_path("%s%s%s", before, arch->go, after);
 }
 
