@@ -35,6 +35,14 @@ static const struct member {
 	MEMBER(TIME, kubelet_since), MEMBER(TIME, code_since),
 	MEMBER(TIME, expiry.expires)};
 
+/* A text that was cut within a character is not valid UTF-8, and is stored with escapes. */
+static json_t *store_text(const char *text)
+{
+	json_t *exact = json_string(text);
+
+	return exact ? exact : json_text(text);
+}
+
 /* Members that are zero are left out. */
 static int store_member(json_t *object, const struct member *member, const void *at)
 {
@@ -42,7 +50,7 @@ static int store_member(json_t *object, const struct member *member, const void 
 
 	if (member->type == TEXT)
 		return *(const char *)at
-			       ? json_object_set_new(object, member->name, json_text(at))
+			       ? json_object_set_new(object, member->name, store_text(at))
 			       : 0;
 	number = member->type == FLAG     ? *(const bool *)at
 		 : member->type == NUMBER ? *(const int *)at
