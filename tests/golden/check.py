@@ -206,7 +206,8 @@ def compare(promenade, folder, validator, update):
         expected = folder / "expected.json"
         if got and update:
             expected.write_text(text)
-        if not complaint and json.loads(expected.read_text()) != got:
+        # musl and glibc describe EOPNOTSUPP differently.
+        if not complaint and json.loads(expected.read_text()) != json.loads(text.replace(": Not supported", ": Operation not supported") or "null"):
             complaint = f"got {text}"
         return complaint or compare_table(promenade, folder, scratch, update)
 
