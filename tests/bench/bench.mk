@@ -24,8 +24,10 @@ $(BENCH_SETS): $(BUILD)/bench/%.cpio.zst: always $(AGENT) $(BUILD)/vmlinuz
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --set $* --out $@
 
 BENCH_INPUTS = artifacts $(if $(filter image,$(or $(ROWS),image)),image-cloud) \
-	$(if $(filter cluster upgrade,$(or $(ROWS),cluster)),$(CLUSTER_INPUTS))
-bench: need-qemu initramfs guest $(BENCH_SETS) $(BENCH_TOOLS) ## compare speed and size with other tools, and write build/bench.txt
+	$(if $(filter cluster upgrade,$(or $(ROWS),cluster)),$(CLUSTER_INPUTS)) \
+	$(if $(filter os,$(or $(ROWS),os)),clean-roots)
+BENCH_GOALS = $(if $(filter size download memory boot,$(or $(ROWS),boot)),guest $(BENCH_SETS)) $(if $(filter os,$(or $(ROWS),os)),deb)
+bench: need-qemu agent initramfs $(BENCH_GOALS) $(BENCH_TOOLS) ## compare speed and size with other tools, and write build/bench.txt
 	@agent/deps/need.sh build test cluster
 	@$(call confined,$(BENCH_INPUTS)) tests/bench/run.py --build $(BUILD) --runs $(RUNS) --pairs $(PAIRS) $(ROWS)
 .PHONY: bench

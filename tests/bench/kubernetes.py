@@ -19,7 +19,7 @@ import reference  # noqa: E402
 import test_bootstrap  # noqa: E402
 import test_join  # noqa: E402
 
-JOIN_AIM, MEMORY_AIM, BOOTSTRAP_AIM = 0.5, 0.1, 0.7
+JOIN_AIM, MEMORY_AIM, BOOTSTRAP_AIM = 0.4, 0.1, 0.4
 POLL_S = 0.002
 READABLE = "stop kube-apiserver and etcd"  # said when every object was read back
 
