@@ -15,8 +15,9 @@ ln -sf ../run/systemd/resolve/stub-resolv.conf /etc/resolv.conf
 cp /usr/share/doc/apt/examples/debian.sources /etc/apt/sources.list.d
 
 # The root has no entry, so that the same tree works in either slot.
+# While a mirror is rebuilt, udev can take longer than systemd's 90 seconds, and nobody is there to leave the emergency shell.
 cat >/etc/fstab <<FSTAB
-UUID=$1 /var ext4 defaults 0 2
+UUID=$1 /var ext4 x-systemd.device-timeout=15min 0 2
 FSTAB
 mkdir -p /etc/systemd/system-generators
 ln -s /dev/null /etc/systemd/system-generators/systemd-gpt-auto-generator
