@@ -169,11 +169,12 @@ bool page_write_time(const struct site *site, const struct page_state *state, in
 static bool is_written(
 	const struct site *site, const struct page_state *state, const struct buf *data)
 {
+	int fd CLEANUP(fd_close) = openat(
+		site->fd, path_of(state, data_files[0]).text, O_RDONLY | O_CLOEXEC);
 	struct buf old CLEANUP(buf_done) = BUF_INIT;
 
-	return !*state->memory &&
-	       fs_read(site->fd, RECORD_SITE_VIEW, data->len + 1, &old, NULL) == 0 &&
-	       strcmp(buf_text(&old), data->bytes) == 0;
+	return fd >= 0 && fs_read_fd(fd, data_files[0], data->len + 1, &old, NULL) == 0 &&
+	       strcmp(buf_text(&old), buf_text(data)) == 0;
 }
 
 int page_write_view(
