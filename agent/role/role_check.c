@@ -255,24 +255,30 @@ static const struct tree_node *find_list(
 								       : NULL;
 }
 
+/* In a long list, a set of the texts so far saves the search for each new one. Without memory, all are searched. */
 void role_check_unique(
 	const struct tree_node *list, const char *key, struct role_mistakes *mistakes)
 {
-	json_t *lines CLEANUP(json_done) = NULL;
+	json_t *seen CLEANUP(json_done) = list->count > 256 ? json_object() : NULL;
 
 	for (const struct tree_node *item = list->first; item; item = item->next) {
-		const struct tree_node *node = tree_child(item, key);
-		size_t first;
+		const struct tree_node *node = tree_child(item, key),
+				       *first = list->first;
 
 		if (!node || node->kind != TREE_SCALAR)
 			continue;
-		first = json_index_get(lines, node->text);
-		if (first != SIZE_MAX)
+		if (seen && !json_object_get(seen, node->text)) {
+			if (json_object_set_nocheck(seen, node->text, json_true()) < 0)
+				json_done(&seen);
+			continue;
+		}
+		while (!is_text(tree_child(first, key), node->text))
+			first = first->next;
+		if (first != item)
 			role_mistake_add(mistakes, node->place,
-				"'%s': '%s' is given twice; the first is in line %zu",
-				key, role_show(node->text).text, first);
-		else if (json_index_put(&lines, node->text, node->place.line) < 0)
-			role_mistake_add(mistakes, node->place, "out of memory");
+				"'%s': '%s' is given twice; the first is in line %u", key,
+				role_show(node->text).text,
+				tree_child(first, key)->place.line);
 	}
 }
 
