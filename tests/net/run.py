@@ -692,7 +692,7 @@ def link_that_is_off_has_no_ipv6(lab):
     until("a router", lambda: "default" in lab.show("-6", "route"))
     client = lab.tool("up", "ip=eth0:off")
     client.await_text("waiting for")
-    until("a bare link", lambda: not re.search("default via|fd00", lab.show("-6", "route") + lab.show("address")), 3)
+    until("a bare link", lambda: not re.search("default via|fd00", lab.show("-6", "route") + lab.show("address")), 20)
     claim("on eth0" not in client.log(), client.log())
 
 

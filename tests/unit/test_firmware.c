@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* Which entry of the UEFI boot order is made the next one, on variables as OVMF has them. */
 #include "temp_root.h"
+#include <fcntl.h>
+#include <linux/openat2.h>
 
 #include "host/firmware.h"
 
@@ -77,6 +79,13 @@ static void test_no_disk(void **state)
 	temp_root_close(&root);
 }
 
+/* On efivarfs, a write replaces the whole variable. */
+static int open_variable(int dirfd, const char *path, const struct open_how *how)
+{
+	return openat(dirfd, path + (*path == '/'), (int)how->flags | O_TRUNC,
+		(mode_t)how->mode);
+}
+
 /* Behind the networks that the machine boots from, before the firmware's own entry for the disk, and
  * only once. */
 static void test_entry_is_added(void **state)
@@ -84,10 +93,14 @@ static void test_entry_is_added(void **state)
 	static const char wanted[] = "\x07\0\0\0\x00\0\x01\0\x03\0\x02\0\x04\0";
 	struct buf order CLEANUP(buf_done) = BUF_INIT;
 	struct temp_root root;
+	struct sys_ops sys;
 	char next[6];
 
 	(void)state;
 	temp_root_open(&root);
+	sys = *root.env.sys;
+	sys.open_write = open_variable;
+	root.env.sys = &sys;
 	PUT(&root, "BootOrder", "\x07\0\0\0\x00\0\x01\0\x02\0\x04\0");
 	PUT(&root, "BootCurrent", "\x06\0\0\0\x00\0");
 	PUT(&root, "Boot0000", ENTRY("\x01", PCI MAC));
