@@ -29,7 +29,9 @@ MIB = 1 << 20
 # change the bytes.
 ZSTD = ("zstd", "-q", "-9", "--zstd=wlog=22", "-T0")
 COMPRESSIONS = {b"\x1f\x8b": ["gzip"], b"\xfd7zXZ\0": ["xz"], b"BZh": ["bzip2"],
-                b"\x28\xb5\x2f\xfd": ["zstd", "--long=31"]}
+                b"\x28\xb5\x2f\xfd": ["zstd", "--long=31"],
+                # A zstd file may begin with a skippable frame, as those of image_frames.py and pzstd do.
+                **{struct.pack("<I", 0x184D2A50 + low): ["zstd", "--long=31"] for low in range(16)}}
 LAYERS_MAX = 4
 # qemu-img's name, offset and magic. A VHD of fixed size is a raw disk with a footer.
 FORMATS = (("qcow2", 0, b"QFI\xfb"), ("vmdk", 0, b"KDMV"), ("vmdk", 0, b"# Disk DescriptorFile"),

@@ -65,6 +65,10 @@ class OsImage(unittest.TestCase):
                 self.sh(script)
                 self.assertEqual(self.digest("in"), wanted)
 
+    def test_its_own_output_is_accepted(self):
+        self.sh("qemu-img resize -q -f raw good 20M; sfdisk -q --no-tell-kernel --relocate gpt-bak-std good")
+        self.assertEqual(self.digest("good"), self.digest("build/good.raw.zst", "--name", "again"))
+
     def test_sectors_of_4096_bytes(self):
         self.sh(r"truncate -s 16M in; printf 'g\nn\n1\n512\n1791\nw\n' | fdisk -b 4096 in;"
                 "mke2fs -qF -t ext4 -d tree -E offset=2097152 in 5M")

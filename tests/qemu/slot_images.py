@@ -7,6 +7,7 @@ from testrig import TOP
 from testrig.commands import run
 
 sys.path += [str(TOP / "initramfs"), str(TOP / "initramfs/node-os")]
+import image_frames  # noqa: E402
 import node_disk  # noqa: E402
 
 MENU = "/boot/grub/grub.cfg"
@@ -36,9 +37,12 @@ def make(path, files=None, slot_mib=4096):
 
 def serve(host, terminal, name, files=None):
     """Changes the one line, and waits until the roles have the image."""
-    for old in host.home.glob("*.raw"):
+    for old in host.home.glob("*.raw*"):
         old.unlink()
     image = make(host.home / f"{name}.raw", files)
+    if not files:  # in the format of promenade-node-os
+        image_frames.compress(host.home / image, host.home / f"{image}.zst", 1)
+        image += ".zst"
     terminal.text = ""
     host.edit(r"^  (nodeOS|image): .*", f"  image: {image}")
     terminal.says("its roles are served", 600)
