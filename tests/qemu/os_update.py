@@ -22,6 +22,13 @@ POD = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "writer"}, "spec"
                     "command": ["sh", "-c", "echo start >>/data/log; exec busybox sleep 99999"]}]}}
 
 
+def prepare(_):
+    """The Kubernetes of the cluster suites, so that no second version is built."""
+    quickstart.CACHE.mkdir(parents=True, exist_ok=True)
+    return {**quickstart.build_releases("newest"), "busybox": quickstart.build_busybox(),
+            "accel": quickstart.accel.choose(TOP / "build/vmlinuz", quickstart.CACHE)}
+
+
 class Story:
     def __init__(self, options, inputs, work):
         self.inputs, self.work, self.console, self.identity = inputs, work, None, None
@@ -29,6 +36,7 @@ class Story:
         laptop.start_network(self.logs)
         self.host = host = laptop.Laptop(inputs["tree"], work, self.show)
         quickstart.set_up(options, inputs, host, work)
+        host.edit("^version:.*", "version: " + quickstart.images.kubeadm_version(Path(inputs["files"]["/kubelet"]).parent))
         host.edit("^defaults:$", "update: {everyMinutes: 1440}\ndefaults:")
         host.edit("^    install:$", "    disks: [{disk: {maxGiB: 8}, mount: /var/lib/etcd}]\n    install:\n      trialSeconds: 3600")
         host.edit(r"^machines:.*", f"machines: [{{name: one, role: control-plane, advertiseAddress: {laptop.SERVER}, match: {{mac: '{machine.DEFAULT_MAC}'}}}}]")
@@ -108,13 +116,14 @@ class Story:
     def case_missing_data_disk(self):
         self.power_cycle(sets_boot_order=False)
         self.host.await_ssh()
-        said = self.host.ssh("systemctl start kubelet containerd; systemctl is-active kubelet containerd; touch /var/lib/etcd/file 2>&1", status=None)
+        said = self.host.ssh("timeout 40 systemctl start kubelet containerd; systemctl is-active kubelet containerd; touch /var/lib/etcd/file 2>&1", status=None)
         assert re.search("inactive\ninactive\n.*not permitted", said), said
 
     def case_replaced_data_disk(self):
         run("truncate", "-s", "4G", self.work / "blank")
         self.power_cycle(extra=["-drive", f"if=virtio,file={self.work}/blank,format=raw"])
         self.console.says("step=disks state=done", 600, "state=failed")
+        self.console.says("etcd's data is not in '/var/lib/etcd'", 300, "state=switch")
 
 
 def follow(options, inputs, work):
@@ -122,4 +131,4 @@ def follow(options, inputs, work):
 
 
 if __name__ == "__main__":
-    sys.exit(quickstart.main(argparse.ArgumentParser(description=__doc__), follow))
+    sys.exit(quickstart.main(argparse.ArgumentParser(description=__doc__), follow, prepare))

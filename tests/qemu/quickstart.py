@@ -185,7 +185,7 @@ def follow_tutorial(options, inputs, work):
     print(f"{figures}, {time.monotonic() - began:.0f} s in all")
 
 
-def main(parser, follow):
+def main(parser, follow, get_inputs=prepare):
     parser.add_argument("--stock", action="store_true", help="install a cloud image without containerd, and adopt in the terminal")
     parser.add_argument("--built", action="store_true", help="do not try Kubernetes' download hosts")
     parser.add_argument("--prepare", action="store_true", help="only download or build")
@@ -196,7 +196,7 @@ def main(parser, follow):
         follow(options, options.inputs, Path(options.inputs["work"]))
         tally.finish()
     again = [sys.executable, "-B", *sys.argv, "--inputs"]
-    inputs = options.inputs or prepare(options)
+    inputs = options.inputs or get_inputs(options)
     if options.prepare:
         return 0
     if os.geteuid():
