@@ -50,6 +50,7 @@ pull c
 """
 CASES = [
     Case("creation", "single", "^add /dev/vdb", "complete && sfdisk --verify /dev/vdb && second_alone old"),
+    Case("one_disk", "single; pull b", "not mirrored: no free disk", "[ $(device 5) = /dev/vda5 ] && has_data old && insert b"),
     Case("stale_half", "both; pull a; mirror_one; write new; insert a; echo back", "^add /dev/vda", "complete && has_data new"),
     Case("diverged", "both; pull a; mirror_one; write b; insert a; pull b; mirror_one; write a; insert b", "have run separately",
          "role \"erase: [$(mirror_one | grep -o \"'[0-9a-f]*'\" | head -1)],\"; mirror_one; complete && has_data b"),

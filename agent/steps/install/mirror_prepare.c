@@ -11,6 +11,7 @@
 #include "host/volume/mirror.h"
 #include "host/volume/slot_store.h"
 #include "model/disk/disk_rule.h"
+#include "model/disk/disk_search.h"
 #include "model/install.h"
 #include "model/raid.h"
 #include "model/disk/slots.h"
@@ -83,6 +84,21 @@ static bool can_convert(struct env *env, const struct fact_disk *own)
 		       module_load(env, "raid1", NULL) == 0);
 }
 
+static bool is_data(const void *context UNUSED, const struct fact_disk *disk)
+{
+	return disk_is_data(disk);
+}
+
+int mirror_find_second(const struct facts *facts, const struct role_install *install,
+	const struct fact_disk *own, struct err *err)
+{
+	struct disk_search search = disk_search_mirror(facts, install, own, false);
+	const struct fact_disk *second;
+
+	search.is_taken = disk_given_name(&install->mirror) ? NULL : is_data;
+	return disk_search_run(&search, &second, err);
+}
+
 int mirror_prepare(struct env *env, const struct facts *facts,
 	const struct role_install *install, const struct fact_disk *own, struct err *err)
 {
@@ -94,6 +110,10 @@ int mirror_prepare(struct env *env, const struct facts *facts,
 	if (!install->mirror.present || !can_convert(env, own) ||
 		!slots_device(facts, own, state.slot) ||
 		!slots_device(facts, own, SLOT_VAR))
+		return 0;
+	/* The conversion is permanent, and a machine with one disk would always report a degraded mirror. */
+	if (!state.is_mirrored &&
+		mirror_find_second(facts, install, own, &(struct err)ERR_INIT) < 0)
 		return 0;
 	state.is_mirrored = true;
 	if (!own->slots.is_mirrored)

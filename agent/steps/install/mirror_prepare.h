@@ -17,4 +17,8 @@ int mirror_prepare(struct env *env, const struct facts *facts,
 	const struct role_install *install, const struct fact_disk *own,
 	struct err *err) MUST_USE;
 
+/* Succeeds if a disk could become the second half of the unmirrored OS on own. Errors: as disk_search_run(). */
+int mirror_find_second(const struct facts *facts, const struct role_install *install,
+	const struct fact_disk *own, struct err *err) MUST_USE;
+
 #endif

@@ -21,6 +21,7 @@
 #include "model/storage.h"
 #include "steps/install/data_parts.h"
 #include "steps/install/install_parts.h"
+#include "steps/install/mirror_prepare.h"
 
 #define ARRAYS (SLOT_VAR - SLOT_A + 1)
 
@@ -123,6 +124,9 @@ static int survey(struct step_context *context, struct mirror *ret, struct err *
 	ret->own = slot_store_find(&ret->facts, context->plan->install.disk->slots.id);
 	if (ret->own && ret->own->slots.is_mirrored)
 		IGNORE_RESULT(find_second(ret, &ret->why));
+	else if (ret->own && ret->own->slots.has_raid)
+		IGNORE_RESULT(mirror_find_second(
+			&ret->facts, &context->role->os.install, ret->own, &ret->why));
 	return 0;
 }
 
@@ -240,8 +244,10 @@ static int mirror_check(struct step_context *context, const struct step *step UN
 		mirror.why = context->put_off;
 	context->put_off.code = 0;
 	if (!mirror.own || !mirror.own->slots.is_mirrored)
-		strlist_add(&ret->warnings,
-			"the OS is not mirrored: os.install.mirror needs the node OS or an image built like it, with mdadm in its initramfs and 1 MiB free after each file system");
+		strlist_printf(&ret->warnings, "the OS is not mirrored: %s",
+			mirror.why.code
+				? mirror.why.text
+				: "os.install.mirror needs the node OS or an image built like it, with mdadm in its initramfs, 1 MiB free after each file system, and both disks present early in the boot");
 	else if (mirror.why.code)
 		strlist_printf(
 			&ret->warnings, "the mirror is degraded: %s", mirror.why.text);
