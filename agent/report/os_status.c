@@ -45,14 +45,16 @@ static void list_missing(
 		fstab_parse(buf_text(&file), file.len, &fstab) < 0)
 		return;
 	for (size_t i = 0; i < fstab.count; i++) {
-		bool is_missing = fstab_has_option(&fstab.items[i], DISK_FSTAB_OPTION);
+		const struct fstab_entry *entry = &fstab.items[i];
+		bool is_missing = true;
 
+		if (!fstab_has_option(entry, DISK_FSTAB_OPTION))
+			continue;
 		FOR_EACH_PARTITION (part, facts)
-			is_missing &=
-				!*part->uuid || !strstr(fstab.items[i].spec, part->uuid);
-		if (is_missing)
-			str_add_item(text, size, "the disk for '%s' is missing",
-				fstab.items[i].file);
+			is_missing &= !*part->uuid || !strstr(entry->spec, part->uuid);
+		if (is_missing || (!env->initramfs && !env_is_mounted(env, entry->file)))
+			str_add_item(text, size, "the disk for '%s' is %s", entry->file,
+				is_missing ? "missing" : "not mounted");
 	}
 }
 

@@ -165,6 +165,30 @@ class Data(Node):
         self.assertEqual(self.read(3, "etc/fstab"), fstab)
         self.assertEqual((self.on_disk(small, "member/db"), self.on_disk(large, "file"), raw.path.stat().st_blocks), ("etcd", "volume", 0))
 
+    def test_links_to_a_data_disk_survive_an_update(self):
+        self.use(self.new_disk(40, name="vdb"))
+        rule = "disks: [{mount: /var/mnt}],"
+        self.install(more=rule)
+        with self.disk.mounted(3) as top:
+            (top / "srv").rmdir()
+            for name in ("data", "srv"):
+                (top / name).symlink_to("/var/mnt")
+        self.ask("two", more=rule)
+        self.boot("running two")
+        with self.disk.mounted(4) as top:
+            self.assertEqual([os.readlink(top / name) for name in ("data", "srv")], ["/var/mnt"] * 2)
+
+    def test_a_damaged_disk_is_not_mounted(self):
+        data = self.new_disk(40, name="vdb")
+        self.use(data)
+        self.install(more=ETCD)
+        with self.disk.mounted(3) as top:
+            small_os.add_program(top, "/sbin/e2fsck", "sbin/e2fsck")
+        with open(self.machine.path("setup"), "a") as setup:  # e2fsck's chroot does not have the mount that the link leads to
+            setup.write(f'cp -a --remove-destination {data.loop} "$1/dev/vdb"\n')
+        run("debugfs", "-w", "-f", "-", data.loop, input="mkdir member\nwrite /etc/passwd member/db\nunlink member\nssv state 2\n")
+        self.assertNotIn("step=disks state=done", self.held("the disk for '/var/lib/etcd' cannot be used"))
+
     def test_a_used_disk_needs_approval(self):
         used = self.new_disk(40, name="vdb")
         run("mkfs.ext4", "-q", "-L", "backup", used.loop)

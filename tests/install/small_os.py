@@ -40,7 +40,7 @@ def make(variant, has_raid=True, slot_mib=112):
         (tree / "usr/lib/systemd/systemd").write_text(INIT)
         uuid = node_disk.ID_PREFIX + "13"
         os_tree.write(tree, {"usr/lib/variant": variant, "etc/fstab": f"UUID={node_disk.VAR_UUID} /var ext4 x-systemd.device-timeout=15min 0 2\n",
-                             "boot/grub/grub.cfg": f"root=UUID={uuid}\n", "usr/local/of-image": variant, "etc/ssh": None, "var": None})
+                             "boot/grub/grub.cfg": f"root=UUID={uuid}\n", "usr/local/of-image": variant, "etc/ssh": None, "srv": None, "var": None})
         add_program(tree, f"{artifacts.kernel_folder()}/busybox", "bin/busybox")
         for path in ("bin/cp", "sbin/mkfs.ext4", "sbin/mkfs.xfs"):
             add_program(tree, "/" + path, path)

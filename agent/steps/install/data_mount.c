@@ -128,6 +128,9 @@ int data_write_fstab(const struct env *env, const struct data_claim *claim,
 			buf_printf(
 				&new, ",x-systemd.required-by=%s.service", services[i]);
 	}
+	/* systemd never retries a failed dependency, and udev can be slow while a mirror is rebuilt. */
+	if (data_is_essential(claim->mount))
+		buf_add_str(&new, ",x-systemd.device-timeout=15min");
 	buf_add_str(&new, " 0 2\n");
 	return env_write(env, "/etc/fstab", &new, 0644, err);
 }

@@ -25,6 +25,7 @@
 #include "steps/install/data_parts.h"
 #include "steps/install/install_parts.h"
 #include "steps/root/root_parts.h"
+#include "steps/root/root_parts.h"
 
 /* A disk may appear this long after the kernel has started, or after the step has missed it. */
 #define QUIET_MS 15000U
@@ -39,6 +40,7 @@ struct data {
 	/* The entry of os.disks that is being decided, and its line in fstab, or NULL. */
 	const struct role_data_disk *entry;
 	const struct fstab_entry *line;
+	bool is_damaged; /* its disk is present, but has failed the file system check */
 };
 
 static void data_done(struct data *data)
@@ -275,6 +277,20 @@ static bool is_done(const struct data *data, const struct fact_disk *disk)
 	       env_is_mounted(data->context->env, data->entry->mount);
 }
 
+static int check_filesystem(
+	struct data *data, const struct fact_partition *partition, struct err *err)
+{
+	struct env *env = data->context->env;
+
+	if (!data->context->role->os.fsck || env_is_mounted(env, data->entry->mount) ||
+		!root_needs_check(env, partition))
+		return 0;
+	TRY(root_kit_copy(env, err));
+	data->is_damaged = root_check_filesystem(env, partition, err) < 0;
+	root_kit_remove(env);
+	return data->is_damaged ? err->code : 0;
+}
+
 static int set_up(struct data *data, const struct role_data_disk *entry, struct err *err)
 {
 	struct env *env = data->context->env;
@@ -294,6 +310,7 @@ static int set_up(struct data *data, const struct role_data_disk *entry, struct 
 	if (disk) {
 		const struct data_claim *old = data_claims_find(&data->claims, disk);
 
+		TRY(check_filesystem(data, disk->partitions, err));
 		type = disk->partitions->type;
 		claim = data_claim_of(disk, listed && old ? old->state : "used",
 			disk->partitions->uuid, entry->mount);
@@ -414,14 +431,16 @@ static int disks_apply(
 		entry < os->disks + os->disk_count; entry++) {
 		int rc = 0;
 
+		data.is_damaged = false;
 		while (entry->mount && (rc = set_up(&data, entry, err)) == -E_ROOT &&
-			env->now_ms() < wait.end_ms)
+			!data.is_damaged && env->now_ms() < wait.end_ms)
 			env_wait(env, 2000, &wait);
 		if (rc == 0)
 			continue;
 		if (!data.line || !fstab_has_option(data.line, DISK_FSTAB_OPTION))
 			return rc;
-		(void)err_wrap(err, "the disk for '%s' is missing", entry->mount);
+		(void)err_wrap(err, "the disk for '%s' %s", entry->mount,
+			data.is_damaged ? "cannot be used" : "is missing");
 		if (data_is_essential(entry->mount))
 			return rc;
 		context->put_off = *err;

@@ -39,7 +39,15 @@ struct carry {
 	const struct buf *record;
 };
 
-/* cp keeps owners, links, holes and extended attributes. */
+static bool is_link(const struct env *env, const char *path)
+{
+	struct stat status;
+
+	return fs_stat(env->target_fd, path, false, &status) == 0 &&
+	       S_ISLNK(status.st_mode);
+}
+
+/* cp keeps owners, links, holes and extended attributes. A link, such as one to a data disk, replaces the image's directory. */
 static int copy(
 	struct env *env, const struct strlist *paths, const char *option, struct err *err)
 {
@@ -47,15 +55,22 @@ static int copy(
 		"--parents", option, ("--target-directory=" OS_RUN_DIR)};
 	const char **argv = calloc(ARRAY_LEN(start) + paths->count + 1, sizeof(*argv));
 	size_t count = ARRAY_LEN(start);
-	int rc;
+	int rc = 0;
 
 	if (!argv)
 		return ERR_OOM(err);
 	memcpy(argv, start, sizeof(start));
-	for (size_t i = 0; i < paths->count; i++)
-		if (!env_is_mounted(env, paths->items[i]))
-			argv[count++] = paths->items[i];
-	rc = count > ARRAY_LEN(start) ? os_run(env, argv, err) : 0;
+	for (size_t i = 0; i < paths->count && rc == 0; i++) {
+		const char *path = paths->items[i];
+
+		if (is_link(env, path))
+			rc = env_remove_tree(env, PATH(OS_RUN_DIR "%s", path), err);
+		else if (env_is_mounted(env, path))
+			continue;
+		argv[count++] = path;
+	}
+	if (rc == 0 && count > ARRAY_LEN(start))
+		rc = os_run(env, argv, err);
 	free(argv);
 	return rc;
 }
@@ -75,15 +90,6 @@ static int copy_files(struct env *env, struct strlist *paths, struct err *err)
 		rc = fs_glob(env->target_fd, additions[i], &added);
 	if (rc < 0)
 		return err_errno(err, -rc, "list the files that the new OS gets");
-	for (size_t i = 0; i < added.count; i++) {
-		struct stat status;
-
-		/* A link, such as one into /var, takes the place of the image's directory. */
-		if (fs_stat(env->target_fd, added.items[i], false, &status) == 0 &&
-			S_ISLNK(status.st_mode))
-			TRY(env_remove_tree(
-				env, PATH(OS_RUN_DIR "%s", added.items[i]), err));
-	}
 	TRY(copy(env, paths, "--remove-destination", err));
 	TRY(copy(env, &added, "--no-clobber", err));
 	strlist_add_all(paths, &added);
