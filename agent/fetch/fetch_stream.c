@@ -223,8 +223,8 @@ static bool has_grown(const struct slot *slot)
 						 FETCH_MIN_RATE;
 }
 
-/* The first source that may be asked now, else the one whose pause ends first. NULL: none is
- * left. */
+/* Of the sources that may be asked now, the first with the fewest failures: a timeout can outlast another source's pause. Otherwise
+ * the source whose pause ends first. NULL: none is left. */
 static struct source *choose_source(struct slot *slot)
 {
 	uint64_t now = env_of(slot)->now_ms();
@@ -233,9 +233,13 @@ static struct source *choose_source(struct slot *slot)
 	for (size_t i = 0; i < slot->source_count; i++) {
 		struct source *source = &slot->sources[i];
 
-		if (!source->out &&
-			(!best || (best->retry_at_ms > now &&
-					  source->retry_at_ms < best->retry_at_ms)))
+		if (source->out)
+			continue;
+		if (!best ||
+			(best->retry_at_ms > now ? source->retry_at_ms < best->retry_at_ms
+						 : source->retry_at_ms <= now &&
+							   source->backoff.tries <
+								   best->backoff.tries))
 			best = source;
 	}
 	return best;

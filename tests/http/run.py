@@ -1560,6 +1560,14 @@ def artifact_mirror_rests():
 
 
 @case
+def artifact_silent_mirrors():
+    """The third mirror is asked before either silent one is asked again."""
+    sites = [script(route) for route in (server.silent, server.silent, file_of(DATA))]
+    expect(Target().run("file", " ".join(url for _, url in sites), sha(DATA), "/opt/x", "0644", options=["stall_s=1"]), r"^ok \ncheck done")
+    need([len(where.seen) for where, _ in sites] == [1] * 3, [ranges(where) for where, _ in sites])
+
+
+@case
 def artifact_from_anybody():
     """The digest decides: certificates by other CAs, expired, of other names, and any redirect will do."""
     plain, strange = Server(), SITE.https("unknown")
