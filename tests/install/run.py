@@ -20,7 +20,7 @@ import zlib
 
 import disks
 from disks import MIB
-from testrig import netboot, tally, web, x509
+from testrig import netboot, os_tree, tally, web, x509
 from testrig.commands import run
 
 sys.path.append(f"{netboot.TOP}/initramfs")
@@ -185,6 +185,7 @@ class Step(Site):
         damaged = [packed + b"junk", packed * 2, packed[:marks[1]] + packed[marks[2]:], packed[:marks[3]], packed[:marks[2] + 9]]
         for at in (marks[-1] - 1, *(chance.choice(marks[1:]) + chance.randrange(16) for _ in range(8))):
             damaged.append(packed[:at] + bytes([packed[at] ^ 1 << chance.randrange(8)]) + packed[at + 1:])
+        damaged.append(packed[:marks[1] + 15] + b"\x40" + packed[marks[1] + 16:])  # a length that covers all later frames
         for one in damaged:
             self.role(one, "generation: 9")
             self.check_refused("nothing was written: .*(damaged or cut short|ends before)")
@@ -453,6 +454,18 @@ class Step(Site):
         self.role(self.image, rest=f"artifacts: [{{{source(arm)}, path: /opt/firmware}}]\ncni: {{plugins: {{{source(arm + NOISE[:2 * MIB] + x86)}}}}}")
         self.install()
         self.check_whole()
+
+    def test_an_installed_os_gets_no_kubelet_of_another_architecture(self):
+        root, tree = WORK / "installed", WORK / "archive"
+        os_tree.write(root, os_tree.DEBIAN)
+        os_tree.write(tree, {"kubelet": b"\x7fELF".ljust(18, b"\1") + bytes([183, 0]) + NOISE[:4076]})
+        archive = subprocess.check_output(["tar", "-C", tree, "-cz", "kubelet"])
+        (WORK / "foreign.yaml").write_text(
+            "{apiVersion: promenade/v1, kind: Role, name: one, checks: {nic: {broadcom: ignore}}, node: {swap: keep, kubelet: {binary: /opt/k8s/kubelet}},"
+            f" artifacts: [{{url: '{self.serve(archive, 'node-arm64.tgz')}', sha256: '{sha(archive)}', path: /opt/k8s, unpack: true}}]}}")
+        said = subprocess.run([netboot.TOP / "build/host/promenade", "apply", "--root", root, WORK / "foreign.yaml"], capture_output=True, text=True, check=False)
+        self.assertIn("is for arm64, and this machine is x86-64", said.stdout + said.stderr)
+        self.assertFalse((root / "opt/k8s").exists())
 
     def test_the_node_os_is_spread_over_either_kind_of_disk(self):
         sys.path += [f"{netboot.TOP}/initramfs", f"{netboot.TOP}/initramfs/node-os"]

@@ -6,6 +6,8 @@
 
 /* As initramfs/image_frames.py writes them. A mark is a skippable frame (RFC 8878, 3.1.2), so it can go to any lane. */
 #define MARK_MAGIC 0x184d2a5bU
+/* Above zstd's worst case. A larger frame could fill one lane while the writer waits for the other. */
+#define PACKED_BYTES_MAX (UNPACK_FRAME_BYTES + UNPACK_FRAME_BYTES / 128)
 
 size_t unpack_frames_limit(const struct unpack_frames *frames, size_t len)
 {
@@ -32,7 +34,8 @@ void unpack_frames_advance(struct unpack_frames *frames, const void *bytes, size
 		return;
 	memcpy(&mark, frames->mark, sizeof(mark));
 	if (le32toh(mark.magic) == MARK_MAGIC && le32toh(mark.payload_bytes) == 8 &&
-		le32toh(mark.number) == frames->count) {
+		le32toh(mark.number) == frames->count &&
+		le32toh(mark.frame_bytes) <= PACKED_BYTES_MAX) {
 		frames->lane = frames->count++ % UNPACK_LANES;
 		frames->left_bytes = le32toh(mark.frame_bytes);
 	} else {

@@ -101,11 +101,16 @@ static int run_probe(
 }
 
 /* Other files and directories in `artifacts` may be data, such as firmware. Modules are compressed, and are checked by their release. */
-static bool has_binaries(enum step_kind kind, const struct artifact *artifact)
+static bool has_binaries(
+	const struct role *role, enum step_kind kind, const struct artifact *artifact)
 {
-	return kind != STEP_KIND_IMAGES && artifact->kind != ARTIFACT_MODULES &&
-	       (kind != STEP_KIND_ARTIFACTS ||
-		       (artifact->kind == ARTIFACT_FILE && (artifact->mode & 0111)));
+	const char *kubelet = role->node.kubelet.binary;
+
+	if (kind != STEP_KIND_ARTIFACTS)
+		return kind != STEP_KIND_IMAGES && artifact->kind != ARTIFACT_MODULES;
+	return artifact->kind == ARTIFACT_FILE
+		       ? artifact->mode & 0111
+		       : kubelet && str_is_beneath(kubelet, artifact->path);
 }
 
 static bool is_published(struct env *env, const struct artifact *artifact)
@@ -142,7 +147,7 @@ static int probe_step(struct step_context *context, enum step_kind kind,
 			artifact->url && artifact_probe_is_doubtful(artifact->url);
 		struct probe probe = {.artifact = artifact,
 			.needs_digest = depth == ARTIFACT_PROBE_DIGESTS,
-			.needs_census = has_binaries(kind, artifact)};
+			.needs_census = has_binaries(context->role, kind, artifact)};
 
 		if (!artifact->url ||
 			(depth == ARTIFACT_PROBE_DOUBTFUL &&
