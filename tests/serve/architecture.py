@@ -3,6 +3,7 @@
 import hashlib
 import json
 import pathlib
+import signal
 import tarfile
 
 import yaml
@@ -120,6 +121,32 @@ def case_a_failure_affects_only_the_new_machine():
         serve.says("new arm64 machines get no role: .*pause.* is not built for arm64")
         serve.takes(first, worker, X86("w2", 22), **EVERYTHING)
         assert X86("w2", 22).role() and worker.role() is None
+
+
+def case_one_bad_machine_blocks_no_other():
+    install_package()
+    start_upstream()
+    bad, good = Arm("w1", 21), [Arm(f"w{number}", 20 + number) for number in (2, 3)]
+    for one in good:
+        one.entry["cni"] = {"plugins": []}
+    write(pair()[0], bad, *good, defaults=None, serve={"sources": {"cni": "https://mirror.example/cni.tgz"}})
+    with Serve() as serve:
+        serve.process.send_signal(signal.SIGSTOP)  # so that it sees all three requests in one turn
+        assert [one.role() for one in (bad, *good)] == [None] * 3
+        serve.process.send_signal(signal.SIGCONT)
+        serve.says("get no role: .*'cni.tgz' is taken to be for x86-64")
+        assert [one.awaits_role()["arch"] for one in good] == ["arm64"] * 2 and bad.role() is None
+
+
+def case_new_hardware_drops_the_old_architecture():
+    install_package()
+    old, new = X86("w1", 21), Arm("w1", 22)
+    write(pair()[0], old)
+    with Serve() as serve:
+        old.role()
+        until(lambda: old.secret(".pem"))
+        serve.takes(pair()[0], new)
+        assert new.awaits_role() == yaml.safe_load((LAB / "roles/w1.yaml").read_text())
 
 
 def case_own_sources():

@@ -140,8 +140,7 @@ bool erasure_take_line(struct erasure *erasure, const struct site *site,
 
 int erasure_add_to_role(const struct site *site, json_t *role, struct err *err)
 {
-	json_t *approved CLEANUP(json_done) = site_read_json(site, RECORD_SITE_ERASE);
-	json_t *disks = json_object_get(approved, json_text_at(role, "name")),
+	json_t *disks = json_object_get(site->erasures, json_text_at(role, "name")),
 	       *description;
 	const char *hash;
 

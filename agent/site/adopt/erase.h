@@ -20,7 +20,7 @@ void erasure_take_request(struct erasure *erasure, const struct site *site,
 bool erasure_take_line(struct erasure *erasure, const struct site *site,
 	struct rack *rack, const char *line) MUST_USE;
 
-/* Appends the machine's approved hashes to os.erase of its role. Errors: -ENOMEM. */
+/* Appends the machine's approved hashes to os.erase of its role, during site_make_roles(). Errors: -ENOMEM. */
 int erasure_add_to_role(const struct site *site, json_t *role, struct err *err) MUST_USE;
 
 /* Frees both maps. */

@@ -10,6 +10,7 @@
 #include <jansson.h>
 #include <limits.h>
 
+#include "base/architecture.h"
 #include "base/compiler.h"
 #include "base/err.h"
 #include "crypto/key.h"
@@ -67,10 +68,13 @@ struct site {
 	bool has_cluster; /* it is known to exist, even if that could not be recorded */
 	bool has_chosen_images; /* for the parameters that all of those roles share */
 	bool has_probed;        /* site_write() has looked for the cluster */
-	bool lacks_runtime;     /* it could not be fetched, and nobody has asked for it */
+	/* It could not be fetched for that architecture, and nobody has asked for it. */
+	bool lacks_runtime[ARCH_COUNT];
+	bool is_learning; /* site_arch.c retries by itself, so downloads pause only briefly */
 	bool must_restart; /* site_write() has changed what a server reads when it starts */
 	struct strlist digests; /* site_artifacts.c: files that were hashed */
 	json_t *artifacts; /* the results of site_artifact(), only while roles are rendered */
+	json_t *erasures; /* the approvals of site/adopt/erase.h, likewise */
 };
 
 /* Names the folder of the document at path, and opens it if it is there. Errors: errno, E_USAGE (the document's name

@@ -16,6 +16,8 @@
 #include "site/serve/site_parts.h"
 
 #define RETRY_MS 60000U
+/* Each attempt renders all roles. */
+#define SPLITS_MAX 6U
 
 const struct architecture *site_arch_usual(const struct site *site)
 {
@@ -102,7 +104,7 @@ int site_arch_rename(const struct site *site, const struct architecture *arch,
 		return 0;
 	if (!names_any)
 		return err_set(err, E_ROLE,
-			"'%s' is taken to be for %s, and a machine needs it for %s: put '%s' into its name, and provide the same file with '%s' in its name; or set defaults.arch",
+			"'%s' is taken to be for %s, and a machine needs it for %s: put '%s' into its name, and provide the same file with '%s' in its name; or set defaults.arch if all machines have that architecture",
 			name, site_arch_usual(site)->name, arch->name,
 			site_arch_usual(site)->go, arch->go);
 	buf_add(&renamed, given, (size_t)(at - given));
@@ -223,9 +225,23 @@ static bool has_run(const struct site *site, json_t *applied, const char *name)
 	return fs_exists(site->fd, PATH(RECORD_SITE_RELEASED "/%s", name));
 }
 
-static int learn(struct site *site, json_t *machines, const struct architecture *arch,
-	struct err *err)
+/* The name may have a record with the ID of its previous hardware. */
+static bool has_record(json_t *record, const char *name)
 {
+	const struct str_path prefix = str_path("%s ", name);
+
+	for (void *at = json_object_iter(record); at;
+		at = json_object_iter_next(record, at))
+		if (str_has_prefix(json_object_iter_key(at), prefix.text))
+			return true;
+	return false;
+}
+
+/* Learns the architecture for count machines of the set, beginning with the one at first. */
+static int learn(struct site *site, json_t *machines, size_t first, size_t count,
+	const struct architecture *arch, struct err *err)
+{
+	size_t index = 0;
 	json_t *before CLEANUP(json_done) = json_deep_copy(site->architectures);
 	json_t *applied CLEANUP(json_done) = site_read_json(site, RECORD_SITE_APPLIED);
 
@@ -236,9 +252,11 @@ static int learn(struct site *site, json_t *machines, const struct architecture 
 		const struct str_path name =
 			str_path("%.*s", (int)strcspn(key, " "), key);
 
+		if (index++ < first || index > first + count)
+			continue;
 		screen_say_once(
 			site->screen, "%s needs a role for %s", name.text, arch->name);
-		if (!json_object_get(before, key) && has_run(site, applied, name.text))
+		if (has_run(site, applied, name.text) && !has_record(before, name.text))
 			add_learned(site->architectures, key, site_arch_usual(site));
 		add_learned(site->architectures, key, arch);
 	}
@@ -249,6 +267,27 @@ static int learn(struct site *site, json_t *machines, const struct architecture 
 	return err->code;
 }
 
+/* One machine's settings may be at fault, so a range that fails permanently is tried again in halves. */
+static void learn_range(struct arch_learner *learner, struct site *site, size_t arch,
+	size_t first, size_t count)
+{
+	struct err err = ERR_INIT;
+
+	if (learn(site, learner->pending[arch], first, count, &architectures[arch],
+		    &err) == 0) {
+		learner->is_dirty = true;
+	} else if (count > 1 && err_class(err.code) != ERR_CLASS_RETRY &&
+		   learner->splits++ < SPLITS_MAX) {
+		learn_range(learner, site, arch, first, count / 2);
+		learn_range(learner, site, arch, first + count / 2, count - count / 2);
+	} else {
+		screen_say_once(site->screen,
+			"error: new %s machines get no role: %s. This is tried again every minute",
+			architectures[arch].name, err.text);
+		learner->retry_ms[arch] = site->env->now_ms() + RETRY_MS;
+	}
+}
+
 /* A machine keeps asking, so a failure leaves nothing pending. */
 void arch_learner_turn(struct arch_learner *learner, struct site *site)
 {
@@ -257,14 +296,10 @@ void arch_learner_turn(struct arch_learner *learner, struct site *site)
 	for (size_t i = 0; i < ARCH_COUNT; i++) {
 		if (!learner->pending[i] || site->env->now_ms() < learner->retry_ms[i])
 			continue;
-		if (learn(site, learner->pending[i], &architectures[i], &err) == 0) {
-			learner->is_dirty = true;
-		} else {
-			screen_say_once(site->screen,
-				"error: new %s machines get no role: %s. This is tried again every minute",
-				architectures[i].name, err.text);
-			learner->retry_ms[i] = site->env->now_ms() + RETRY_MS;
-		}
+		learner->splits = 0;
+		site->is_learning = true;
+		learn_range(learner, site, i, 0, json_object_size(learner->pending[i]));
+		site->is_learning = false;
 		json_done(&learner->pending[i]);
 	}
 	if (learner->is_dirty)

@@ -43,6 +43,7 @@ bool site_arch_require(const struct site *site, const struct architecture *arch)
 struct arch_learner {
 	json_t *pending[ARCH_COUNT]; /* the machines that lack such a role, as a set */
 	uint64_t retry_ms[ARCH_COUNT];
+	unsigned int splits; /* of the current attempt */
 	bool is_dirty;
 };
 

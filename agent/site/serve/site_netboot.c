@@ -79,7 +79,7 @@ static int check_kernel(const struct buf *kernel, const struct architecture *arc
 		other < architectures + ARCH_COUNT; other++)
 		if (other != arch && other->pe == le_read(bytes + header + 4, 2))
 			return err_set(err, E_ROLE,
-				"serve.kernel: '%s' is for %s, and would be served to %s machines: put '%s' into its name, or set defaults.arch",
+				"serve.kernel: '%s' is for %s, and would be served to %s machines: put '%s' into its name, or set defaults.arch if all machines have that architecture",
 				path, other->name, arch->name, other->go);
 	return 0;
 }

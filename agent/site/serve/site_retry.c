@@ -11,6 +11,7 @@
 #define RETRIES_UNREACHABLE 2U
 /* A running `serve` hands out no credentials while it waits. */
 #define RETRY_AFTER_MAX_S 300U
+#define LEARNING_PAUSE_MAX_S 4U
 #define PROGRESS_S 3U
 
 struct progress {
@@ -61,8 +62,9 @@ static bool pause_after(const struct site *site, unsigned int retries,
 					     : 1U << retries;
 
 	/* A file that was damaged in transit gets one more attempt. */
-	if ((err_class(err->code) != ERR_CLASS_RETRY &&
-		    (err->code != -E_DIGEST || retries)) ||
+	if ((site->is_learning && pause_s > LEARNING_PAUSE_MAX_S) ||
+		(err_class(err->code) != ERR_CLASS_RETRY &&
+			(err->code != -E_DIGEST || retries)) ||
 		retries >= (attempt->is_unreachable ? RETRIES_UNREACHABLE : RETRIES))
 		return false;
 	if (pause_s > RETRY_AFTER_MAX_S) {

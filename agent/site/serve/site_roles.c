@@ -437,9 +437,11 @@ int site_make_roles(struct site *site, struct render_files *ret, struct err *err
 	int rc;
 
 	site->artifacts = json_object();
+	site->erasures = site_read_json(site, RECORD_SITE_ERASE);
 	site->has_chosen_images = false;
 	rc = render(site, ret, err);
 	json_done(&site->artifacts);
+	json_done(&site->erasures);
 	TRY(rc);
 	return publish(site, ret, true, names, err);
 }

@@ -166,6 +166,8 @@ static int add_sources(struct site *site, json_t *role, struct err *err)
 int site_add_runtime(struct site *site, json_t *role, struct err *err)
 {
 	const json_t *engine = json_object_get(json_object_get(role, "node"), "engine");
+	bool *lacks_runtime =
+		&site->lacks_runtime[site_arch_of_role(role) - architectures];
 	struct err why = ERR_INIT;
 
 	if (strcmp(json_text_at(engine, "name"), "containerd") != 0)
@@ -178,9 +180,9 @@ int site_add_runtime(struct site *site, json_t *role, struct err *err)
 		return add_sources(site, role, err);
 
 	/* A site without internet may bring its runtime in a way that cannot be seen here. */
-	if (!site->lacks_runtime && image_needs_runtime(site, role) &&
+	if (!*lacks_runtime && image_needs_runtime(site, role) &&
 		add_sources(site, role, &why) < 0) {
-		site->lacks_runtime = true;
+		*lacks_runtime = true;
 		screen_say(site->screen,
 			"warning: the machines get no container runtime; set serve.runtime to true to try again: %s",
 			why.text);
