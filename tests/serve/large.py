@@ -5,6 +5,7 @@ import hashlib
 import json
 import pathlib
 import re
+import time
 
 import yaml
 from architecture import EVERYTHING
@@ -94,6 +95,27 @@ def case_a_restart_continues_from_the_checkpoint():
         log.seek(1 << 30)
         log.write(b"\n" + whole)
     assert restart(False) == expected, "with the long log of an earlier release"
+
+
+def case_a_checkpoint_keeps_a_request_for_keys_and_no_old_stranger():
+    first, history = pair()[0], History()
+    write(first)
+    promenade("serve", "--write", DOCUMENT)
+    for number, age_s in ((31, 2 * 86400), (32, 60)):
+        history.add(Machine("stranger", number), time.time() - age_s, "/roles/mac/absent.yaml", status=404)
+    history.save()
+    with Serve() as serve:
+        assert len(view()["strangers"]) == 2
+        assert first.secret(".json") is None
+        serve.says("asks for the")
+        with LOG.open("a") as log:
+            log.write(("x" * 4095 + "\n") * 4200)
+        until(CHECKPOINT.exists)
+    VIEW.unlink()
+    with Serve() as serve:
+        assert len(view()["strangers"]) == 1
+        serve.type(first.code())
+        serve.says(f"cp: sealed to the key {first.code()}")
 
 
 def case_an_idle_server_writes_nothing():

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/fs.h"
@@ -15,6 +16,7 @@
 #define INTERVAL_BYTES (16 << 20)
 /* The size at which `serve` rotates the log, and what may arrive until it does. */
 #define REPLAY_BYTES_MAX (65 << 20)
+#define STRANGER_KEPT_S 86400
 #define CHECKPOINT_BYTES_MAX (128U << 20)
 
 /* The log is recognized by the bytes before the offset, because a copy of the site directory has other inodes. */
@@ -30,6 +32,24 @@ static bool mark_log(int fd, off_t offset, char ret[65])
 static int open_log(const struct site *site)
 {
 	return openat(site->fd, RECORD_SITE_LOG, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+}
+
+/* A laptop that has netbooted once would otherwise stay on the page permanently. */
+static void forget_strangers(struct rack *rack, int64_t heard_before)
+{
+	size_t kept = rack->named_count;
+
+	for (size_t i = rack->named_count; i < rack->count; i++) {
+		struct rack_machine *machine = &rack->machines[i];
+
+		if (machine->heard >= heard_before) {
+			rack->machines[kept++] = *machine;
+			continue;
+		}
+		(void)json_object_del(rack->inventories, machine->ids[RACK_MAC]);
+		json_decref(machine->nics);
+	}
+	rack->count = kept;
 }
 
 json_t *checkpoint_load(
@@ -53,6 +73,7 @@ json_t *checkpoint_load(
 		if (rack_restore(rack, rest) && mark_log(log, offset, mark) &&
 			strcmp(mark, json_text_at(head, "mark")) == 0)
 			ret->offset = offset;
+		forget_strangers(rack, (int64_t)time(NULL) - STRANGER_KEPT_S);
 	}
 	if (status.st_size - ret->offset > REPLAY_BYTES_MAX)
 		ret->offset = status.st_size - REPLAY_BYTES_MAX;

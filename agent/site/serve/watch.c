@@ -46,6 +46,7 @@ struct watch {
 	watch_reader *read_document;
 	struct seal_folders folders;
 	struct seal_follower seals;
+	json_t *seal_lines; /* of the current log: the first request of each control plane's key */
 	json_t *request; /* the current line of the log */
 	struct rack rack;
 	struct nodes nodes;
@@ -79,6 +80,7 @@ struct watch {
 static void watch_done(struct watch *watch)
 {
 	seal_follower_done(&watch->seals);
+	json_done(&watch->seal_lines);
 	json_done(&watch->request);
 	json_done(&watch->proposal);
 	json_done(&watch->adopted);
@@ -252,11 +254,15 @@ static bool take_secret_request(
 static void seal_on_request(void *context, const char *line, bool is_live)
 {
 	struct watch *watch = context;
+	const char *uri = json_text_at(watch->request, "uri");
+	const size_t known = watch->seals.asked_count;
 
-	if (str_has_prefix(json_text_at(watch->request, "uri"), "/sealed/") &&
+	if (str_has_prefix(uri, "/sealed/") &&
 		strcmp(json_text_at(watch->request, "method"), "GET") == 0 &&
 		take_secret_request(watch, watch->request, line, is_live))
 		seal_take_request(&watch->seals, line, is_live);
+	if (watch->seals.asked_count > known && str_has_suffix(uri, ".json"))
+		(void)json_array_append(watch->seal_lines, watch->request);
 }
 
 static void enroll_on_request(void *context, const char *line UNUSED, bool is_live)
@@ -464,16 +470,32 @@ static int check_served(const struct site *site, struct err *err)
 
 static void save_checkpoint(struct watch *watch)
 {
-	json_t *pending CLEANUP(json_done) = json_pack("{s:O*, s:O*, s:o*}", "asked",
-		watch->revisions.asked, "offered", watch->erasure.offered, "unarmed",
-		bmc_list_unarmed(&watch->bmcs));
+	json_t *pending CLEANUP(json_done) = json_pack("{s:O*, s:O*, s:o*, s:O*}",
+		"asked", watch->revisions.asked, "offered", watch->erasure.offered,
+		"unarmed", bmc_list_unarmed(&watch->bmcs), "seals", watch->seal_lines);
 
+	/* A rotation is how an operator discards forged keys (seal_follow.c). */
+	if (watch->position.rotations != watch->checkpoint.rotations)
+		(void)json_array_clear(watch->seal_lines);
 	revisions_save(&watch->revisions, watch->site);
 	checkpoint_save(watch->site, &watch->rack, watch->position.offset, pending);
 	watch->checkpoint = watch->position;
 }
 
-static void load_checkpoint(struct watch *watch)
+static void replay_seal_lines(struct watch *watch, const json_t *requests)
+{
+	for (size_t i = 0; i < json_array_size(requests); i++) {
+		char *line CLEANUP(str_free) =
+			json_dumps(json_array_get(requests, i), JSON_COMPACT);
+
+		if (!line)
+			return;
+		parse_line(watch, line, false);
+		seal_on_request(watch, line, false);
+	}
+}
+
+static int load_checkpoint(struct watch *watch, struct err *err)
 {
 	json_t *pending CLEANUP(json_done) =
 		checkpoint_load(watch->site, &watch->rack, &watch->position);
@@ -484,6 +506,10 @@ static void load_checkpoint(struct watch *watch)
 		watch->revisions.asked, json_object_get(pending, "asked"));
 	watch->erasure.offered = json_incref(json_object_get(pending, "offered"));
 	bmc_restore_unarmed(&watch->bmcs, json_object_get(pending, "unarmed"));
+	TRY(OOM_IF(rack_set_document(&watch->rack, &watch->site->document) < 0, err));
+	if (watch->position.offset)
+		replay_seal_lines(watch, json_object_get(pending, "seals"));
+	return 0;
 }
 
 static int check_signals(void *context, struct err *err UNUSED)
@@ -626,6 +652,7 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 			site},
 		.bmcs = {site, &watch.rack, &watch.folders, .is_active = keeps_folder},
 		.changed = site->changed,
+		.seal_lines = json_array(),
 		.enrollment = {.site = site, .nodes = &watch.nodes, .rack = &watch.rack},
 		.certificates.is_passive = !keeps_folder,
 		.seals = {&watch.folders, say, note_released, .context = &watch}};
@@ -634,8 +661,7 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 	if (watch.folders.out_fd < 0)
 		return err_errno(err, -watch.folders.out_fd,
 			"open '%s/" RECORD_SITE_SEALED "'", site->folder);
-	load_checkpoint(&watch);
-	TRY(OOM_IF(rack_set_document(&watch.rack, &site->document) < 0, err));
+	TRY(load_checkpoint(&watch, err));
 	(void)sigemptyset(&watch.ending);
 	(void)sigaddset(&watch.ending, SIGINT);
 	(void)sigaddset(&watch.ending, SIGTERM);
