@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "steps/install/artifact_probe.h"
 
+#include <elf.h>
 #include <errno.h>
+#include <string.h>
 
 #include "base/architecture.h"
 #include "crypto/verify.h"
@@ -18,6 +20,7 @@ struct probe {
 	struct unpack_pipe unpacker;
 	struct architecture_census census;
 	bool needs_digest, needs_census;
+	bool is_binary; /* the file itself, so its header has decided */
 };
 
 /* A URL that names no architecture was probably written for the default one. */
@@ -42,8 +45,9 @@ static int count_chunk(
 
 static bool is_undecided(const struct probe *probe)
 {
-	return probe->needs_census && (!probe->census.counts[ARCH_INDEX] ||
-					      architecture_find_foreign(&probe->census));
+	return probe->needs_census && !probe->is_binary &&
+	       (!probe->census.counts[ARCH_INDEX] ||
+		       architecture_find_foreign(&probe->census));
 }
 
 /* The step that installs a file reports why it cannot be unpacked. */
@@ -51,10 +55,17 @@ static int take_bytes(void *context, const void *bytes, size_t len, struct err *
 {
 	struct probe *probe = context;
 
+	if (!probe->sha && len >= sizeof(Elf64_Ehdr) &&
+		memcmp(bytes, ELFMAG, SELFMAG) == 0) {
+		architecture_count(&probe->census, bytes, sizeof(Elf64_Ehdr));
+		probe->is_binary = true;
+	}
 	if (is_undecided(probe) &&
 		unpack_pipe_write(&probe->unpacker, bytes, len, NULL) < 0)
 		probe->needs_census = false;
-	if (!probe->needs_digest && !is_undecided(probe))
+	/* Only a file with the right digest is called foreign. */
+	if (!probe->needs_digest && !is_undecided(probe) &&
+		!(probe->needs_census && architecture_find_foreign(&probe->census)))
 		return err_set(err, ECANCELED, "the server has the file");
 	if (!probe->sha)
 		TRY(verify_sha256_new(&probe->sha, err));
@@ -75,6 +86,7 @@ static int check_digest(void *context, struct err *err)
 	unpack_pipe_done(&probe->unpacker);
 	if (fetch_check_digest(&probe->stream, hex, probe->artifact->sha256, err) == 0)
 		return 0;
+	probe->is_binary = false;
 	probe->census = (struct architecture_census){
 		{0}}; /* the next server may have the right file */
 	return err->code;
