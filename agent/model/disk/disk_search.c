@@ -117,7 +117,11 @@ int disk_search_run(
 	if (!usable.disk && used.disk) {
 		search->used = used.rival ? NULL : used.disk;
 		return disk_ask_approval(facts, used.disk,
-			PATH("matches %s, but is not blank", search->purpose), err);
+			PATH("matches %s, but is not blank%s", search->purpose,
+				!search->half && disk_is_data(used.disk)
+					? ". It is a data disk: name it in the entry to keep its data. Otherwise it must be erased"
+					: ""),
+			err);
 	}
 	if (!usable.disk && disk_given_name(search->rule))
 		return err_set(err, E_ROOT, "the disk '%s' of %s %s",
@@ -128,7 +132,8 @@ int disk_search_run(
 			"no free disk matches %s; connect a blank disk%s, or name one there",
 			search->purpose,
 			search->half
-				? PATH(" of the same kind and size (at least %llu MiB)",
+				? PATH(" of the same kind and size as %s (at least %llu MiB)",
+					  search->half->path,
 					  (unsigned long long)search->least_bytes >> 20)
 				: "");
 	if (!usable.rival) {

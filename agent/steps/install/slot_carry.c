@@ -90,8 +90,10 @@ static int copy_files(struct env *env, struct strlist *paths, struct err *err)
 		rc = fs_glob(env->target_fd, additions[i], &added);
 	if (rc < 0)
 		return err_errno(err, -rc, "list the files that the new OS gets");
-	TRY(copy(env, paths, "--remove-destination", err));
-	TRY(copy(env, &added, "--no-clobber", err));
+	if (copy(env, paths, "--remove-destination", err) < 0 ||
+		copy(env, &added, "--no-clobber", err) < 0)
+		return err_wrap(err,
+			"copy your files to the new slot (if it is full, move them to /var and raise update.generation)");
 	strlist_add_all(paths, &added);
 	return OOM_IF(strlist_add(paths, "/var") < 0, err);
 }
