@@ -451,7 +451,7 @@ class Step(Site):
         untyped = disks.make_image(WORK / "made", files={f"usr/bin/{number}": arm for number in range(50)})
         self.role(untyped, url=repr(self.serve(untyped, "os-aarch64.raw")))
         self.check_refused("the image is for arm64")
-        self.role(self.image, rest=f"artifacts: [{{{source(arm)}, path: /opt/firmware}}]\ncni: {{plugins: {{{source(arm + NOISE[:2 * MIB] + x86)}}}}}")
+        self.role(self.image, rest=f"artifacts: [{{{source(arm)}, path: /opt/firmware}}]\ncni: {{plugins: {{{source(gzip.compress(arm + NOISE[:2 * MIB] + x86, 1))}}}}}")
         self.install()
         self.check_whole()
 
