@@ -25,7 +25,6 @@
 #include "steps/install/data_parts.h"
 #include "steps/install/install_parts.h"
 #include "steps/root/root_parts.h"
-#include "steps/root/root_parts.h"
 
 /* A disk may appear this long after the kernel has started, or after the step has missed it. */
 #define QUIET_MS 15000U
