@@ -1561,10 +1561,10 @@ def artifact_mirror_rests():
 
 @case
 def artifact_silent_mirrors():
-    """The third mirror is asked before either silent one is asked again."""
+    """The silent mirrors do not take turns before the third is asked. The first is also tried with small packets."""
     sites = [script(route) for route in (server.silent, server.silent, file_of(DATA))]
     expect(Target().run("file", " ".join(url for _, url in sites), sha(DATA), "/opt/x", "0644", options=["stall_s=1"]), r"^ok \ncheck done")
-    need([len(where.seen) for where, _ in sites] == [1] * 3, [ranges(where) for where, _ in sites])
+    need([len(where.seen) for where, _ in sites] == [2, 1, 1], [ranges(where) for where, _ in sites])
 
 
 @case
