@@ -3,10 +3,12 @@
 node, and the programs in them run.
 
 containerd runs in a mount namespace of its own, with all that it writes in memory. As root only."""
+import json
 import os
 import pathlib
 import re
 import subprocess
+import tarfile
 import tempfile
 import time
 import unittest
@@ -255,6 +257,21 @@ class NodeTest(Engine):
         for line in lines:
             _, digest, name = line.split()
             self.assertRegex(said, f"(?m)^{re.escape(name)} .*{digest} ")
+
+    def test_name_that_two_archives_have(self):
+        """The archives are imported concurrently, and the larger one finishes last. The list decides."""
+        listed, lines = self.few("pause")
+        _, digest, name = lines[0].split()
+        large = self.archives["coredns"]
+        with tarfile.open(large["path"]) as source, tarfile.open(listed.parent / "both.tar", "w") as both:
+            index = json.load(source.extractfile("index.json"))
+            index["manifests"].append({**index["manifests"][0], "annotations": {"io.containerd.image.name": name}})
+            images.add(both, "index.json", data=json.dumps(index).encode())
+            for member in (one for one in source if one.name != "index.json"):
+                both.addfile(member, source.extractfile(member))
+        listed.write_text(f"{lines[0]}\nboth.tar - {large['image']}\n")
+        said = self.on_node('sh "$0" >&2; ctr -n k8s.io images ls', node=listed.parents[4])
+        self.assertRegex(said, f"(?m)^{re.escape(name)} .*{digest} .*pinned=pinned")
 
 
 class ArchiveTest(unittest.TestCase):

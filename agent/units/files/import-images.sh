@@ -5,46 +5,75 @@
 # them alone (containerd, internal/cri/labels).
 set -u
 dir=/var/lib/promenade/images
+pin=io.cri-containerd.pinned=pinned
+started=
+running=
+retry=
 imported=
 failed=0
 
-has() { # DIGEST NAME
-	line=$(ctr --namespace k8s.io images ls "name==$2" | tail -n +2)
-	case $line in
-	'') return 1 ;;
-	*) [ "$1" = - ] || case $line in *"$1"*) ;; *) return 1 ;; esac ;;
-	esac
+images() {
+	ctr --namespace k8s.io images "$@" </dev/null
+}
+
+look() {
+	# shellcheck disable=SC2046 # one filter for each name
+	known=$(images ls $(sed 's/.* /name==/' "$dir/list") | sed 's/^/ /')
+}
+
+has() { # TEXT NAME: the digest or a label, or - for any
+	printf '%s\n' "$known" | grep -F -- " $2 " | grep -qF -- "${1#-}"
+}
+
+is_among() { # WORD WORDS
+	case " $2 " in *" $1 "*) ;; *) return 1 ;; esac
 }
 
 drop() { # NAME: kubelet pulls no image that is there, however little of it
-	case $(ctr --namespace k8s.io images check "name==$1" </dev/null) in
-	*' incomplete '*false*) ctr --namespace k8s.io images rm "$1" </dev/null ;;
+	case $(images check "name==$1") in
+	*' incomplete '*false*) images rm "$1" ;;
 	esac
 }
 
+await_imports() {
+	for job in $running; do
+		wait "${job%%:*}" || retry="$retry ${job#*:}"
+	done
+	running=
+}
+
+# One import keeps less than one core busy, so up to 12 run at once.
+look
+while read -r archive digest name; do
+	if [ "$digest" != ! ] && ! is_among "$archive" "$started" && ! has "$digest" "$name"; then
+		images import@options@ "$dir/$archive" &
+		running="$running $!:$archive" started="$started $archive"
+		[ "$(echo "$running" | wc -w)" -lt 12 ] || await_imports
+	fi
+done <"$dir/list"
+await_imports
+[ -z "$started" ] || look
+
+# An import is repeated on its own if it has failed, or if another archive has taken the name of its image.
 while read -r archive digest name; do
 	[ "$digest" != ! ] || { drop "$name"; continue; }
-	case " $imported " in
-	*" $archive "*) ;;
-	*)
-		if ! has "$digest" "$name"; then
-			ctr --namespace k8s.io images import@options@ "$dir/$archive" </dev/null || {
-				# One that cannot be unpacked keeps others out.
-				failed=1
-				ctr --namespace k8s.io images import --no-unpack "$dir/$archive" </dev/null
-			}
-			imported="$imported $archive"
-		fi
-		;;
-	esac
+	if ! is_among "$archive" "$imported" && { is_among "$archive" "$retry" || ! has "$digest" "$name"; }; then
+		images import@options@ "$dir/$archive" || {
+			# One that cannot be unpacked keeps others out.
+			failed=1
+			images import --no-unpack "$dir/$archive"
+		}
+		imported="$imported $archive"
+		look
+	fi
 	[ $failed = 0 ] || drop "$name"
-	ctr --namespace k8s.io images label "$name" io.cri-containerd.pinned=pinned </dev/null >/dev/null || failed=1
+	has $pin "$name" || images label "$name" $pin >/dev/null || failed=1
 done <"$dir/list"
 
 # Those of an earlier list are left to the garbage collection, or each upgrade would fill the disk.
 [ ! -f "$dir/pinned" ] || while read -r archive digest name; do
 	cut -d ' ' -f 3 "$dir/list" | grep -qxF -- "$name" ||
-		ctr --namespace k8s.io images label "$name" io.cri-containerd.pinned= </dev/null >/dev/null
+		images label "$name" io.cri-containerd.pinned= >/dev/null
 done <"$dir/pinned"
 cmp -s "$dir/list" "$dir/pinned" || cp "$dir/list" "$dir/pinned"
 exit $failed
