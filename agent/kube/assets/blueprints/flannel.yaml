@@ -1,5 +1,8 @@
 # flannel as its project's manifest of 0.28 installs it (Documentation/kube-flannel.yml). The plug-in is
 # copied from its own image, the network is the cluster's.
+# The CNI configuration makes the Node Ready, so a hook installs it once flanneld has the node's subnet. With the project's
+# init container, the first pods fail to get a network, and kubelet retries them only after 10 seconds.
+# flanneld waits for kube-proxy's rules, because a connection to the API server that is opened before them hangs for 30 seconds.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -124,7 +127,12 @@ spec:
         - --ip-masq
         - --kube-subnet-mgr
         command:
-        - /opt/bin/flanneld
+        - sh
+        - -c
+        - >-
+          for try in 1 2 3 4 5; do ! nc -w 1 "$KUBERNETES_SERVICE_HOST" "$KUBERNETES_SERVICE_PORT" </dev/null || break; done;
+          exec /opt/bin/flanneld "$@"
+        - flanneld
         env:
         - name: POD_NAME
           valueFrom:
@@ -139,6 +147,15 @@ spec:
         - name: CONT_WHEN_CACHE_NOT_READY
           value: "false"
         image: ${imageFlannel}
+        lifecycle:
+          postStart:
+            exec:
+              command:
+              - sh
+              - -c
+              - >-
+                for try in $(seq 200); do [ ! -e /run/flannel/subnet.env ] || break; sleep 0.05; done;
+                cp -f /etc/kube-flannel/cni-conf.json /etc/cni/net.d/10-flannel.conflist
         name: kube-flannel
         resources:
           requests:
@@ -153,6 +170,8 @@ spec:
         volumeMounts:
         - mountPath: /run/flannel
           name: run
+        - mountPath: /etc/cni/net.d
+          name: cni
         - mountPath: /etc/kube-flannel/
           name: flannel-cfg
         - mountPath: /run/xtables.lock
@@ -170,19 +189,6 @@ spec:
         volumeMounts:
         - mountPath: /opt/cni/bin
           name: cni-plugin
-      - args:
-        - -f
-        - /etc/kube-flannel/cni-conf.json
-        - /etc/cni/net.d/10-flannel.conflist
-        command:
-        - cp
-        image: ${imageFlannel}
-        name: install-cni
-        volumeMounts:
-        - mountPath: /etc/cni/net.d
-          name: cni
-        - mountPath: /etc/kube-flannel/
-          name: flannel-cfg
       priorityClassName: system-node-critical
       serviceAccountName: flannel
       tolerations:
