@@ -171,6 +171,7 @@ spec:
             path: /ready
             port: {$one: [{$if: coreDNSProbePorts, $value: readiness-probe}, 8181]}
             scheme: HTTP
+          periodSeconds: 1
         resources:
           limits:
             memory: 170Mi
