@@ -465,14 +465,18 @@ static int follow_redirect(struct fetch_exchange *exchange, struct err *err)
 }
 
 /* A link with a smaller MTU on the way drops large packets, and says nothing where a firewall
- * drops its ICMP: TCP connects, and then nothing comes, or no more than a small packet with the head. */
+ * drops its ICMP: TCP connects, and then nothing comes, or no more than a small packet with the head.
+ * A quick poll that times out proves nothing. */
 static bool is_swallowed(const struct fetch_exchange *exchange, CURLcode result)
 {
+	const struct fetch_limits *limits = &exchange->fetch->config.limits;
+	const bool is_quick_poll = exchange->max_ms < limits->connect_ms &&
+				   exchange->max_ms < limits->small_ms;
 	curl_off_t connected = 0, received = 0;
 
 	(void)curl_easy_getinfo(exchange->easy, CURLINFO_CONNECT_TIME_T, &connected);
 	(void)curl_easy_getinfo(exchange->easy, CURLINFO_SIZE_DOWNLOAD_T, &received);
-	return result == CURLE_OPERATION_TIMEDOUT &&
+	return result == CURLE_OPERATION_TIMEDOUT && !is_quick_poll &&
 	       (exchange->connected || connected > 0) && received < ETH_DATA_LEN &&
 	       !exchange->fetch->env->small_packets;
 }

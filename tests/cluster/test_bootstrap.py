@@ -331,7 +331,7 @@ class Bootstrap(BootstrapCase):
         extra.write_text(EXTRA)
         url = self.provision.serve("/extra.yaml", extra)
         node = Node(self, more=f'  manifests: [{{url: "{url}", sha256: {sha256(extra)}}}]')
-        node.good()
+        self.assertNotIn("drop large packets", node.good())
         self.check_root(node)
         self.check_cluster(node)
         with Pods(node) as pods:
