@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/inotify.h>
 #include <unistd.h>
 
 #include "base/fs.h"
@@ -30,6 +31,7 @@ struct loop {
 	void *context;
 	struct err *err;
 	struct lines log, typed;
+	int changes; /* inotify, so that a machine's request does not wait for LOOK_MS; optional */
 	struct loop_position *position;
 	off_t history_len; /* of the log at the start */
 	bool is_live;      /* that much has been read */
@@ -98,6 +100,13 @@ static bool is_rotated(const struct loop *loop)
 			       : now.st_size < lseek(loop->log.fd, 0, SEEK_CUR));
 }
 
+static void watch_log(struct loop *loop)
+{
+	fd_close(&loop->changes);
+	loop->changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	(void)inotify_add_watch(loop->changes, loop->path, IN_MODIFY);
+}
+
 static bool reopen(struct loop *loop)
 {
 	int fd = open(loop->path, O_RDONLY | O_CLOEXEC);
@@ -109,6 +118,7 @@ static bool reopen(struct loop *loop)
 	loop->log.offset = loop->position->offset = 0;
 	loop->position->rotations++;
 	buf_done(&loop->log.text);
+	watch_log(loop);
 	return true;
 }
 
@@ -127,7 +137,7 @@ static int run(struct loop *loop, bool is_file)
 
 	for (unsigned int reads = 1; !loop->rc; reads++) {
 		struct pollfd fds[] = {{.fd = loop->typed.fd, .events = POLLIN},
-			{.fd = is_file ? -1 : loop->log.fd, .events = POLLIN}};
+			{.fd = is_file ? loop->changes : loop->log.fd, .events = POLLIN}};
 		bool rotated = is_file && is_rotated(loop);
 		ssize_t got = read_lines(loop, &loop->log, take_line);
 
@@ -154,6 +164,9 @@ static int run(struct loop *loop, bool is_file)
 			fds[0].fd = -1;
 		has_typed = poll(fds, 2, got > 0 || loop->rc ? 0 : LOOK_MS) > 0 &&
 			    fds[0].revents;
+		if (is_file && fds[1].revents &&
+			read(loop->changes, (char[256]){0}, 256) < 0)
+			fd_close(&loop->changes);
 	}
 	return loop->rc < 0 ? loop->rc : 0;
 }
@@ -162,7 +175,7 @@ int loop_run(const char *path, struct loop_position *position,
 	const struct loop_part *parts, size_t count, void *context, struct err *err)
 {
 	struct loop loop = {path, parts, parts + count, context, err,
-		.typed.fd = STDIN_FILENO, .position = position};
+		.typed.fd = STDIN_FILENO, .changes = -1, .position = position};
 	struct stat status;
 	int rc;
 
@@ -173,7 +186,9 @@ int loop_run(const char *path, struct loop_position *position,
 	if (position->offset)
 		loop.log.offset = lseek(loop.log.fd, position->offset, SEEK_SET);
 	loop.history_len = status.st_size;
+	watch_log(&loop);
 	rc = run(&loop, S_ISREG(status.st_mode));
+	fd_close(&loop.changes);
 	fd_close(&loop.log.fd);
 	buf_done(&loop.log.text);
 	buf_done(&loop.typed.text);

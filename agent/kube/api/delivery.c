@@ -12,8 +12,11 @@
 /* In the initramfs, which ends with the pivot. */
 #define RESERVED "promenade/reserved-%s"
 
-#define PAUSE_MS 2000U
-#define PAUSE_MAX_MS 8000U
+/* The first request is what makes the server issue the secret. A control plane then waits for a person who types its code,
+ * whereas thousands of workers may wait for their cluster. */
+#define PAUSE_MS 125U
+#define CONTROL_PLANE_PAUSE_MAX_MS 2000U
+#define WORKER_PAUSE_MAX_MS 8000U
 
 /* 1: nothing was injected. */
 static int read_injected(const struct delivery *delivery, struct buf *ret, char *from,
@@ -78,7 +81,10 @@ static int fetch_with_retries(const struct delivery *delivery, const char *from,
 	struct buf *ret, struct err *err)
 {
 	struct env *env = delivery->env;
-	struct backoff backoff = {.first_ms = PAUSE_MS, .last_ms = PAUSE_MAX_MS};
+	struct backoff backoff = {.first_ms = PAUSE_MS,
+		.last_ms = delivery->role->cluster.role == ROLE_NODE_WORKER
+				   ? WORKER_PAUSE_MAX_MS
+				   : CONTROL_PLANE_PAUSE_MAX_MS};
 	char what[80];
 	struct wait wait = {.what = what,
 		.since_ms = env->now_ms(),

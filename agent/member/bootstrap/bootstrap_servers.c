@@ -76,6 +76,8 @@ static void localize_command(const struct bootstrap *bootstrap, enum component c
 		hurry_etcd(bootstrap, command);
 		return;
 	}
+	/* While the cache fills, the server tells its own controllers to retry in a second. */
+	command_set(command, "watch-cache", "false");
 	command_set(command, "bind-address", params->localhost);
 	command_set(command, "tls-cert-file", LOCAL_CERTIFICATE);
 	command_set(command, "tls-private-key-file", LOCAL_CERTIFICATE);
@@ -110,11 +112,11 @@ static int make_clients(struct bootstrap *bootstrap, struct err *err)
 	/* One attempt for each call: between them, the process is checked. */
 	etcd.limits = (struct call_limits){.connect_ms = 5000,
 		.request_ms = 10000,
-		.retry_base_ms = 250,
+		.retry_base_ms = 20,
 		.retry_cap_ms = 250};
 	TRY(etcd_new(node->config->env, &etcd, &bootstrap->etcd_client, err));
 	/* Short pauses: nobody else asks this server. */
-	api.limits.retry_base_ms = 100;
+	api.limits.retry_base_ms = 10;
 	api.limits.retry_cap_ms = 500;
 	return api_new(node->config->env, &api, &bootstrap->api_client, err);
 }
@@ -255,7 +257,8 @@ int bootstrap_stop_servers(
 	etcd_free(&bootstrap->etcd_client);
 	TRY(temporary_stop(&bootstrap->api_server, stop_seconds(bootstrap), err));
 	TRY(temporary_stop(&bootstrap->etcd, stop_seconds(bootstrap), err));
-	TRY(check_free(env, err));
 	*ret_cluster = status.cluster_id;
-	return env_remove_tree(env, RECORD_BOOTSTRAP_WORK, err);
+	/* First, so that the extracted binaries are never written to the disk. */
+	TRY(env_remove_tree(env, RECORD_BOOTSTRAP_WORK, err));
+	return check_free(env, err);
 }

@@ -19,7 +19,7 @@
 #include "member/control/temporary_child.h"
 
 #define POLL_MS 20U
-#define PROBE_PAUSE_MS 100U
+#define PROBE_PAUSE_MS 20U
 #define TAIL_BYTES 8192
 #define TAIL_TEXT 200
 

@@ -12,7 +12,7 @@
 
 #define CSR_PATH "/apis/certificates.k8s.io/v1/certificatesigningrequests"
 #define SIGNER "kubernetes.io/kube-apiserver-client-kubelet"
-#define POLL_MS 250U
+#define POLL_MS 20U
 #define POLL_MAX_MS 4000U
 
 /* Those that kubelet asks for. Without "key encipherment" older clusters leave a request
