@@ -136,6 +136,7 @@ def measure_site(pairs):
     api = page.serve_nodes({one.name: True for one in machines})
     with Serve() as serve:
         await_page(f'"ready": {MACHINES}')
+        serve.says("no DHCP server answers")  # the probe at the start writes to the log
         time.sleep(5)
         os.sync()
         before = usage(serve)

@@ -119,15 +119,19 @@ def case_a_checkpoint_keeps_a_request_for_keys_and_no_old_stranger():
 
 
 def case_an_idle_server_writes_nothing():
+    def without_logs():
+        """They get this test's requests, and those of the DHCP probe at the start."""
+        return {path: status for path, status in tree().items() if path.suffix not in (".log", ".jsonl")}
+
     machines = rack_of(3)
     write(*machines)
     with Serve() as serve:
         serve.says("0 of 3")
         began = view()["now"]
         until(lambda: view()["now"] >= began + 2)
-        before = tree(LAB / "serve/page")
+        before = without_logs()
         until(lambda: json.loads(machines[0].request("/rack/rack.json", headers=password())[1])["now"] >= began + 4)
-        assert tree(LAB / "serve/page") == before
+        assert without_logs() == before
     assert not VIEW.is_symlink() and view()["machines"] and not list(pathlib.Path("/run").glob("promenade-page-*"))
 
 

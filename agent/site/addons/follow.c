@@ -26,6 +26,8 @@
 #define INVENTORY "/api/v1/namespaces/kube-system/configmaps/" INVENTORY_NAME
 #define PAUSE_MS 30000U
 #define RETRY_MS 10000U
+/* A round costs more in a large site, so both pauses are multiplied. A changed file starts one at once. */
+#define MACHINES_PER_PAUSE 1000U
 #define OUTPUT_BYTES_MAX (8U << 20)
 
 /* The child's exit status, if not 0. */
@@ -185,7 +187,10 @@ void addons_turn(struct addons_follower *follower, const struct site *site)
 		show_output(follower, site, WIFEXITED(status) ? WEXITSTATUS(status) : -1);
 		fd_close(&follower->output);
 		follower->child = 0;
-		follower->next_ms = site->env->now_ms() + (status ? RETRY_MS : PAUSE_MS);
+		follower->next_ms =
+			site->env->now_ms() +
+			(status ? RETRY_MS : PAUSE_MS) *
+				(1 + site->document.machine_count / MACHINES_PER_PAUSE);
 	}
 	/* The passwords are set when roles are served. */
 	if (!site->has_cluster || !json_object_get(site->addons, "passwords") ||
