@@ -77,6 +77,9 @@ test-long: test-build ## run the long suites that CI skips; RESUME=1 continues t
 check: test-programs ## run the unit tests, or the given suites: SUITES="unit role"
 	@$(PYTHON) tests/run.py $(or $(SUITES),unit)
 CLUSTER_INPUTS = $(if $(KUBE_BIN)$(filter older,$(KUBE)),,patch) images runtime cloud-root $(if $(filter minor,$(UPGRADE)),previous)
+# For the machines of tests/cluster/boxes.py.
+BOX_INPUTS := images cni static-runtime
+BOX_GOALS := node-os $(BUILD)/musl/ns/pid1
 test-cluster: ## run the tests against real Kubernetes: CLUSTER="part of a name" KUBE=older KUBE_BIN=dir
 	@agent/deps/need.sh build test cluster
 	+@$(JOBS_MAKE) agent host test-programs

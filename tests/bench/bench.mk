@@ -25,8 +25,10 @@ $(BENCH_SETS): $(BUILD)/bench/%.cpio.zst: always $(AGENT) $(BUILD)/vmlinuz
 
 BENCH_INPUTS = artifacts $(if $(filter image,$(or $(ROWS),image)),image-cloud) \
 	$(if $(filter cluster upgrade,$(or $(ROWS),cluster)),$(CLUSTER_INPUTS)) \
-	$(if $(filter os,$(or $(ROWS),os)),clean-roots)
-BENCH_GOALS = $(if $(filter size download memory boot,$(or $(ROWS),boot)),guest $(BENCH_SETS)) $(if $(filter os,$(or $(ROWS),os)),deb)
+	$(if $(filter os,$(or $(ROWS),os)),clean-roots) \
+	$(if $(filter box,$(or $(ROWS),box)),$(BOX_INPUTS))
+BENCH_GOALS = $(if $(filter size download memory boot,$(or $(ROWS),boot)),guest $(BENCH_SETS)) $(if $(filter os,$(or $(ROWS),os)),deb) \
+	$(if $(filter box,$(or $(ROWS),box)),$(BOX_GOALS))
 bench: need-qemu agent initramfs $(BENCH_GOALS) $(BENCH_TOOLS) ## compare speed and size with other tools, and write build/bench.txt
 	@agent/deps/need.sh build test cluster
 	@$(call confined,$(BENCH_INPUTS)) tests/bench/run.py --build $(BUILD) --runs $(RUNS) --pairs $(PAIRS) $(ROWS)

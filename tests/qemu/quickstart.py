@@ -62,6 +62,7 @@ def build_releases(kubernetes="previous"):
     def pack(name, directory, *members):
         archive = CACHE / f"{name}-{runtime.parent.name}-{cni.parent.name}.tar.gz"
         if not archive.exists():
+            CACHE.mkdir(parents=True, exist_ok=True)
             run("tar", "-C", directory, "-czf", f"{archive}.part", *members)
             os.rename(f"{archive}.part", archive)
         return archive
