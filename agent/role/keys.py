@@ -730,7 +730,7 @@ SERVE = [
     Key("serve.httpsPort", PORT.default(8443), "https_port", "For roles, sealed credentials and events."),
     Key("serve.mirrors", list_of(URL, 7), "mirrors", """
         HTTP caches or copies of the boot server's */artifacts/*. Machines spread their downloads over them, and use the
-        boot server only if all of them fail."""),
+        boot server only if all of them fail. A machine appends `/artifacts/`*FILE* to each URL."""),
     Key("serve.netboot", BOOL.default(True), "netboot", "With `false`, there is no DHCP, TFTP or netboot image, and only cloud VMs can be provisioned."),
     Key("serve.bmc", map_with(), None, "Access to the machines' BMCs."),
     Key("serve.bmc.credentials", TEXT.default("bmc.secrets"), "bmc_credentials", """

@@ -4,7 +4,7 @@ containerd and kubelet. As in system.py, containers get no resource limits.
 The program must run as root in network, mount and PID namespaces of its own."""
 import json
 import os
-import pathlib
+import re
 import shutil
 import socket
 import ssl
@@ -191,8 +191,9 @@ class Box:
             self.grow()
             root = f"/proc/{boot.children()[0]}/root"
             os.symlink(os.readlink(f"{root}/hidden"), f"{root}/sys/block/vda/vda3")
-            until(lambda: "step=root state=change" in boot.console)
-            self.began = time.monotonic() - self.stages["OS image"]  # only the rig has made the agent wait
+            # Only the rig has made the agent wait, so the clock stands still until the agent mounts the root.
+            mounted = until(lambda: re.search(r'step=root state=done .*done in (\d+) ms', boot.console))
+            self.began = time.monotonic() - self.stages["OS image"] - int(mounted[1]) / 1000
             until(lambda: "step=cluster state=begin" in boot.console)
             self.mark("downloads")
             if self.name == "cp":

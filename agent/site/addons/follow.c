@@ -26,7 +26,7 @@
 #define INVENTORY "/api/v1/namespaces/kube-system/configmaps/" INVENTORY_NAME
 #define PAUSE_MS 30000U
 #define RETRY_MS 10000U
-/* A round costs more in a large site, so both pauses are multiplied. A changed file starts one at once. */
+/* A round costs more in a large site, so PAUSE_MS is multiplied. A changed file starts a round at once. */
 #define MACHINES_PER_PAUSE 1000U
 #define OUTPUT_BYTES_MAX (8U << 20)
 
@@ -189,8 +189,7 @@ void addons_turn(struct addons_follower *follower, const struct site *site)
 		follower->child = 0;
 		follower->next_ms =
 			site->env->now_ms() +
-			(status ? RETRY_MS : PAUSE_MS) *
-				(1 + site->document.machine_count / MACHINES_PER_PAUSE);
+			(status ? RETRY_MS : PAUSE_MS * (1 + site->document.machine_count / MACHINES_PER_PAUSE));
 	}
 	/* The passwords are set when roles are served. */
 	if (!site->has_cluster || !json_object_get(site->addons, "passwords") ||

@@ -171,7 +171,6 @@ spec:
             path: /ready
             port: {$one: [{$if: coreDNSProbePorts, $value: readiness-probe}, 8181]}
             scheme: HTTP
-          periodSeconds: 1
         resources:
           limits:
             memory: 170Mi
@@ -186,6 +185,12 @@ spec:
             drop:
             - {$one: [{$if: coreDNSDropAll, $value: ALL}, all]}
           readOnlyRootFilesystem: true
+        startupProbe:
+          failureThreshold: 600
+          httpGet:
+            path: /ready
+            port: 8181
+          periodSeconds: 1
         volumeMounts:
         - mountPath: /etc/coredns
           name: config-volume

@@ -130,7 +130,7 @@ spec:
         - sh
         - -c
         - >-
-          for try in 1 2 3 4 5; do ! nc -w 1 "$KUBERNETES_SERVICE_HOST" "$KUBERNETES_SERVICE_PORT" </dev/null || break; done;
+          for try in 1 2 3 4 5; do nc -w 1 "$KUBERNETES_SERVICE_HOST" "$KUBERNETES_SERVICE_PORT" </dev/null && break; sleep 0.2; done;
           exec /opt/bin/flanneld "$@"
         - flanneld
         env:

@@ -277,7 +277,6 @@ spec:
     - {$if: signingCA, $value: "--cluster-signing-key-file=/etc/kubernetes/pki/ca.key"}
     - {$if: externalCA, $value: "--cluster-signing-key-file="}
     - "--controllers=*,bootstrapsigner,tokencleaner"
-    - --kube-api-burst=200
     - --kubeconfig=/etc/kubernetes/controller-manager.conf
     - --leader-elect=true
     - {$if: leases, $value: "--leader-elect-lease-duration=${leaseDuration}"}
