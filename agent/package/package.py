@@ -42,6 +42,7 @@ COPIED = {
     "agent/doc/how-to/*.md": f"{DOC}/agent/doc/how-to",
     "tests/README.md": f"{DOC}/tests",
     "agent/doc/*.png": f"{DOC}/agent/doc",
+    "agent/doc/*.svg": f"{DOC}/agent/doc",
     "cloud-init/README.md": f"{DOC}/cloud-init",
 }
 
