@@ -84,12 +84,16 @@ test-cluster: ## run the tests against real Kubernetes: CLUSTER="part of a name"
 	@agent/deps/need.sh build test cluster
 	+@$(JOBS_MAKE) agent host test-programs
 	@$(if $(CLUSTER),$(call confined,$(CLUSTER_INPUTS) keepalived) tests/cluster/run.py $(CLUSTER),$(PYTHON) tests/run.py --cluster $(SUITES))
+conformance: ## run Kubernetes' conformance tests on a new cluster, or on KUBECONFIG=FILE: RESUME=1 FOCUS=regex OFFLINE=1
+	@agent/deps/need.sh build test cluster
+	+@$(if $(KUBECONFIG),:,$(JOBS_MAKE) agent $(BOX_GOALS) && $(PYTHON) tests/run.py --inputs $(BOX_INPUTS))
+	@$(PYTHON) tests/conformance/run.py
 # CI builds these too, so that a change of the agent cannot break them unnoticed.
 long-programs: $(FUZZERS)
 need-kube cloud-tree:
 	@agent/deps/need.sh build test cluster
 	@$(PYTHON) tests/rig/fetch.py $(if $(filter need-kube,$@),kube,cloud_root)
-.PHONY: test-programs test-build test test-ci test-long long-programs check test-cluster need-kube cloud-tree
+.PHONY: test-programs test-build test test-ci test-long long-programs check test-cluster conformance need-kube cloud-tree
 lint: $(GENERATED) $(DEPS_STAMP_host) ## check formatting, warnings, layers, sizes and documentation, and lint new files
 	@agent/deps/need.sh lint
 	@$(PYTHON) tests/lint/run.py

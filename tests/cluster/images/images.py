@@ -49,9 +49,10 @@ ETC = {"etc/passwd": "root:x:0:0:root:/root:/sbin/nologin\nnobody:x:65534:65534:
 class Image:
     """What goes into one image: files by target path, symbolic links, a Debian tree, the process."""
 
-    def __init__(self, files, entrypoint, *, links=None, tree=(), user=None, arch="amd64"):
+    def __init__(self, files, entrypoint, *, links=None, tree=(), user=None, arch="amd64", command=(), setuid=()):
         self.files, self.entrypoint, self.links = files, entrypoint, links or {}
         self.tree, self.user, self.arch = tree, user, arch
+        self.command, self.setuid = command, setuid
 
 
 def kubernetes(program):
@@ -203,7 +204,7 @@ def layer(image, source_of):
             add(tar, name, data=text.encode(), mode=0o644)
         for name, program in image.files.items():
             add_parents(tar, name, seen)
-            add(tar, name, data=source_of(program).read_bytes())
+            add(tar, name, data=source_of(program).read_bytes(), mode=0o6755 if name in image.setuid else 0o755)
         for name, target in image.links.items():
             add_parents(tar, name, seen)
             add(tar, name, link=target, mode=0o777)
@@ -223,6 +224,8 @@ def archive(path, name, image, plain, compress):
     process = {"Env": [PATH], "WorkingDir": "/"}
     if image.entrypoint:
         process["Entrypoint"] = image.entrypoint
+    if image.command:
+        process["Cmd"] = image.command
     if image.user:
         process["User"] = image.user
     config = json_blob({"architecture": image.arch, "os": "linux", "created": CREATED, "config": process,

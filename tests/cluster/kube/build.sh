@@ -2,11 +2,12 @@
 # SPDX-License-Identifier: MIT
 # Builds the real Kubernetes that the tests run against, and prints the folder with its programs.
 # `build.sh servers` builds the provisioning servers of agent/doc: Matchbox, and those of Tinkerbell.
-# usage: build.sh [newest|previous|older|patch|cni|runtime|helm|servers|arm64]
+# usage: build.sh [newest|previous|older|patch|cni|runtime|helm|servers|arm64|e2e]
 #   newest   the newest minor that builds here   older   the oldest that still gets patches
 #   previous the minor before the newest, with the etcd before the newest   arm64   the newest kubelet for arm64
 #   patch    three programs of the newest, linked as its next patch release: something to upgrade to in seconds
 #   cni      the CNI plugins that flannel needs   runtime  containerd, runc and crictl, linked statically
+#   e2e      the newest e2e.test, and the programs and files of its images
 # The first three bring etcd, CoreDNS and flannel. KUBE_BIN=DIR prints DIR, after a look at what is in it.
 #
 # Every module has its versions in MODULE/go.mod and MODULE/go.sum; what was built is kept by the hash
@@ -34,9 +35,10 @@ patch) modules="kubernetes-patch" link=patch ;;
 arm64) modules="kubernetes-arm64" link=arm64 ;;
 cni) modules="cni" link=cni ;;
 runtime) modules="containerd runc crictl" link=runtime ;;
+e2e) modules="kubernetes-e2e" link=e2e ;;
 helm) modules="helm" link=helm ;;
 servers) modules="matchbox tinkerbell" link=servers ;;
-*) sed -n '5,10s/^# //p' "$0" >&2; exit 2 ;;
+*) sed -n '5,11s/^# //p' "$0" >&2; exit 2 ;;
 esac
 
 if [ -n "${KUBE_BIN:-}" ] && { [ "$set" = newest ] || [ "$set" = older ]; }; then
@@ -123,6 +125,15 @@ packages_of() { # FOLDER
 	esac
 }
 
+add_e2e_test() { # FOLDER
+	nice -n "${NICE:-19}" "$go" test -c -vet=off -p "${JOBS:-2}" -mod=readonly -trimpath -buildvcs=false \
+		-gcflags="$compiler_flags" -ldflags="$(linker_flags "$1")" -o "$top/$1.tmp/e2e.test" k8s.io/kubernetes/test/e2e || return
+	cd "$("$go" list -mod=readonly -m -f '{{.Dir}}' k8s.io/kubernetes)/test/images" || return
+	for file in agnhost/porter/localhost.* nautilus/html/* kitten/html/*; do
+		install -m 644 "$file" "$top/$1.tmp/${file%%/*}-${file##*/}" || return
+	done
+}
+
 # One `go build` a module: its programs share their packages.
 build_module() { # FOLDER
 	part=$top/$1-$(key_of "$1")
@@ -140,7 +151,8 @@ build_module() { # FOLDER
 		# shellcheck disable=SC2046 # packages are words
 		CGO_ENABLED=$cgo GOFLAGS=$flags nice -n "${NICE:-19}" "$go" build -p "${JOBS:-2}" -mod=readonly -trimpath \
 			-buildvcs=false -gcflags="$compiler_flags" \
-			-ldflags="$(linker_flags "$1")" -o "$top/$1.tmp/" $(packages_of "$1")
+			-ldflags="$(linker_flags "$1")" -o "$top/$1.tmp/" $(packages_of "$1") || exit
+		[ "$1" != kubernetes-e2e ] || add_e2e_test "$1"
 	) || die "$1 does not build: see above"
 	rename_programs "$1" "$top/$1.tmp"
 	rm -rf "$top/$1.work"
