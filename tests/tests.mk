@@ -85,8 +85,7 @@ test-cluster: ## run the tests against real Kubernetes: CLUSTER="part of a name"
 	+@$(JOBS_MAKE) agent host test-programs
 	@$(if $(CLUSTER),$(call confined,$(CLUSTER_INPUTS) keepalived) tests/cluster/run.py $(CLUSTER),$(PYTHON) tests/run.py --cluster $(SUITES))
 conformance: ## run Kubernetes' conformance tests on a new cluster, or on KUBECONFIG=FILE: RESUME=1 FOCUS=regex OFFLINE=1
-	@agent/deps/need.sh build test cluster
-	+@$(if $(KUBECONFIG),:,$(JOBS_MAKE) agent $(BOX_GOALS) && $(PYTHON) tests/run.py --inputs $(BOX_INPUTS))
+	+@$(if $(KUBECONFIG),:,agent/deps/need.sh build test cluster && $(JOBS_MAKE) agent $(BOX_GOALS) && $(PYTHON) tests/run.py --inputs $(BOX_INPUTS))
 	@$(PYTHON) tests/conformance/run.py
 # CI builds these too, so that a change of the agent cannot break them unnoticed.
 long-programs: $(FUZZERS)

@@ -245,9 +245,10 @@ class Box:
             self.until("CoreDNS", self.resolves)
 
     def close(self):
-        if self.os:
+        if self.os and self.os.init():
             (self.site.work / f"{self.name}-journal.log").write_text(self.call("journalctl -o short-monotonic", status=None))
             (self.site.work / f"{self.name}-pods.log").write_text(self.call("tail -n2000 /var/log/pods/kube-*/*/*.log", status=None))
+        if self.os:
             self.os.cut_power()
         self.host.close()
         run("ip", "link", "delete", self.name, status=None)

@@ -2,6 +2,7 @@
 """Provides e2e.test and its images: upstream's if they can be downloaded, and otherwise built here."""
 import hashlib
 import pathlib
+import platform
 import re
 import shutil
 import subprocess
@@ -15,7 +16,7 @@ from e2e_images import images
 from testrig import TOP
 from testrig.commands import run
 
-ARCH = run("dpkg", "--print-architecture").strip()
+ARCH = {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
 RELEASES = images.CACHE / "conformance"
 # Specs name these in order to see a pull fail.
 UNPULLABLE = re.compile("invalid|authenticated")
@@ -39,10 +40,10 @@ def release_of(version):
 def download_suite(release):
     """Returns the path of upstream's e2e.test. Raises URLError if it cannot be downloaded."""
     path, url = RELEASES / release / "e2e.test", f"https://dl.k8s.io/release/{release}/kubernetes-test-linux-{ARCH}.tar.gz"
-    with urllib.request.urlopen(f"{url}.sha256", timeout=20) as answer:
-        digest = answer.read(64).decode(errors="replace")
     if path.exists():
         return path
+    with urllib.request.urlopen(f"{url}.sha256", timeout=20) as answer:
+        digest = answer.read(64).decode(errors="replace")
     path.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryFile(dir=path.parent) as file, urllib.request.urlopen(url, timeout=60) as answer:
         shutil.copyfileobj(answer, file)

@@ -24,6 +24,13 @@ class Results:
             part.write_text(json.dumps({"identity": self.identity, "specs": self.specs}, indent=1, sort_keys=True))
             part.rename(self.path)
 
+    def forget(self, names):
+        for name in names:
+            self.specs.pop(name, None)
+        if not self.specs:
+            for log in self.path.parent.glob("logs/*.log"):
+                log.unlink()
+
     def state_of(self, name):
         return self.specs.get(name, {}).get("state", NOT_RUN)
 
@@ -38,9 +45,10 @@ class Results:
 
 
 def find_faults(names, ours, reference=None):
-    """The specs that make the run fail: those without a verdict, and those that fail unless they also fail on the reference cluster."""
-    return [name for name in names
-            if ours.state_of(name) == NOT_RUN or (ours.state_of(name) == FAILED and not (reference and reference.state_of(name) == FAILED))]
+    """The specs that make the run fail: all that have not passed, unless the reference cluster has the same verdict."""
+    def is_excused(name):
+        return reference and ours.state_of(name) == reference.state_of(name) != NOT_RUN
+    return [name for name in ours.pending(names) if not is_excused(name)]
 
 
 def summarize(names, clusters):

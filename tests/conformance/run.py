@@ -15,7 +15,7 @@ import specs
 from results import Results, find_faults, summarize
 from testrig import TOP
 
-OUT = pathlib.Path(os.environ.get("CONFORMANCE_DIR") or TOP / "build/conformance").resolve()
+OUT = pathlib.Path(os.environ.get("CONFORMANCE_DIR") or TOP / "build/conformance").expanduser().resolve()
 INSTALLERS = ("promenade", "kubeadm")
 
 
@@ -51,14 +51,31 @@ def make_plan(version, kubectl):
 def open_results(label, plan, subject):
     """Verdicts are kept only for the same suite and the same subject, which is a cluster or an installer."""
     folder, identity = OUT / label, [digest_of(plan["suite"]), subject]
-    if not is_on("RESUME"):
-        shutil.rmtree(folder, ignore_errors=True)
-    results = Results(folder)
-    if results.identity not in (None, identity):
+    if any(folder.glob("*")) and not (folder / "results.json").exists():
+        raise parts.Unavailable(f"{folder} is not from this command: choose another CONFORMANCE_DIR")
+    try:
+        results = Results(folder)
+    except ValueError as error:
+        raise parts.Unavailable(f"{folder}/results.json is damaged; delete that directory to start again: {error}") from error
+    is_same = results.identity in (None, identity)
+    if is_on("RESUME") and not is_same:
         raise parts.Unavailable(f"the results in {folder} are from another build or cluster: run without RESUME=1")
+    if not is_on("RESUME"):
+        results.forget(plan["names"] if is_same else list(results.specs))
     results.identity = identity
     results.record({})
+    (OUT / "summary.txt").unlink(missing_ok=True)
     return results
+
+
+def run_on_new_cluster(label):
+    with subprocess.Popen([sys.executable, pathlib.Path(__file__).with_name("new_cluster.py"), OUT / label]) as process:
+        try:
+            process.wait()
+        finally:
+            process.wait()  # after Ctrl-C, until it has removed the machines
+    if process.returncode:
+        raise parts.Unavailable(f"the run on the {label} cluster has failed; see {OUT / label}, and continue with RESUME=1")
 
 
 def test_existing(kubeconfig):
@@ -73,6 +90,7 @@ def test_existing(kubeconfig):
     if not (kubectl := shutil.which("kubectl", path=f"{kubeconfig.parent}:{os.environ['PATH']}")):
         raise parts.Unavailable("kubectl is neither beside KUBECONFIG nor in PATH")
     version, server = json.loads(ask("get", "--raw", "/version"))["gitVersion"], ask("config", "view", "--minify", "-ojsonpath={..server}")
+    ask("get", "events", "-A", "--field-selector=reason=Failed", "-oname")  # without them, a missing image would go unnoticed
     print(f"conformance: testing {server}, Kubernetes {version}. Some specs fill the nodes or evict their pods.", flush=True)
     # KUBECONFIG is often exported for daily work.
     if sys.stdin.isatty() and input("Type yes to continue: ").strip() != "yes":
@@ -101,8 +119,7 @@ def test_new():
         (OUT / label / "plan.json").write_text(json.dumps(plan))
         if results.pending(plan["names"]):
             print(f"{label}: creating a cluster", flush=True)
-            if subprocess.run([sys.executable, pathlib.Path(__file__).with_name("new_cluster.py"), OUT / label], check=False).returncode:
-                raise parts.Unavailable(f"the run on the {label} cluster has failed; see {OUT / label}, and continue with RESUME=1")
+            run_on_new_cluster(label)
     return plan["names"], {label: Results(OUT / label) for label in chosen}
 
 
@@ -110,6 +127,8 @@ def main():
     names, clusters = test_existing(pathlib.Path(setting("KUBECONFIG")).expanduser().absolute()) if setting("KUBECONFIG") else test_new()
     faults = find_faults(names, *clusters.values())
     text = summarize(names, clusters)
+    if setting("FOCUS"):
+        text = f"Only the specs that match '{setting('FOCUS')}':\n{text}"
     if len(clusters) > 1:
         text += "".join(f"\nonly with Promenade: {name}" for name in faults) or "\nNo spec fails only with Promenade."
     (OUT / "summary.txt").write_text(text + "\n")

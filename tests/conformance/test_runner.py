@@ -36,8 +36,9 @@ json.dump([{"SpecReports": reports}], open(options["--ginkgo.json-report"], "w")
 KUBECTL = r"""#!/bin/sh
 case $* in
 */version) echo '{"gitVersion": "v1.30.2+k3s1"}' ;;
+*events*-oname) [ ! -e "${1#*=}.forbidden" ] || { echo Forbidden >&2; exit 1; } ;;
 *kube-system*) cat "${1#*=}" ;;
-*events*) printf '%s Failed to pull image "%s": not found\n' pulls registry.k8s.io/absent:1 invalid invalid.registry.k8s.io/invalid/alpine:3.1
+*--watch*) printf '%s Failed to pull image "%s": not found\n' pulls registry.k8s.io/absent:1 invalid invalid.registry.k8s.io/invalid/alpine:3.1
 	exec sleep 60 ;;
 esac
 """
@@ -68,7 +69,7 @@ def check_verdicts_and_resuming(cluster, _):
     said, ran = cluster.test(outcomes, 1)
     assert ran == {GOOD, BAD, PULLS, INVALID} and "as released" in said, (ran, said)
     assert f"not runnable: {PULLS}\n" in said and said.endswith("2 passed, 1 failed, 1 not runnable\n"), said
-    said, ran = cluster.test({**outcomes, BAD: "passed"}, 0, RESUME="1")
+    said, ran = cluster.test({**outcomes, BAD: "passed"}, 1, RESUME="1")
     assert ran == {BAD, PULLS} and said.endswith("3 passed, 0 failed, 1 not runnable (1 passed only when repeated)\n"), (ran, said)
     os_tree.write(cluster.work, {"admin.conf": "uid-2"})
     assert "another build or cluster" in cluster.test(outcomes, 1, RESUME="1")[0]
@@ -87,17 +88,34 @@ def check_mistakes_keep_the_results(cluster, _):
     assert cluster.test({GOOD: "passed"}, 0, RESUME="1")[1] == set()
 
 
+def check_a_focus_keeps_other_verdicts(cluster, server):
+    outcomes = {GOOD: "passed", INVALID: "passed"}
+    cluster.test(outcomes, 0)
+    server.files = {}  # the cached e2e.test is enough
+    said, ran = cluster.test(outcomes, 0, FOCUS="good")
+    assert ran == {GOOD} and "Only the specs that match 'good'" in said, said
+    assert cluster.test(outcomes, 0, RESUME="1")[1] == set()
+
+
+def check_refusals(cluster, _):
+    for path, text in (("out/existing/notes", "is not from this command"), ("out/existing/results.json", "is damaged"), ("admin.conf.forbidden", "Forbidden")):
+        os_tree.write(cluster.work, {path: "{"})
+        said, ran = cluster.test({GOOD: "passed"}, 1)
+        assert text in said and not ran and (cluster.work / path).read_text() == "{", said
+
+
 def check_a_damaged_download_is_not_run(cluster, server):
     server.faults[r"cdn.*\.sha256"] = (200, b"0" * 64)
     said, ran = cluster.test({GOOD: "passed"}, 1)
     assert "does not match" in said and not ran, said
 
 
-def check_only_a_failure_with_kubeadm_excuses(cluster, _):
+def check_only_the_same_verdict_with_kubeadm_excuses(cluster, _):
     ours, theirs = Results(cluster.work / "a"), Results(cluster.work / "b")
-    ours.record({name: (FAILED, "") for name in "abcd"} | {"e": (PASSED, "")})
-    theirs.record({"a": (FAILED, ""), "b": (PASSED, ""), "c": (NOT_RUNNABLE, ""), "e": (FAILED, ""), "f": (FAILED, "")})
-    assert find_faults("abcdef", ours, theirs) == list("bcdf")
+    ours.record({name: (FAILED, "") for name in "abcd"} | {"e": (PASSED, ""), "g": (NOT_RUNNABLE, ""), "h": (NOT_RUNNABLE, "")})
+    theirs.record({"a": (FAILED, ""), "b": (PASSED, ""), "c": (NOT_RUNNABLE, ""), "e": (FAILED, ""), "f": (FAILED, ""),
+                   "g": (NOT_RUNNABLE, ""), "h": (PASSED, "")})
+    assert find_faults("abcdefghi", ours, theirs) == list("bcdfhi")
 
 
 def check_batches_cover_each_spec_once(*_):
