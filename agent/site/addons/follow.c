@@ -189,7 +189,9 @@ void addons_turn(struct addons_follower *follower, const struct site *site)
 		follower->child = 0;
 		follower->next_ms =
 			site->env->now_ms() +
-			(status ? RETRY_MS : PAUSE_MS * (1 + site->document.machine_count / MACHINES_PER_PAUSE));
+			(status ? RETRY_MS
+				: PAUSE_MS * (1 + site->document.machine_count /
+							     MACHINES_PER_PAUSE));
 	}
 	/* The passwords are set when roles are served. */
 	if (!site->has_cluster || !json_object_get(site->addons, "passwords") ||
