@@ -46,6 +46,7 @@ struct bmc_slot {
 	bool is_outdated;  /* the passwords or the cluster file have changed */
 	bool is_unrecorded;
 	bool must_arm, must_prove;
+	bool has_booted; /* since the last BMC_ARM began, which may have read the BMC too early */
 	struct seal_ask ask; /* the last one */
 };
 
@@ -178,6 +179,7 @@ void bmc_take_request(struct bmc_tender *tender, const json_t *request,
 	struct bmc_slot *slot = slot_of(tender, machine);
 	json_t *event CLEANUP(json_done) = NULL;
 	char uuid[37];
+	bool runs_os;
 
 	if (!tender->is_active)
 		return;
@@ -195,10 +197,11 @@ void bmc_take_request(struct bmc_tender *tender, const json_t *request,
 	if (sender->state == RACK_PREPARED)
 		set_note(tender, slot, "prepared", json_true());
 	/* Not before the OS runs, because the agent may reboot to start it from the disk. */
-	slot->must_arm = sender->state == RACK_PREPARED &&
-			 (slot->must_arm || *json_text_at(request, "running") ||
-				 role_has_word("promenade/network promenade/kubelet-up",
-					 json_text_at(event, "name")));
+	runs_os = *json_text_at(request, "running") ||
+		  role_has_word("promenade/network promenade/kubelet-up",
+			  json_text_at(event, "name"));
+	slot->has_booted |= runs_os;
+	slot->must_arm = sender->state == RACK_PREPARED && (slot->must_arm || runs_os);
 }
 
 /* Root on an installed OS can write to the console, so a name that has a key gets another only after `promenade bmc netboot`. */
@@ -282,7 +285,7 @@ static void reap(struct bmc_slot *slot, uint64_t now_ms)
 		slot->console_ms = now_ms + (status ? SURVEY_MS : READ_AGAIN_MS);
 	else if (slot->job != BMC_SURVEY)
 		slot->action_ms = now_ms + (status ? SURVEY_MS : BMC_STAGGER_MS);
-	slot->must_arm &= slot->job != BMC_ARM || status != 0;
+	slot->must_arm &= slot->job != BMC_ARM || status != 0 || slot->has_booted;
 }
 
 static bool awaits_start(struct bmc_tender *tender, const struct bmc_slot *slot,
@@ -313,6 +316,7 @@ static bool choose_job(struct bmc_tender *tender, struct bmc_slot *slot,
 		slot->must_prove = false;
 		slot->job = BMC_PROVE;
 	} else if (may_act && slot->must_arm) {
+		slot->has_booted = false;
 		slot->job = BMC_ARM;
 	} else if (may_act && seen->bmc.awaits_start &&
 		   strcmp(seen->bmc.power, "off") == 0 && !tender->must_publish &&
