@@ -10,7 +10,7 @@ ADDON_KEYS = {
     "images.kubeProxy": (IMAGE, "-n kube-system daemonset kube-proxy", IMAGE),
     "images.flannel": (IMAGE, "-n kube-flannel daemonset kube-flannel-ds", IMAGE),
     "images.flannelCNI": (IMAGE[:-1] + "2", "-n kube-flannel daemonset kube-flannel-ds", IMAGE[:-1] + "2"),
-    "defaults.node.kubeProxy.config": ({"conntrack": {"maxPerCore": 0}, "oomScoreAdj": -987}, "-n kube-system configmap kube-proxy", "-987"),
+    "defaults.node.kubeProxy.config": ({"conntrack": {"maxPerCore": 0}, "oomScoreAdj": -987}, "-n kube-system configmap kube-proxy", "oomScoreAdj: -987"),
     "addons.kubeProxy": (False, "clusterrolebinding kubeadm:node-proxier", None),
     "manifests": ([], "service pulled", None),
 }
