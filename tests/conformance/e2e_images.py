@@ -36,7 +36,8 @@ def web_server(animal):
 
 RECIPES = {
     "agnhost": agnhost,
-    "busybox": lambda: with_busybox(("busybox",), {}, [], command=["sh"]),
+    # Unlike upstream's, Debian's BusyBox shell drops environment variables with names such as data-1.
+    "busybox": lambda: with_busybox(("busybox", "bash"), {}, [], {"usr/bin/sh": "bash"}, command=["sh"]),
     "glibc-dns-testing": lambda: with_busybox(NETWORK_TOOLS, {}, [], command=["bash"]),
     "kitten": lambda: web_server("kitten"),
     "nautilus": lambda: web_server("nautilus"),
