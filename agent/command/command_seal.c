@@ -131,7 +131,8 @@ static void announce(void *context)
 static int follow_log(
 	const struct seal_folders *folders, const char *path, struct err *err)
 {
-	static const struct loop_part sealing = {take_request, take_code, announce, NULL};
+	static const struct loop_part sealing = {
+		.line = take_request, .typed = take_code, .caught_up = announce};
 	struct following following = {{folders, .say = say}, path};
 	int rc = loop_run(
 		path, &(struct loop_position){.offset = 0}, &sealing, 1, &following, err);

@@ -398,10 +398,6 @@ static int serve(struct work *work, const struct options *options, struct err *e
 	}
 	site->must_restart = false;
 	name_page(site);
-	screen_say(site->screen, "%s: %s. Press Ctrl-C to stop",
-		options->watch ? "watching what your servers serve" : "serving",
-		site->document.serve.netboot ? "switch the machines on"
-					     : "launch the VMs");
 	return watch_run(
 		site, options->watch ? NULL : &work->servers, true, read_document, err);
 }

@@ -33,7 +33,7 @@ struct loop {
 	struct lines log, typed;
 	int changes; /* inotify, so that a machine's request does not wait for LOOK_MS; optional */
 	struct loop_position *position;
-	off_t history_len; /* of the log at the start */
+	off_t history_len; /* of the log at the start; unlimited for a pipe */
 	bool is_live;      /* that much has been read */
 	uint64_t tick_ms;  /* when the last tick ended */
 	int rc;            /* of the tick that has ended the loop */
@@ -51,6 +51,7 @@ static void tick(struct loop *loop)
 /* One series of reads may hold the requests of a thousand machines. */
 static void take_line(struct loop *loop, const char *line)
 {
+	loop->is_live |= loop->log.offset > loop->history_len;
 	if (loop->is_live && wait_now_ms() >= loop->tick_ms + LOOK_MS)
 		tick(loop);
 	for (const struct loop_part *part = loop->parts; part < loop->end; part++)
@@ -115,7 +116,7 @@ static bool reopen(struct loop *loop)
 		return false;
 	fd_close(&loop->log.fd);
 	loop->log.fd = fd;
-	loop->log.offset = loop->position->offset = 0;
+	loop->log.offset = loop->position->offset = loop->history_len = 0;
 	loop->position->rotations++;
 	buf_done(&loop->log.text);
 	watch_log(loop);
@@ -185,8 +186,11 @@ int loop_run(const char *path, struct loop_position *position,
 		return err_errno(err, errno, "open '%s'", path);
 	if (position->offset)
 		loop.log.offset = lseek(loop.log.fd, position->offset, SEEK_SET);
-	loop.history_len = status.st_size;
+	loop.history_len = S_ISREG(status.st_mode) ? status.st_size : INT64_MAX;
 	watch_log(&loop);
+	for (const struct loop_part *part = parts; part < loop.end; part++)
+		if (part->started)
+			part->started(context);
 	rc = run(&loop, S_ISREG(status.st_mode));
 	fd_close(&loop.changes);
 	fd_close(&loop.log.fd);

@@ -14,6 +14,8 @@
 
 /* Each event goes to all parts, in their order. Any function may be NULL. */
 struct loop_part {
+	/* The log is open: every line that is appended from now on is live. */
+	void (*started)(void *context);
 	/* A line of the log. is_live is false for the lines that were there at the start. */
 	void (*line)(void *context, const char *line, bool is_live);
 	/* A line of standard input. It is delivered after the requests that preceded it. */

@@ -139,6 +139,21 @@ def case_one_bad_machine_blocks_no_other():
         assert [one.awaits_role()["arch"] for one in good] == ["arm64"] * 2 and bad.role() is None
 
 
+def case_a_request_during_the_replay_counts():
+    install_package()
+    worker = Arm("w1", 21)
+    write(pair()[0], worker)
+    with Serve() as serve:
+        serve.settle()
+    log = LAB / "serve/machines.jsonl"
+    log.write_bytes(log.read_bytes() * 3000)
+    with Serve() as serve:
+        serve.process.send_signal(signal.SIGSTOP)  # while it reads the old lines
+        worker.role()
+        serve.process.send_signal(signal.SIGCONT)
+        serve.says("w1 needs a role for arm64")
+
+
 def case_new_hardware_drops_the_old_architecture():
     install_package()
     old, new = X86("w1", 21), Arm("w1", 22)

@@ -626,7 +626,21 @@ static int refresh_views(void *context, struct err *err UNUSED)
 	return 0;
 }
 
+/* Whoever reads this message can rely on it: from here on, requests are acted on and signals end the loop. */
+static void announce(void *context)
+{
+	const struct watch *watch = context;
+	const struct site *site = watch->site;
+
+	if (watch->keeps_folder)
+		screen_say(site->screen, "%s: %s. Press Ctrl-C to stop",
+			watch->servers ? "serving" : "watching what your servers serve",
+			site->document.serve.netboot ? "switch the machines on"
+						     : "launch the VMs");
+}
+
 static const struct loop_part parts[] = {
+	{.started = announce},
 	{.line = parse_line, .tick = check_signals},
 	{.line = track_machine},
 	{.line = seal_on_request, .typed = take_typed_code},
