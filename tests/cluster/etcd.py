@@ -53,6 +53,12 @@ class Member:
         PROCESSES.append(self.process)
         return self
 
+    def check_alive(self):
+        """Fails with the last line of the log if etcd has exited by itself."""
+        if self.process in PROCESSES and self.process.poll() is not None:
+            with open(self.folder + "/log", errors="replace") as log:
+                need(False, f"etcd '{self.name}' has exited: {''.join(log.readlines()[-1:])}")
+
     def stop(self, number=signal.SIGTERM):
         self.process.send_signal(number)
         self.process.wait(120)
@@ -62,8 +68,12 @@ class Member:
 def call(members, *words, options=(), client=None):
     members = members if isinstance(members, list) else [members]
     ends = [m if isinstance(m, str) else m.client for m in members]
-    return tool(*QUICK, "ca=" + SITE.ca_file, "client=" + (client or SITE.client_file),
+    text = tool(*QUICK, "ca=" + SITE.ca_file, "client=" + (client or SITE.client_file),
                 *["endpoint=" + end for end in ends], *options, "etcd", *words, seconds=150)
+    for member in members:
+        if isinstance(member, Member):
+            member.check_alive()
+    return text
 
 
 def up(member):

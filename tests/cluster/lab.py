@@ -34,6 +34,7 @@ COMPONENTS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-schedul
 SETS = ("newest", "older")
 USUAL_PORTS = (6443, 2379, 2380, 2381, 10257, 10259)
 PORTS = range(10500, 32768)  # net.ipv4.ip_local_port_range begins behind it
+RESERVED_PORTS = set()  # returned by free_ports(); their servers may not have started yet
 CONFIG = """apiVersion: kubeadm.k8s.io/v1beta4
 kind: InitConfiguration
 bootstrapTokens:
@@ -80,7 +81,9 @@ def free_ports(address, count):
         port = secrets.randbelow(PORTS.stop - PORTS.start) + PORTS.start
         with contextlib.suppress(OSError), socket.socket(family) as sock:
             sock.bind((address, port))
-            ports += [port] if port not in ports else []
+            if port not in RESERVED_PORTS:
+                RESERVED_PORTS.add(port)
+                ports.append(port)
     return ports
 
 
