@@ -36,8 +36,10 @@ def case_address_is_learned():
         assert worker.role() is None
         serve.says("w1 .* waiting for cp to bootstrap the cluster")
         assert endpoint_of(impostor) == "https://10.9.0.66:6443"
-        assert first.role() is None, "a role for another address"
-        assert endpoint_of(first) == endpoint_of(worker) == "https://10.9.0.11:6443"
+        by_mac = "/roles/mac/52-54-00-ab-00-0b.yaml"
+        assert impostor.request(by_mac)[0] == 200 and first.request(by_mac)[0] == 404, "a role for another address"
+        assert endpoint_of(first) == "https://10.9.0.11:6443"
+        until(lambda: endpoint_of(worker) == "https://10.9.0.11:6443")
         assert worker.request("/for/10.9.0.11/roles/mac/52-54-00-ab-00-0b.yaml")[0] == 404
         assert impostor.secret(".json") is None
         first.is_released(serve)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """What the cases of run.py share: a host with one link, the command, and machines that ask as the agent does."""
+import contextlib
 import hashlib
 import http.client
 import itertools
@@ -8,6 +9,7 @@ import os
 import pathlib
 import re
 import shutil
+import socket
 import ssl
 import subprocess
 import urllib.parse
@@ -185,6 +187,11 @@ class Machine:
         server.request("POST" if body else "GET", path, body, headers or {})
         answer = server.getresponse()
         found = answer.status, answer.read()
+        if server.sock:  # nginx logs after it has answered: wait for its close, so that the log is in the order of requests
+            with contextlib.suppress(OSError):
+                server.sock.shutdown(socket.SHUT_WR)
+                while server.sock.recv(4096):
+                    pass
         server.close()
         return found
 
