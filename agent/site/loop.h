@@ -14,7 +14,7 @@
 
 /* Each event goes to all parts, in their order. Any function may be NULL. */
 struct loop_part {
-	/* The log is open: every line that is appended from now on is live. */
+	/* The log is open. In a regular file, every line that is appended from now on is live. */
 	void (*started)(void *context);
 	/* A line of the log. is_live is false for the lines that were there at the start. */
 	void (*line)(void *context, const char *line, bool is_live);
@@ -22,7 +22,7 @@ struct loop_part {
 	void (*typed)(void *context, const char *line);
 	/* The log has been read to its end, or a flood of requests is being interrupted. */
 	void (*caught_up)(void *context);
-	/* About twice a second once the old lines are read, even during a flood. Any result but 0 ends the loop. */
+	/* Two to five times a second once the old lines are read, even during a flood. Any result but 0 ends the loop. */
 	int (*tick)(void *context, struct err *err);
 };
 

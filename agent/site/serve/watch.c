@@ -626,7 +626,7 @@ static int refresh_views(void *context, struct err *err UNUSED)
 	return 0;
 }
 
-/* Whoever reads this message can rely on it: from here on, requests are acted on and signals end the loop. */
+/* The message waits until the log is open, so that no request that follows it is taken for an old one. */
 static void announce(void *context)
 {
 	const struct watch *watch = context;
