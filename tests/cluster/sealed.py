@@ -274,9 +274,7 @@ def log_moves():
     with Server() as server:
         for name in ("w2", "w3", "w4"):
             (server.lab / f"credentials/{name}.pem").write_text("")
-        add_line(server.log, "/w1.pem", key := x509.new_public_point())
-        text = server.log.read_text()
-        server.log.write_text("")
+        text = line_of("/w1.pem", key := x509.new_public_point())
         with server.log.open("a") as log:
             log.write(text[:-40])
             log.flush()
