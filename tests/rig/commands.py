@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: MIT
 """Runs the commands and starts the servers that a test needs."""
+# Python loads this module on first use, and it registers fork handlers. If another thread is inside start() at that moment,
+# it runs only the second handler of the pair and releases a lock that it does not hold.
+import concurrent.futures.thread  # noqa: F401
 import contextlib
 import ctypes
 import signal
