@@ -26,6 +26,8 @@ for name, state in json.load(open(os.environ["OUTCOMES"])).items():
     if not re.search(options["--ginkgo.focus"], "Kubernetes e2e suite " + name):
         state = "skipped"
     elif not is_dry:
+        while not os.path.exists(options["--kubeconfig"] + ".watched"):
+            time.sleep(0.02)
         time.sleep(0.2)
         print(name, file=open(os.environ["OUTCOMES"] + ".ran", "a"))
     first, rest = name.split(" ", 1)
@@ -39,6 +41,7 @@ case $* in
 *events*-oname) [ ! -e "${1#*=}.forbidden" ] || { echo Forbidden >&2; exit 1; } ;;
 *kube-system*) cat "${1#*=}" ;;
 *--watch*) printf '%s Failed to pull image "%s": not found\n' pulls registry.k8s.io/absent:1 invalid invalid.registry.k8s.io/invalid/alpine:3.1
+	: >"${1#*=}.watched"
 	exec sleep 60 ;;
 esac
 """
@@ -58,6 +61,7 @@ class Cluster:
     def test(self, outcomes, status, **variables):
         """Returns the output, and the specs that have run."""
         os_tree.write(self.work, {"outcomes": json.dumps(outcomes), "outcomes.ran": ""})
+        (self.work / "admin.conf.watched").unlink(missing_ok=True)
         said = output(TOP / "tests/conformance/run.py", status=status, env={
             "PATH": os.environ["PATH"], "KUBECONFIG": self.work / "admin.conf", "OUTCOMES": self.work / "outcomes", "XDG_CACHE_HOME": self.work,
             "CONFORMANCE_DIR": self.work / "out", "SSL_CERT_FILE": "/etc/ssl/certs/ca-certificates.crt", **variables})
