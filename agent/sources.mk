@@ -143,7 +143,7 @@ SRC_site/ask := \
 SRC_site/bmc := \
 	console control identity ipmi passwords proof redfish session tend
 SRC_site/change := \
-	change inputs kubeadm revisions snapshot
+	change inputs judge kubeadm revisions snapshot
 SRC_site/cloud := \
 	enrollment user_data
 SRC_site/rack := \

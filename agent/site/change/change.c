@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/fs.h"
 #include "formats/json.h"
@@ -11,6 +10,7 @@
 #include "record/record.h"
 #include "role/role_decode.h"
 #include "site/addons/addons.h"
+#include "site/change/judge.h"
 #include "site/change/revisions.h"
 #include "site/render/cluster_record.h"
 #include "site/serve/screen.h"
@@ -32,32 +32,6 @@ static void comparison_done(struct comparison *comparison)
 	json_done(&comparison->after);
 	json_done(&comparison->changes);
 	json_done(&comparison->reboots);
-}
-
-int change_check(const struct site *site, struct err *err)
-{
-	json_t *before CLEANUP(json_done) = site_read_json(site, RECORD_SITE_SNAPSHOT);
-	const char *had = json_text_at(before, "podNetwork"),
-		   *has = addons_pod_network(&site->document);
-	const char *range = json_find_text(before, "shared.networking.podCIDR");
-
-	if (!site->document.version || !cluster_record_exists(site->fd))
-		return 0;
-	if (!json_object_size(before) &&
-		site_role_had(site, site->first.name, "cluster:") &&
-		!site_role_had(site, site->first.name, "flannel: false"))
-		had = "flannel";
-	if (*had && *has && strcmp(had, has) != 0)
-		return err_set(err, E_ROLE,
-			"the pod network of a running cluster cannot change from %s to %s in one step. Turn both off, with 'addons: {flannel: false}', uninstall %s, and then turn %s on: see \"Changing the pod network\" in how-to/pod-network.md",
-			had, has, had, has);
-	/* The file of an older site may already differ from its cluster, and must be able to return to the running value. */
-	if (*range && fs_exists(site->fd, RECORD_SITE_DEFAULTS) && addons_follow(site) &&
-		strcasecmp(range, site->document.shared.networking.pod_cidr) != 0)
-		return err_set(err, E_ROLE,
-			"networking.podCIDR of a running cluster cannot change, because every Node keeps its range. Restore %s, or create a new cluster: see \"Starting over\" in serve.md",
-			range);
-	return 0;
 }
 
 static int find_changes(json_t *changes, const char *machine, const char *path,
@@ -230,32 +204,6 @@ static int compare_manifests(struct comparison *comparison)
 	return 0;
 }
 
-static struct effect judge(const struct comparison *comparison, const char *key)
-{
-	const struct effect *effect = effect_of(key);
-	const unsigned int from = params_minor_of(
-				   json_find_text(comparison->before, "shared.version")),
-			   to = params_minor_of(
-				   json_find_text(comparison->after, "shared.version"));
-
-	if (strcmp(key, "version") == 0 && from && to && (to < from || to > from + 1))
-		return (struct effect){.kind = EFFECT_NONE,
-			.note = to < from
-					? "control planes that have all been upgraded refuse an earlier minor version"
-					: "control planes refuse to skip a minor version, so upgrade one at a time"};
-	if (str_has_prefix(key, "recover") &&
-		!json_find(comparison->after, "shared.recover"))
-		return (struct effect){.kind = EFFECT_LIVE,
-			.note = "no further machine starts a recovery"};
-	if (role_has_word("addons.flannel addons.cilium addons.calico", key) &&
-		!*json_text_at(comparison->after, "podNetwork"))
-		return (struct effect){.kind = EFFECT_NONE,
-			.note = "a pod network is never pruned, and keeps running unmanaged"};
-	return effect ? *effect
-		      : (struct effect){.kind = EFFECT_NONE,
-				.note = "this release does not know that key"};
-}
-
 static const char *how_to_reboot(const struct comparison *comparison)
 {
 	const struct role_update *update = &comparison->site->document.shared.update;
@@ -296,9 +244,11 @@ static int compare(struct comparison *comparison)
 	for (enum effect_kind kind = EFFECT_LIVE; kind <= EFFECT_NONE; kind++) {
 		json_object_foreach(comparison->changes, key, machines)
 		{
-			if (judge(comparison, key).kind == kind)
-				TRY(say(comparison, key, judge(comparison, key),
-					machines));
+			const struct effect effect = change_judge(comparison->site,
+				comparison->before, comparison->after, key);
+
+			if (effect.kind == kind)
+				TRY(say(comparison, key, effect, machines));
 		}
 	}
 	if (json_object_size(comparison->reboots))
