@@ -352,6 +352,16 @@ static bool is_of(const struct address *address, int family)
 	return family == AF_UNSPEC || address->family == family;
 }
 
+/* The kernel removes a connected IPv4 route with its address. The on-link route of a router advertisement has its own lifetime,
+ * and outlives the address on Linux 6.18. It is still needed if the link keeps an IPv6 address. */
+static bool is_left_to_kernel(const struct nlmsg_route *route, const struct address *keep)
+{
+	return route->protocol == RTPROT_KERNEL &&
+	       (route->destination.family != AF_INET6 ||
+		       address_is_link_local(&route->destination) ||
+		       (keep && keep->family == AF_INET6));
+}
+
 /* Each removal is tried; the first failure is what is reported. */
 int netlink_flush(struct netlink *netlink, int index, int family,
 	const struct address *keep, struct err *err)
@@ -362,9 +372,8 @@ int netlink_flush(struct netlink *netlink, int index, int family,
 
 	IGNORE_RESULT(netlink_list_routes(netlink, index, &routes, &first));
 	for (size_t i = 0; i < routes.count; i++)
-		/* A connected route belongs to its address and goes with it. */
 		if (is_of(&routes.items[i].destination, family) &&
-			routes.items[i].protocol != RTPROT_KERNEL)
+			!is_left_to_kernel(&routes.items[i], keep))
 			IGNORE_RESULT(change_route(netlink, RTM_DELROUTE,
 				&routes.items[i], first.code ? NULL : &first));
 	IGNORE_RESULT(netlink_list_addresses(

@@ -118,9 +118,8 @@ int netlink_add_route(struct netlink *netlink, const struct nlmsg_route *route,
 
 /* Removes all addresses and all unicast main-table routes of one link and family
  * (AF_INET, AF_INET6, or AF_UNSPEC for both), apart from link-local IPv6, which the
- * kernel owns and drops with the link, and connected routes, which go with their address.
- * keep, where not NULL, is an address that stays. Errors: the first; the rest is still
- * tried. */
+ * kernel owns and drops with the link. keep, where not NULL, is an address that stays, together
+ * with the on-link routes that it needs. Errors: the first; the rest is still tried. */
 int netlink_flush(struct netlink *netlink, int index, int family,
 	const struct address *keep, struct err *err) MUST_USE;
 
