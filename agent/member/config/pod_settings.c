@@ -238,6 +238,7 @@ void pod_settings_warn(const struct control_plane_config *config, struct strlist
 {
 	struct control_plane node CLEANUP(control_plane_done) = {.config = config};
 
+	secrets_warn_of_keys(config->env, config->role, ret);
 	if (!*config->address || control_plane_params(&node, NULL) < 0)
 		return;
 	for (enum component i = COMPONENT_ETCD; i < COMPONENT_COUNT; i++) {

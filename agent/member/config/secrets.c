@@ -127,16 +127,34 @@ int secrets_read_keys(
 	return vault_read_keys(&text, path, ret, err);
 }
 
+/* Returns 1 if the given keys are from before this machine's last rotation. Their first key may have leaked since. */
+static int merge_keys(const struct env *env, const struct buf *given, const char *path,
+	struct strlist *ret, struct err *err)
+{
+	struct strlist own CLEANUP(vault_keys_done) = STRLIST_INIT,
+			   offered CLEANUP(vault_keys_done) = STRLIST_INIT;
+	bool is_outdated;
+
+	if (!fs_exists(env->target_fd, path))
+		return vault_read_keys(given, path, ret, err);
+	TRY(vault_read_keys(given, path, &offered, err));
+	TRY(secrets_read_keys(env, path, &own, err));
+	is_outdated = strlist_has(&own, offered.items[0]) &&
+		      !strlist_has(&offered, own.items[0]);
+	if (is_outdated)
+		TRY(secrets_read_keys(env, path, ret, err));
+	TRY(vault_read_keys(given, path, ret, err));
+	TRY(secrets_read_keys(env, path, ret, err));
+	return is_outdated;
+}
+
 int secrets_merge_keys(const struct secret_source *source, const char *id,
 	const char *path, struct strlist *ret, struct err *err)
 {
 	struct buf given CLEANUP(secret_done) = BUF_INIT;
 
 	TRY(secrets_get(source, id, &given, err));
-	TRY(vault_read_keys(&given, path, ret, err));
-	return fs_exists(source->env->target_fd, path)
-		       ? secrets_read_keys(source->env, path, ret, err)
-		       : 0;
+	return merge_keys(source->env, &given, path, ret, err) < 0 ? err->code : 0;
 }
 
 int secrets_install_keys(const struct secret_source *source, const char *id,
@@ -175,15 +193,47 @@ int secrets_add_objects(
 	return registry_add_objects(objects, passwords, err);
 }
 
+/* As merge_keys(), with keys that were fetched earlier. */
+static int merge_stored(
+	const struct env *env, const char *id, const char *path, struct strlist *ret)
+{
+	struct buf given CLEANUP(secret_done) = BUF_INIT;
+	struct err ignored = ERR_INIT;
+
+	TRY(record_read(
+		env->target_fd, PATH(RECORD_SECRETS "/%s", id), &given, &ignored));
+	return merge_keys(env, &given, path, ret, &ignored);
+}
+
 static bool has_backup_key(const struct env *env, const char *id)
 {
-	struct buf given CLEANUP(secret_done) = BUF_INIT,
-			 found CLEANUP(secret_done) = BUF_INIT;
+	struct strlist own CLEANUP(vault_keys_done) = STRLIST_INIT,
+			   merged CLEANUP(vault_keys_done) = STRLIST_INIT;
 
-	return !*id || (record_read(env->target_fd, PATH(RECORD_SECRETS "/%s", id),
-				&given, NULL) == 0 &&
-			       env_read(env, SECRETS_BACKUP_KEY, &found, NULL) == 0 &&
-			       str_has_prefix(buf_text(&found), buf_text(&given)));
+	return !*id || (merge_stored(env, id, SECRETS_BACKUP_KEY, &merged) >= 0 &&
+			       secrets_read_keys(env, SECRETS_BACKUP_KEY, &own,
+				       &(struct err)ERR_INIT) == 0 &&
+			       own.count == merged.count &&
+			       strcmp(own.items[0], merged.items[0]) == 0);
+}
+
+static void warn_of_keys(
+	const struct env *env, const char *id, const char *path, struct strlist *ret)
+{
+	struct strlist keys CLEANUP(vault_keys_done) = STRLIST_INIT;
+
+	if (*id && merge_stored(env, id, path, &keys) > 0)
+		strlist_printf(ret,
+			"the site directory lacks this machine's current key, which stays in use: copy '%s' to the site's directory 'pki', and save the cluster file again",
+			path);
+}
+
+void secrets_warn_of_keys(
+	const struct env *env, const struct role *role, struct strlist *ret)
+{
+	warn_of_keys(
+		env, role->cluster.secrets.encryption_key, SECRETS_ENCRYPTION_KEY, ret);
+	warn_of_keys(env, role->cluster.secrets.backup_key, SECRETS_BACKUP_KEY, ret);
 }
 
 static int secrets_check(struct step_context *context, const struct step *step UNUSED,

@@ -25,9 +25,14 @@ int secrets_store_delivered(
 int secrets_get(const struct secret_source *source, const char *id, struct buf *ret,
 	struct err *err) MUST_USE;
 
-/* Appends the keys of the file with this ID, and then those at path. The caller vault_keys_done()s ret. Errors: as secrets_get(). */
+/* Appends the keys of the file with this ID, and then those at path. If that file is from before the last rotation, the keys at
+ * path come first. The caller vault_keys_done()s ret. Errors: as secrets_get(). */
 int secrets_merge_keys(const struct secret_source *source, const char *id,
 	const char *path, struct strlist *ret, struct err *err) MUST_USE;
+
+/* Appends a warning for each key file of the role that is from before the last rotation. */
+void secrets_warn_of_keys(
+	const struct env *env, const struct role *role, struct strlist *ret);
 
 /* Writes those keys to path. Errors: as secrets_get(). */
 int secrets_install_keys(const struct secret_source *source, const char *id,
