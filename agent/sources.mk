@@ -26,7 +26,7 @@ SRC_model := \
 SRC_model/disk := \
 	disk_rule disk_search slot_state slots
 SRC_record := \
-	format record
+	format history record
 SRC_host := \
 	borrow credential env firmware machine_key mount nic_name os_run policy policy_read sysfs systemd tpm
 SRC_host/kexec := \
@@ -121,7 +121,7 @@ SRC_member/running := \
 	leases processes restart rotation self_host
 SRC_member/steps := \
 	agent cluster cluster_control_plane install_ready leave_step member_address member_guard pod_files \
-	settings steps virtual_address
+	settings site_guard steps virtual_address
 SRC_member/upgrade := \
 	drain member_version merge next next_os rules settle survey turn update_source upgrade upgrade_check \
 	upgrade_objects upgrade_steps
@@ -143,7 +143,7 @@ SRC_site/ask := \
 SRC_site/bmc := \
 	console control identity ipmi passwords proof redfish session tend
 SRC_site/change := \
-	change inputs judge kubeadm revisions snapshot
+	change inputs judge kubeadm lineage other_cluster revisions snapshot
 SRC_site/cloud := \
 	enrollment user_data
 SRC_site/rack := \

@@ -369,6 +369,7 @@ static int prepare(struct boot *boot, struct err *err)
 		.role_text = boot->asked.text.bytes.bytes,
 		.role_len = boot->asked.text.bytes.len,
 		.role_signature = &boot->asked.text.signature,
+		.site_history = &boot->asked.text.history,
 		.progress = boot_show_progress,
 		.progress_context = &progress};
 	struct run run = {.context = &context,

@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "boot/boot_hold.h"
+#include "member/steps/site_guard.h"
 #include "model/plan.h"
 #include "record/record.h"
 
@@ -351,6 +352,22 @@ static int ask_until_answered(struct boot_role *asked, struct err *err)
 	}
 }
 
+/* True if the role is from an out-of-date site, and the last good role has replaced it. */
+static bool keeps_newer_role(struct boot_role *asked)
+{
+	const struct root_prepared *prepared = &asked->network->machine->prepared;
+	struct err why = ERR_INIT;
+
+	if (site_guard(&asked->role, &asked->text.history, &prepared->role,
+		    prepared->mark, &why) == 0 ||
+		boot_take_kept_role(asked, &(struct err)ERR_INIT) < 0)
+		return false;
+	log_event(LOG_LEVEL_WARN, "role", "warn", "%s", why.text);
+	journal_add(asked->network->journal, "role", "stale", why.text);
+	report_finish(asked->report, "role", REPORT_WARN, why.text);
+	return true;
+}
+
 int boot_get_role(struct boot_role *asked, struct err *err)
 {
 	const struct role_text *text = &asked->text;
@@ -362,7 +379,7 @@ int boot_get_role(struct boot_role *asked, struct err *err)
 	rc = ask_until_answered(asked, err);
 	wait_end(waits, NULL);
 	waits->step = NULL;
-	if (rc != 0 || asked->is_stale)
+	if (rc != 0 || asked->is_stale || keeps_newer_role(asked))
 		return rc;
 	log_event(LOG_LEVEL_NOTICE, "role", "accepted", "'%s' from %s%s%s%.0llu",
 		asked->role.name, text->from, text->is_signed ? ", signed" : "",

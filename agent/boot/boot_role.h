@@ -21,7 +21,7 @@
 struct boot_role {
 	struct role role; /* without a name: none yet */
 	struct role_text text;
-	bool is_stale;           /* the last accepted one, because no server answered */
+	bool is_stale; /* the last accepted one, because no server has a current one */
 	uint64_t since_ms;       /* when asking for it began */
 	struct strlist mistakes; /* of the last refusal */
 	struct {

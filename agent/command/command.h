@@ -28,8 +28,8 @@ struct options {
 	const char *target; /* the last argument of `bmc`, or NULL */
 	bool force;
 	bool json, svg;
-	bool renew;                      /* --renew */
-	bool write, watch, install, ask; /* of serve */
+	bool renew;                                            /* --renew */
+	bool write, watch, install, ask, confirm, new_cluster; /* of serve */
 };
 
 /* Returns an error, which main() prints, or an exit status (design.md#exit-status) that needs no further message. */

@@ -22,8 +22,11 @@
 #include "role/role_value.h"
 #include "site/bmc/bmc.h"
 #include "site/change/change.h"
+#include "site/change/lineage.h"
+#include "site/change/other_cluster.h"
 #include "site/cloud/user_data.h"
 #include "site/cluster_file.h"
+#include "site/render/cluster_record.h"
 #include "site/render/render.h"
 #include "site/serve/page.h"
 #include "site/serve/watch.h"
@@ -172,6 +175,21 @@ static int check_access(const struct site *site, struct err *err)
 	return record_check_format(site->fd, RECORD_SITE_FORMAT, err);
 }
 
+/* Last, because it overrules the lines of the plan. */
+static int warn_of_cluster(const struct site *site, struct err *err)
+{
+	struct buf warning CLEANUP(buf_done) = BUF_INIT;
+
+	if (lineage_check(site, true, &warning, err) < 0)
+		return err->code;
+	if (site->document.version && !cluster_record_exists(site->fd) &&
+		!other_cluster_blocks(site, &warning))
+		other_cluster_warn(site, &warning);
+	if (warning.len)
+		screen_say(site->screen, "warning: %s", warning.bytes);
+	return 0;
+}
+
 int command_plan_cluster(const struct options *options, struct err *err)
 {
 	struct work work CLEANUP(work_done) = WORK_INIT;
@@ -185,6 +203,7 @@ int command_plan_cluster(const struct options *options, struct err *err)
 	TRY(change_check(&work.site, err));
 	TRY(site_check_roles(&work.site, err));
 	TRY(change_plan(&work.site, err));
+	TRY(warn_of_cluster(&work.site, err));
 	return command_flush(err);
 }
 
@@ -303,6 +322,7 @@ static int lock_folder(struct work *work, struct err *err)
 
 static int write_folder(struct work *work, const struct options *options, struct err *err)
 {
+	struct buf warning CLEANUP(buf_done) = BUF_INIT;
 	struct options trusting = *options;
 
 	trusting.system_cas = true;
@@ -311,7 +331,17 @@ static int write_folder(struct work *work, const struct options *options, struct
 	work->site.ca_path = options->ca;
 	introduce(&work->site);
 	TRY(servers_find_path(&work->site, !options->write && !options->watch, err));
-	return site_write(&work->site, err);
+	TRY(site_write(&work->site, err));
+	if (options->write && work->site.is_blocked)
+		return err_set(err, E_EXISTS,
+			"wrote no roles, because another cluster is at an address of '%s'",
+			work->site.path);
+	/* Before any server starts. A running `serve` gives the warning with its first round of add-ons. */
+	if (lineage_check(&work->site, false, &warning, err) < 0)
+		return err->code;
+	if (warning.len && (options->write || options->install))
+		screen_say(&work->screen, "warning: %s", warning.bytes);
+	return 0;
 }
 
 static int install(struct work *work, const struct options *options, struct err *err)
@@ -428,6 +458,23 @@ static int ask(struct work *work, const struct options *options, struct err *err
 	return ask_explain(site, err);
 }
 
+/* Only records the decision, so that it also reaches a `serve` that runs as a service. */
+static int confirm(struct work *work, const struct options *options, struct err *err)
+{
+	struct site *site = &work->site;
+
+	TRY(open_site(work, options, true, err));
+	TRY(check_access(site, err));
+	if (options->new_cluster)
+		TRY(site_make_folder(site, err));
+	TRY((options->confirm ? lineage_confirm : other_cluster_confirm)(site, err));
+	screen_say(site->screen,
+		"confirmed: %s. A running 'promenade serve' goes on by itself",
+		options->confirm ? "the cluster now follows this site directory"
+				 : "this site directory creates a new cluster");
+	return 0;
+}
+
 int command_serve(const struct options *options, struct err *err)
 {
 	struct work work CLEANUP(work_done) = WORK_INIT;
@@ -435,10 +482,15 @@ int command_serve(const struct options *options, struct err *err)
 	(void)umask(022); /* the servers read the folder as another user */
 	(void)signal(
 		SIGCHLD, SIG_DFL); /* where it is ignored, no child is heard to end */
-	if (options->write + options->watch + options->install + options->ask > 1)
+	if (options->write + options->watch + options->install + options->ask +
+			options->confirm + options->new_cluster >
+		1)
 		return err_set(err, E_USAGE,
-			"--write, --watch, --install and --ask exclude each other");
-	TRY((options->ask ? ask : serve)(&work, options, err));
+			"--write, --watch, --install, --ask, --confirm and --new-cluster exclude each other");
+	if (options->confirm || options->new_cluster)
+		TRY(confirm(&work, options, err));
+	else
+		TRY((options->ask ? ask : serve)(&work, options, err));
 	return command_flush(err);
 }
 

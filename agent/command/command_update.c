@@ -19,6 +19,7 @@
 #include "kube/config/effects.h"
 #include "member/cloud/cloud.h"
 #include "member/steps/member_guard.h"
+#include "member/steps/site_guard.h"
 #include "member/upgrade/drain.h"
 #include "member/upgrade/settle.h"
 #include "member/upgrade/turn.h"
@@ -96,6 +97,8 @@ static int get_offer(struct node *node, struct offer *ret, struct err *err)
 		role_accept(role, ret->text.is_signed, &node->facts, (int64_t)time(NULL),
 			probe_serial(node->env.target_fd), err) < 0)
 		return err_wrap(err, "role from %s", ret->text.from);
+	TRY(site_guard(role, &ret->text.history, &node->role_text,
+		history_read_mark(node->env.target_fd), err));
 	return digest_of(bytes, ret->digest, err);
 }
 

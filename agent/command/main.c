@@ -36,7 +36,7 @@ struct command {
 	} role;
 	/* Who reads the log on standard error. The journal does not get the repeated lines of a long wait. */
 	enum { NO_LOG, PERSON, JOURNAL } log;
-	const char *takes[6]; /* its options */
+	const char *takes[8]; /* its options */
 };
 
 static const struct command commands[] = {
@@ -51,7 +51,8 @@ static const struct command commands[] = {
 	{"status", command_status, NO_ROLE, NO_LOG, {"--root", "--json", "--svg"}},
 	{"new", command_new, MAY_HAVE_ROLE, NO_LOG, {NULL}},
 	{"serve", command_serve, NEEDS_FILE, NO_LOG,
-		{"--write", "--watch", "--install", "--ask", "--key", "--ca"}},
+		{"--write", "--watch", "--install", "--ask", "--confirm", "--new-cluster",
+			"--key", "--ca"}},
 	{"user-data", command_user_data, FILE_AND_NAME, NO_LOG,
 		{"--before", "--with", "--renew", "--limit"}},
 	{"kubeconfig", command_kubeconfig, FILE_AND_NAME, NO_LOG, {"--group", "--hours"}},
@@ -142,6 +143,8 @@ static struct place find_place(struct options *options, const char *word)
 		{"--write", .flag = &options->write},
 		{"--install", .flag = &options->install},
 		{"--ask", .flag = &options->ask},
+		{"--confirm", .flag = &options->confirm},
+		{"--new-cluster", .flag = &options->new_cluster},
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(places); i++)

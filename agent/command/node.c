@@ -6,10 +6,13 @@
 #include "base/log.h"
 #include "check/source.h"
 #include "command/command_parts.h"
+#include "fetch/role_source.h"
 #include "host/probe/probe.h"
 #include "member/cloud/cloud.h"
+#include "member/steps/site_guard.h"
 #include "member/steps/steps.h"
 #include "member/upgrade/member_version.h"
+#include "record/record.h"
 #include "report/journal.h"
 #include "report/phone_home.h"
 #include "report/wait_news.h"
@@ -26,6 +29,7 @@ void node_done(struct node *node)
 	role_done(&node->role);
 	role_done(&node->choice.role);
 	buf_done(&node->role_text);
+	buf_done(&node->site_history);
 	command_http_done(&node->http);
 	facts_done(&node->facts);
 	env_done(&node->env);
@@ -36,6 +40,26 @@ int node_read_role(struct node *node, const struct options *options, struct err 
 	TRY(command_http_open(&node->env, options, &node->http, err));
 	return command_read_role(&node->http, options->role, node->is_reported,
 		&node->role_text, &node->role, err);
+}
+
+/* Replaces the role of an out-of-date site with the last good role. */
+static int keep_newer_role(struct node *node, const char *name, struct err *err)
+{
+	struct buf kept CLEANUP(buf_done) = BUF_INIT;
+	const int fd = node->env.target_fd;
+
+	role_source_history(node->http.fetch, name, &node->site_history);
+	if (record_read(fd, RECORD_ROLE, &kept, NULL) < 0 ||
+		site_guard(&node->role, &node->site_history, &kept, history_read_mark(fd),
+			&node->outdated) == 0)
+		return 0;
+	log_event(LOG_LEVEL_WARN, "role", "warn", "%s", node->outdated.text);
+	buf_done(&node->site_history);
+	buf_done(&node->role_text);
+	node->role_text = buf_move(&kept);
+	role_done(&node->role);
+	return role_parse(buf_text(&node->role_text), node->role_text.len, &node->role,
+		&(struct role_mistakes){.count = 0}, err);
 }
 
 /* Facts from a file, or of this machine and the OS on options->root. */
@@ -58,9 +82,10 @@ static int get_facts(struct node *node, const struct options *options, struct er
 	if (probe_is_own_kernel(&node->env))
 		TRY(cloud_fill_role(
 			&node->env, &node->facts, &node->role_text, &node->role, err));
+	TRY(keep_newer_role(node, options->role, err));
 	TRY(probe_target(&node->env, &node->facts, err));
-	return version_choose(
-		&node->env, &node->role, &node->role_text, false, &node->choice, err);
+	return version_choose(&node->env, &node->role, &node->role_text,
+		node->outdated.code != 0, &node->choice, err);
 }
 
 int node_check_role(const struct node *node, struct err *err)
@@ -79,6 +104,8 @@ static void fill_context(struct node *node)
 		.facts = &node->facts,
 		.role = &node->choice.role,
 		.plan = &node->plan,
+		.is_stale = node->outdated.code != 0,
+		.site_history = &node->site_history,
 		.role_text = node->role_text.bytes,
 		.role_len = node->role_text.len};
 }
@@ -117,7 +144,9 @@ static void request_labels(struct node *node)
 int node_run(struct node *node, struct err *err)
 {
 	struct journal journal;
-	struct run run = {.context = &node->context, .journal = &journal};
+	struct run run = {.context = &node->context,
+		.journal = &journal,
+		.keep_old = node->context.is_stale};
 	struct report *report CLEANUP(report_free) = NULL;
 	struct wait_news_sink news = {.journal = &journal};
 	unsigned int lost;
@@ -131,6 +160,8 @@ int node_run(struct node *node, struct err *err)
 			report, &node->http.config, node->role.report.url, false, err));
 	node->context.report = report;
 	run.report = report;
+	if (node->outdated.code)
+		report_finish(report, "role", REPORT_WARN, node->outdated.text);
 	journal_init(&journal, &node->env);
 	news.report = report;
 	wait_news_connect(&node->env.waits, &news);

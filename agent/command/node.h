@@ -24,12 +24,14 @@ struct node {
 	struct env env;
 	struct facts facts;
 	struct command_http http;
-	struct buf role_text;
+	struct buf role_text, site_history;
 	struct role role;
 	struct version_choice choice;
 	struct plan plan;
 	struct checks checks;
 	struct step_context context;
+	struct err
+		outdated; /* why role is the last good role, not the offered one; or no error */
 	bool is_reported; /* as for command_read_role() */
 };
 

@@ -25,6 +25,8 @@
 /* An ECDSA P-256 signature is at most 72 bytes of DER; more is no signature of ours. */
 #define SIGNATURE_MAX 1024U
 
+#define HISTORY_MS 10000U
+
 /* Decides by the policy whether the role is accepted; an empty signature is none. */
 static int check_trust(const struct policy *policy, const struct buf *signature,
 	struct role_text *role, struct err *err)
@@ -168,6 +170,29 @@ static int unpack(struct buf *bytes, const char *from, struct err *err)
 	return 0;
 }
 
+void role_source_history(struct fetch *fetch, const char *role_url, struct buf *ret)
+{
+	static const char *const paths[] = {
+		"/roles/uuid/", "/roles/mac/", "/roles/serial/", "/roles/cloud/"};
+	const char *path = str_has_prefix(role_url, "https://")
+				   ? strchr(role_url + strlen("https://"), '/')
+				   : NULL;
+	struct fetch_answer answer = {.status = 0};
+
+	for (size_t i = 0; path && i < ARRAY_LEN(paths); i++)
+		if (str_has_prefix(path, paths[i]))
+			/* Other servers answer with all kinds of errors. */
+			IGNORE_RESULT(fetch_small(fetch,
+				&(struct fetch_request){
+					.url = PATH("%.*s/history",
+						(int)(path - role_url), role_url),
+					.limit = FS_TEXT_MAX,
+					.stay = true,
+					.max_ms = HISTORY_MS},
+				&answer, &(struct err)ERR_INIT));
+	*ret = answer.body;
+}
+
 /* max_ms 0: the client's own limit. */
 static int from_url(const struct role_request *request, const char *url,
 	unsigned int max_ms, struct role_text *role, struct err *err)
@@ -206,8 +231,10 @@ static int from_url(const struct role_request *request, const char *url,
 		return err_set(err, E_ROLE,
 			"role from %s: the answer is a web page; is the path right, or does the server ask for a login?",
 			role->from);
-	rc = fetch_signature(request, url, max_ms, &signature, err);
-	return rc < 0 ? rc : check_trust(policy, &signature, role, err);
+	TRY(fetch_signature(request, url, max_ms, &signature, err));
+	TRY(check_trust(policy, &signature, role, err));
+	role_source_history(request->fetch, url, &role->history);
+	return 0;
 }
 
 /* The error that a person must fix is reported rather than "not yet" of another URL, and that rather than a URL with a
@@ -281,4 +308,5 @@ void role_text_done(struct role_text *text)
 {
 	buf_done(&text->bytes);
 	buf_done(&text->signature);
+	buf_done(&text->history);
 }

@@ -36,6 +36,7 @@ struct role_text {
 	char host[FETCH_HOST_SIZE]; /* that gave it, after redirects; "" without one */
 	bool is_signed;             /* by a key of the policy */
 	struct buf signature;       /* the detached one, where is_signed */
+	struct buf history;         /* by role_source_history() */
 	unsigned int retry_after_s; /* of the last refusal */
 	enum net_proof proof;       /* how far the best of the requests got */
 	char local
@@ -53,6 +54,10 @@ struct role_text {
  * before others. */
 int role_source_get(struct env *env, const struct role_request *request,
 	struct role_text *ret, struct err *err) MUST_USE;
+
+/* Fetches the site's history (record/history.h) if role_url has the form that `promenade serve` uses. ret stays empty if there is
+ * none. The caller buf_done()s it. Blocks for a few seconds at most. */
+void role_source_history(struct fetch *fetch, const char *role_url, struct buf *ret);
 
 /* Frees the role and its signature; takes a zeroed one. */
 void role_text_done(struct role_text *text);

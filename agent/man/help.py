@@ -132,7 +132,7 @@ def command_entries(text):
     paragraphs, options = ({plain(entry.split()[1]): entry for entry in section(text, name).split(".TP\n")[1:]}
                            for name in ("COMMANDS", "OPTIONS"))
     for synopsis in map(rendered, section(text, "SYNOPSIS").split(".br\n")):
-        name, taken = synopsis[0].split()[1], re.findall(r"--[a-z]+", " ".join(synopsis))
+        name, taken = synopsis[0].split()[1], re.findall(r"--[a-z-]+", " ".join(synopsis))
         yield name, synopsis, paragraphs[name], [option_for(name, options[option]) for option in taken]
 
 

@@ -156,7 +156,7 @@ def inline(source: str) -> str:
             words.append(re.sub(r"^(.+?)([.,]?)$", r"`\1`\2", " ".join(map(str.strip, manual.rendered(line)))))
         else:
             words.append(manual.plain(re.sub(r"\\fB(.*?)\\fR", r"`\1`", line)))
-    literal = r"`(.*?)`|(?<!\w)'(.*?)'|(--[a-z]+|\bE_\w+|[A-Za-z][\w-]+(?:\.[a-z]\w+)+)"
+    literal = r"`(.*?)`|(?<!\w)'(.*?)'|(--[a-z-]+|\bE_\w+|[A-Za-z][\w-]+(?:\.[a-z]\w+)+)"
     return re.sub(literal, lambda found: f"`{found[1] or found[2] or found[3]}`", " ".join(words))
 
 

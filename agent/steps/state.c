@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "base/fs.h"
+#include "record/history.h"
 #include "record/record.h"
 #include "steps/ops.h"
 #include "steps/root/proof.h"
@@ -70,6 +71,25 @@ static int add_proof(const struct step_context *context, const struct buf *role,
 	return 0;
 }
 
+/* Only with a new role, so that a change to another machine's role writes nothing here. */
+static int add_revision(const struct step_context *context, const struct buf *role,
+	struct edits *edits, struct err *err)
+{
+	struct history site CLEANUP(history_done) = {.base = 0};
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	const int fd = context->env->target_fd;
+
+	TRY(OOM_IF(
+		context->site_history && history_parse(context->site_history, &site) < 0,
+		err));
+	if (!site.head || (fs_exists(fd, RECORD_ROLE_REVISION) &&
+				  record_holds(fd, RECORD_ROLE, role)))
+		return 0;
+	buf_printf(&text, "%llu\n", (unsigned long long)site.head);
+	edits_add_record(edits, RECORD_ROLE_REVISION, &text, "the revision of the site");
+	return 0;
+}
+
 static int state_compute(struct step_context *context, struct edits *ret, struct err *err)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
@@ -79,6 +99,7 @@ static int state_compute(struct step_context *context, struct edits *ret, struct
 			err, E_BUG, "keep the accepted role: its text is not known");
 	TRY(add_role_of_version(context, ret, err));
 	buf_add(&text, context->role_text, context->role_len);
+	TRY(add_revision(context, &text, ret, err));
 	edits_add_record(ret, RECORD_ROLE, &text, "the accepted role");
 	return add_proof(context, &text, add_serial(context, ret), ret, err);
 }

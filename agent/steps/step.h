@@ -52,6 +52,7 @@ struct step_context {
 	size_t role_len;
 	const char *role_url; /* that a person or user-data has named; NULL: none */
 	const struct buf *role_signature; /* as it came with the role; NULL: none */
+	const struct buf *site_history;   /* that came with the role; NULL: none */
 	const struct fetch_config *posts; /* of a client that only posts; NULL: none */
 	const struct buf *behind; /* archive for the OS's own initramfs, which opens its
 				     root (steps/behind.h); NULL: none */

@@ -49,7 +49,7 @@ def check_synopsis(agent):
     """Problems, one a line."""
     text = subprocess.run([agent, "--help", "all"], stdout=subprocess.PIPE, text=True, check=True).stdout
     synopsis, _, rest = text.partition("\nCOMMANDS\n")
-    options = re.findall(r"(?m)^  (--\w+)", rest.partition("\nOPTIONS\n")[2])
+    options = re.findall(r"(?m)^  (--[\w-]+)", rest.partition("\nOPTIONS\n")[2])
     lines = " ".join(synopsis.split()).split("promenade ")[1:]
     for line in lines:
         command = line.split()[0]

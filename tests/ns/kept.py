@@ -2,15 +2,17 @@
 """Boots of a machine that somebody has given a second disk, with a role of his on it. Part of boot.py."""
 import base64
 import os
+import pathlib
 import shutil
 import subprocess
 import tty
 
-from testrig import netboot, x509
+from testrig import netboot, os_tree, x509
 from testrig.commands import run
 
 MAC = "52:54:00:12:34:56"
 HUGE = str(2**64 - 1)
+PINNED = f"cluster: {{action: none, caCertHashes: ['sha256:{'0' * 64}']}}\n"
 TENANT = """apiVersion: promenade/v1
 kind: Role
 name: node-1
@@ -94,6 +96,21 @@ class KeptRoles:
         self.check_prepared(boot)
         self.assertRegex(boot.console, "role=stale: .*serial 7")
         self.assertEqual(boot.verdict["motd"], ["prepared 7"])
+
+    def test_a_site_from_an_old_backup_rolls_nothing_back(self):
+        def boot_from_site(serial, history):
+            self.servers.role(serial=serial)
+            role = pathlib.Path(self.servers.files, "role.yaml")
+            os_tree.write(self.servers.files, {"history": history, "roles/serial/node.yaml": role.read_text() + PINNED})
+            role.unlink()
+            boot = self.boot(f"promenade.role={self.servers.base}/roles/serial/node.yaml").finish()
+            self.check_prepared(boot)
+            self.assertEqual("is older than the cluster" in boot.console, boot.verdict["motd"] != [f"prepared {serial}"], boot.console)
+            return boot.verdict["motd"]
+
+        self.assertEqual(boot_from_site(7, "base=10\nrevision=20\n"), ["prepared 7"])
+        self.assertEqual(boot_from_site(8, "base=10\nrevision=30\n"), ["prepared 7"])
+        self.assertEqual(boot_from_site(8, "base=40\n"), ["prepared 8"])
 
     def test_data_disk_decides_nothing(self):
         """A tenant writes a role and the highest serial to a disk that pods use."""

@@ -23,10 +23,11 @@ import releases
 import runner
 import safekeeping
 import terminal
+import wrong_site
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
          for module in (adoption, architecture, artifacts, bootstrap, cloud, configuration, downloads, every_key, expiry,
-                        folder, large, machines, page, policy_files, process, releases, safekeeping, terminal)
+                        folder, large, machines, page, policy_files, process, releases, safekeeping, terminal, wrong_site)
          for name, function in vars(module).items() if name.startswith("case_")}
 
 

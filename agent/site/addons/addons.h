@@ -40,9 +40,11 @@ struct addons_follower {
 	int output;
 	bool has_news;   /* the problems have changed; the caller clears this */
 	bool is_pending; /* the file has changed since the cluster last answered */
+	bool has_warned; /* of site_warning, for this version of the file */
 	uint64_t next_ms;
 	json_t *version;         /* site->addons, as the last child had it */
 	struct strlist problems; /* that it reported */
+	struct buf site_warning; /* from lineage_compare(), if there is one */
 };
 
 /* Starts a child when one is due, and shows what the last one did. Does not block. */

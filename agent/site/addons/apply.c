@@ -130,6 +130,30 @@ static int digest_of(const struct addon_round *round, const json_t *object, char
 	return 0;
 }
 
+int addon_list_at_risk(const struct addon_round *round, bool is_pruning,
+	struct strlist *ret, struct err *err)
+{
+	const char *key;
+	json_t *entry;
+
+	json_object_foreach(round->record, key, entry)
+	{
+		const json_t *item = json_object_get(round->items, key);
+		char digest[65] = "";
+
+		if (!json_object_get(entry, "digest") ||
+			(item ? json_is_true(json_object_get(item, "builtIn"))
+			      : !is_pruning))
+			continue;
+		if (item)
+			TRY(digest_of(
+				round, json_object_get(item, "object"), digest, err));
+		if (strcmp(json_text_at(entry, "digest"), digest) != 0)
+			strlist_add(ret, key);
+	}
+	return OOM_IF(ret->failed, err);
+}
+
 static const char *why_keep(
 	const struct addon_round *round, const json_t *item, const json_t *live)
 {

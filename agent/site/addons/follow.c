@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -18,6 +19,7 @@
 #include "kube/config/registry.h"
 #include "record/record.h"
 #include "site/addons/addons.h"
+#include "site/change/lineage.h"
 #include "site/serve/nodes.h"
 #include "site/serve/screen.h"
 
@@ -95,6 +97,33 @@ static int gather(struct addon_round *round, const struct site *site, struct err
 	return rc < 0 || !follows;
 }
 
+/* The result of lineage_compare(). Its warning becomes a line that begins with '='. */
+static int compare_site(const struct addon_round *round, const struct site *site,
+	const struct lineage_query *query, struct err *err)
+{
+	struct buf warning CLEANUP(buf_done) = BUF_INIT,
+			   line CLEANUP(buf_done) = BUF_INIT;
+	const int rc = lineage_compare(site, query, &warning, err);
+
+	if (warning.len && buf_add_shown(&line, warning.bytes) == 0)
+		(void)dprintf(round->output, "=%s\n", line.bytes);
+	return rc;
+}
+
+/* Returns 1 if the site is older than its cluster. A round that lacks some items cannot show that the site is up to date. */
+static int check_site(const struct addon_round *round, const struct site *site,
+	bool waits, struct err *err)
+{
+	struct strlist at_risk CLEANUP(strlist_done) = STRLIST_INIT;
+	const bool is_partial = round->is_incomplete || (waits && addons_follow(site));
+
+	TRY(addon_list_at_risk(round, !is_partial && !waits, &at_risk, err));
+	return compare_site(round, site,
+		&(struct lineage_query){.api = round->api,
+			.at_risk = is_partial && !at_risk.count ? NULL : &at_risk},
+		err);
+}
+
 static int run_round(struct addon_round *round, const struct site *site,
 	const json_t *before, struct err *err)
 {
@@ -113,6 +142,7 @@ static int run_round(struct addon_round *round, const struct site *site,
 	TRY(record_read(site->fd, RECORD_SITE_PKI "/etcd/ca.key", &round->salt, err));
 	round->saved = json_deep_copy(round->record);
 	round->is_incomplete = *incomplete;
+	TRY(check_site(round, site, waits, err));
 	addon_apply_all(round);
 	if (!waits && built_in_label_nodes(round->api, site, err) < 0) {
 		addon_tell(round, "!label the Nodes for kube-proxy: %s", err->text);
@@ -137,16 +167,38 @@ static int run_child(void *context)
 	struct client client CLEANUP(client_done) = {.api = NULL};
 	json_t *before CLEANUP(json_done) = NULL;
 	struct err err = ERR_INIT;
+	int rc;
 
 	if (nodes_connect(task->site, &client, &err) < 0 ||
 		(api_get(client.api, INVENTORY, &before, &err) < 0 &&
-			err.code != -E_NOT_FOUND))
+			err.code != -E_NOT_FOUND)) {
+		(void)compare_site(&round, task->site,
+			&(struct lineage_query){.failure = err.code}, &err);
 		return ROUND_UNREACHABLE;
+	}
 	round.api = client.api;
-	if (run_round(&round, task->site, before, &err) == 0)
-		return round.has_failed ? ROUND_UNFINISHED : 0;
-	addon_tell(&round, "!%s", err.text);
-	return ROUND_UNFINISHED;
+	rc = run_round(&round, task->site, before, &err);
+	if (rc < 0)
+		addon_tell(&round, "!%s", err.text);
+	return rc != 0 || round.has_failed ? ROUND_UNFINISHED : 0;
+}
+
+/* The warning is repeated after each change of the file, because that change is not applied. */
+static void show_site_warning(
+	struct addons_follower *follower, const struct site *site, const char *output)
+{
+	struct buf before CLEANUP(buf_done) = buf_move(&follower->site_warning);
+	bool is_new;
+
+	for (const char *line = output; *line; line = str_next_line(line))
+		if (*line == '=')
+			buf_add(&follower->site_warning, line + 1,
+				strcspn(line + 1, "\n"));
+	is_new = strcmp(buf_text(&before), buf_text(&follower->site_warning)) != 0;
+	if (follower->site_warning.len && (is_new || !follower->has_warned))
+		screen_say(site->screen, "warning: %s", follower->site_warning.bytes);
+	follower->has_warned = true;
+	follower->has_news |= is_new;
 }
 
 /* A problem is shown when it appears, and stays on the page until it is gone. */
@@ -161,13 +213,14 @@ static void show_output(
 		fs_read_fd(follower->output, "", OUTPUT_BYTES_MAX, &text, NULL) < 0 ||
 		(status && status != ROUND_UNFINISHED && status != ROUND_UNREACHABLE))
 		buf_add_str(&text, "!the process that applies them has failed\n");
+	show_site_warning(follower, site, buf_text(&text));
 	if (status == ROUND_UNREACHABLE && follower->is_pending && addons_follow(site))
 		buf_add_str(&text, "!changes are applied when the API server answers\n");
 	follower->is_pending &= status == ROUND_UNREACHABLE;
 	for (char *rest = text.bytes, *line; (line = strsep(&rest, "\n"));) {
 		if (*line == '!')
 			strlist_add(&follower->problems, line + 1);
-		if (!*line || strlist_has(&before, line + 1))
+		if (!*line || *line == '=' || strlist_has(&before, line + 1))
 			continue;
 		screen_say(site->screen, "%sadd-ons: %s", *line == '!' ? "warning: " : "",
 			line + 1);
@@ -199,6 +252,7 @@ void addons_turn(struct addons_follower *follower, const struct site *site)
 			site->env->now_ms() < follower->next_ms))
 		return;
 	follower->is_pending |= follower->version && follower->version != site->addons;
+	follower->has_warned &= follower->version == site->addons;
 	json_done(&follower->version);
 	follower->version = json_incref(site->addons);
 	task.output = follower->output = memfd_create("add-ons", MFD_CLOEXEC);
@@ -211,6 +265,7 @@ void addons_turn(struct addons_follower *follower, const struct site *site)
 void addons_follower_done(struct addons_follower *follower)
 {
 	strlist_done(&follower->problems);
+	buf_done(&follower->site_warning);
 	json_done(&follower->version);
 	if (follower->child <= 0)
 		return;

@@ -71,6 +71,11 @@ struct addon_round {
 /* Writes such a line. */
 void addon_tell(const struct addon_round *round, const char *fmt, ...) PRINTF(2, 3);
 
+/* Appends the keys of the recorded objects that this round would change and, with is_pruning, prune. Built-in add-ons change with
+ * the release, so they are left out. Errors: -ENOMEM. */
+int addon_list_at_risk(const struct addon_round *round, bool is_pruning,
+	struct strlist *ret, struct err *err) MUST_USE;
+
 /* Applies the items that have changed, and records them. Failures are reported, and set has_failed. */
 void addon_apply_all(struct addon_round *round);
 

@@ -7,6 +7,7 @@
 #ifndef PROMENADE_SITE_RENDER_CLUSTER_RECORD_H
 #define PROMENADE_SITE_RENDER_CLUSTER_RECORD_H
 
+#include "formats/url.h"
 #include "host/env.h"
 #include "role/cluster_document.h"
 
@@ -19,8 +20,13 @@ bool cluster_record_exists(int dir_fd) MUST_USE;
 
 /* True when a server with a certificate from the directory's CA answers at an endpoint or a control plane of the
  * document, or at the server of admin.conf. Any HTTP status counts, and so does an expired certificate: such an API
- * server is still the cluster's. Blocks for a few seconds per address that is silent. */
-bool cluster_record_probe(
-	struct env *env, const struct cluster_document *document, int dir_fd) MUST_USE;
+ * server is still the cluster's. ret_other, unless it is NULL, gets a URL of the document at which a Kubernetes API with
+ * another CA answers. dir_fd may be -1. Blocks for a few seconds per address that is silent. */
+bool cluster_record_probe(struct env *env, const struct cluster_document *document,
+	int dir_fd, char ret_other[URL_SERVER_SIZE]) MUST_USE;
+
+/* Appends the URLs of the API servers that the cluster file names. */
+void cluster_record_list_servers(
+	const struct cluster_document *document, struct strlist *ret);
 
 #endif

@@ -80,7 +80,8 @@ static int find_cluster(struct render *render)
 	if (render->cluster_exists || render->input->refresh)
 		return 0;
 	TRY(env_init(&env, render->err));
-	if (!cluster_record_probe(&env, render->input->document, render->input->out_fd))
+	if (!cluster_record_probe(
+		    &env, render->input->document, render->input->out_fd, NULL))
 		return 0;
 	render->cluster_exists = true;
 	buf_add_str(&text, CLUSTER_RECORD_TEXT);

@@ -24,6 +24,8 @@
 #define KEY_BYTES 32U
 /* In RECORD_SITE_KEYS_ISSUED, for a `pki` that is restored from a control plane, which lacks RECORD_SITE_DEFAULTS. */
 #define HAD_DEFAULTS RECORD_SITE_DEFAULTS "=present\n"
+/* Also there: the pin of the CA that the keys belong to. */
+#define ISSUED_CA RECORD_SITE_PKI "/ca.crt"
 /* In base64, and together with the CAs, they must fit into a credential. */
 #define SEALED_BYTES_MAX (160U * 1024U)
 
@@ -114,6 +116,8 @@ static int note_issued(
 	struct err *err = sealer->render->err;
 	size_t found = 0;
 
+	if (!sealer->issued.len)
+		buf_printf(&sealer->issued, ISSUED_CA "=%s\n", sealer->render->pin);
 	TRY(OOM_IF(record_values(&sealer->issued, path, &before) < 0, err));
 	for (size_t i = 0; i < keys->count; i++) {
 		char digest[65];
@@ -154,6 +158,19 @@ static bool has_key(const struct sealer *sealer, const char *path)
 {
 	return has_file(sealer->render->input->out_fd, path) ||
 	       strstr(buf_text(&sealer->issued), path);
+}
+
+/* A start without the site directory generates keys, which do not count once the cluster's own 'pki' has replaced them. */
+static int read_issued(struct sealer *sealer)
+{
+	struct render *render = sealer->render;
+	char pin[CERTIFICATE_PIN_SIZE];
+
+	TRY(render_read(render, RECORD_SITE_KEYS_ISSUED, &sealer->issued));
+	record_value(&sealer->issued, ISSUED_CA, pin, sizeof(pin));
+	if (*pin && strcmp(pin, render->pin) != 0)
+		buf_done(&sealer->issued);
+	return 0;
 }
 
 static int add_keys(struct sealer *sealer, bool is_new)
@@ -312,7 +329,7 @@ int render_settings(struct render *render)
 	buf_add_str(&marker,
 		"While this file exists, encryption, audit and addons.follow default to true.\n");
 	if (has_file(render->input->out_fd, RECORD_SITE_PKI "/ca.crt"))
-		TRY(render_read(render, RECORD_SITE_KEYS_ISSUED, &sealer.issued));
+		TRY(read_issued(&sealer));
 	else if (!is_new && !tree_child(document->tree.root, "encryption"))
 		strlist_add(&render->files->gaps,
 			"encryption, audit and addons.follow are off, because the agent in serve.initramfs may be too old for them: set them to true");

@@ -18,6 +18,7 @@
 #include "kube/api/api.h"
 #include "kube/pki/kubeconfig.h"
 #include "record/record.h"
+#include "site/change/other_cluster.h"
 #include "site/render/cluster_record.h"
 
 /* Between two questions: so long, and longer for each machine, whose Node is some 10 KB. */
@@ -79,11 +80,11 @@ static int print_to(void *fd, const json_t *node, struct err *err)
 	return 0;
 }
 
-int nodes_connect(const struct site *site, struct client *client, struct err *err)
+static int open_client(const struct site *site, struct call_limits limits,
+	struct client *client, struct err *err)
 {
 	struct buf text CLEANUP(secret_done) = BUF_INIT;
-	struct call_config config = {
-		.endpoints = &client->urls, .limits = CALL_LIMITS_DEFAULT};
+	struct call_config config = {.endpoints = &client->urls, .limits = limits};
 	char url[URL_SERVER_SIZE];
 
 	TRY(record_read(site->fd, RECORD_SITE_ADMIN, &text, err));
@@ -104,6 +105,16 @@ int nodes_connect(const struct site *site, struct client *client, struct err *er
 	config.client_key_pem = buf_text(&client->config.key_pem);
 	config.limits.deadline_ms = 0;
 	return api_new(site->env, &config, &client->api, err);
+}
+
+int nodes_connect(const struct site *site, struct client *client, struct err *err)
+{
+	return open_client(site, (struct call_limits)CALL_LIMITS_DEFAULT, client, err);
+}
+
+int nodes_connect_briefly(const struct site *site, struct client *client, struct err *err)
+{
+	return open_client(site, (struct call_limits)CALL_LIMITS_ONCE, client, err);
 }
 
 /* Writes a line for each node. Returns 1 when that fails. */
@@ -158,7 +169,7 @@ static int ask(void *context)
 	if (list_nodes(question) == 0)
 		return 0;
 	return !cluster_record_exists(site->fd) &&
-			       cluster_record_probe(site->env, &site->document, site->fd)
+			       other_cluster_probe(site, &(struct err)ERR_INIT) > 0
 		       ? ASK_REFUSED
 		       : ASK_SILENT;
 }

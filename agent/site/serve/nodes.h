@@ -41,4 +41,8 @@ void nodes_done(struct nodes *nodes);
 int nodes_connect(
 	const struct site *site, struct client *client, struct err *err) MUST_USE;
 
+/* The same with short timeouts, for a command that somebody waits for. */
+int nodes_connect_briefly(
+	const struct site *site, struct client *client, struct err *err) MUST_USE;
+
 #endif

@@ -67,6 +67,7 @@ struct site {
 	struct cluster_params params;
 	bool has_cluster; /* it is known to exist, even if that could not be recorded */
 	bool has_chosen_images; /* for the parameters that all of those roles share */
+	bool is_blocked;        /* by other_cluster_blocks(), so there are no roles */
 	bool has_probed;        /* site_write() has looked for the cluster */
 	/* It could not be fetched for that architecture, and nobody has asked for it. */
 	bool lacks_runtime[ARCH_COUNT];

@@ -167,6 +167,8 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 	int rc;
 
 	TRY(enrollment_check_machines(site, err));
+	if (site->is_blocked)
+		return 0;
 	if (!document.machine_count) {
 		TRY(addons_build(site, "https://192.0.2.2:" URL_API_PORT, err));
 		return site_prefetch(site, err);
@@ -481,7 +483,7 @@ int site_put_roles(struct site *site, const struct render_files *files, struct e
 	TRY(write_record(site, err));
 	if (site->document.version)
 		TRY(drop_former_credentials(site, err));
-	if (!site->first.is_learned || *site->first.address) {
+	if (!site->is_blocked && (!site->first.is_learned || *site->first.address)) {
 		site->params = files->params;
 		if (files->passwords)
 			TRY(OOM_IF(json_object_set(site->addons, "passwords",

@@ -17,6 +17,7 @@
 #include "site/adopt/adopt.h"
 #include "site/adopt/erase.h"
 #include "site/bmc/bmc.h"
+#include "site/change/other_cluster.h"
 #include "site/change/revisions.h"
 #include "site/cloud/enrollment.h"
 #include "site/loop.h"
@@ -355,6 +356,7 @@ static void write_page(struct watch *watch)
 	const struct rack_scene scene = scene_of(site);
 	json_t *view CLEANUP(json_done) =
 		rack_view_cached(&watch->rack, &scene, &watch->rows);
+	struct buf blocked CLEANUP(buf_done) = BUF_INIT;
 	struct err err = ERR_INIT;
 
 	if (*watch->answer)
@@ -367,6 +369,10 @@ static void write_page(struct watch *watch)
 	for (size_t i = 0; i < watch->addons.problems.count; i++)
 		IGNORE_RESULT(json_push(
 			view, "addons", json_text(watch->addons.problems.items[i])));
+	if (watch->addons.site_warning.len || other_cluster_blocks(site, &blocked))
+		(void)json_object_set_new(view, "siteWarning",
+			json_text(buf_text(
+				blocked.len ? &blocked : &watch->addons.site_warning)));
 	if (is_usable(&watch->rack))
 		(void)json_object_set_new(
 			view, "next", json_text(next_command(site).text));
@@ -433,7 +439,7 @@ static int take_document(struct watch *watch, struct err *err)
 	json_done(&spare.addons);
 	if (rc < 0)
 		return rc;
-	if (watch->keeps_folder)
+	if (watch->keeps_folder && !site->is_blocked)
 		screen_say(site->screen,
 			"the cluster file has changed, and its roles are served");
 	watch->has_news = true;
@@ -448,6 +454,11 @@ static int bring_up_to_date(struct watch *watch, struct err *err)
 
 	if (!watch->keeps_folder)
 		return has_new_document(watch) ? take_document(watch, err) : 0;
+	if (site->is_blocked != other_cluster_blocks(site, NULL)) {
+		site->is_blocked = !site->is_blocked;
+		return site->is_blocked ? site_write(site, err)
+					: take_document(watch, err);
+	}
 	if (!site->has_cluster && site->document.version &&
 		(watch->nodes.has_answered || cluster_record_exists(site->fd)))
 		return site_record_cluster(site, err);

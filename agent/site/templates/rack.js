@@ -152,6 +152,10 @@ function expiryWarnings(certificates) {
       make("span", { class: "dim" }, one.expires > rack.now && `in ${duration(one.expires - rack.now)}`)));
 }
 
+function siteWarning({ siteWarning: text }) {
+  return text ? [make("li", { class: "cause held" }, make("b", { class: "count" }, "!"), make("div", {}, make("p", {}, sentence(text))))] : [];
+}
+
 function unapplied({ machines, addons = [] }) {
   const behind = machines.filter(machine => machine.behind).map(machine => machine.name);
   const item = (count, ...content) => make("li", { class: "cause waiting" }, make("b", { class: "count" }, count), make("div", {}, ...content));
@@ -169,7 +173,7 @@ function draw() {
   const { machines, counts, certificates = [] } = rack, states = Object.keys(WORDS).filter(state => counts[state]);
   const chosen = machines.find(machine => `#${machine.name}` === location.hash) ??
     ["held", "silent", "working"].map(state => machines.find(machine => machine.state === state)).find(Boolean) ?? machines[0];
-  const warnings = expiryWarnings(certificates), needy = counts.held + counts.silent + warnings.length;
+  const warnings = [...siteWarning(rack), ...expiryWarnings(certificates)], needy = counts.held + counts.silent + warnings.length;
   document.title = `${needy ? `(${needy}) ` : ""}${counts.ready}/${machines.length} ready: ${rack.name}`;
   show("done", machines.length ? `${counts.ready} of ${machines.length} machines are ready` : "No machine has been adopted yet");
   show("site", rack.name, rack.version && `, Kubernetes ${rack.version}`);

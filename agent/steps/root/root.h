@@ -16,6 +16,7 @@
 #include "host/env.h"
 #include "host/policy.h"
 #include "model/facts.h"
+#include "record/history.h"
 #include "role/role.h"
 
 /* Where the target is mounted when env->target_path is empty. */
@@ -41,10 +42,11 @@ struct root_prepared {
 	bool is_behind; /* only the OS's own initramfs opens it (steps/behind.h): no role is
 			    known */
 	bool found;     /* the OS was prepared for this machine; else all is empty: */
-	struct buf role;       /* bytes of /etc/promenade/role.yaml */
-	struct buf signature;  /* of the role */
-	bool is_signed;        /* by a key of the policy */
-	uint64_t serial;       /* last accepted; 0 when not recorded */
+	struct buf role;      /* bytes of /etc/promenade/role.yaml */
+	struct buf signature; /* of the role */
+	bool is_signed;       /* by a key of the policy */
+	uint64_t serial;      /* last accepted; 0 when not recorded */
+	struct history_mark mark;
 	bool needs_more_disks; /* its fstab names file systems that facts do not have */
 };
 

@@ -165,6 +165,7 @@ static int take_role(struct search *search, int fd, struct found *here, struct e
 	proof_read(fd, &here->proof);
 	os->signature = buf_move(&here->proof.signature);
 	os->serial = probe_serial(fd);
+	os->mark = history_read_mark(fd);
 	here->weight = WEIGHT_ROLE;
 	TRY(judge_role(search, fd, here, err));
 	os->found = true;

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT */
+/* Finds out whether the site directory is older than its cluster, and records that in its history (design.md#site-revisions). */
+#ifndef PROMENADE_SITE_CHANGE_LINEAGE_H
+#define PROMENADE_SITE_CHANGE_LINEAGE_H
+
+#include "kube/api/api.h"
+#include "site/serve/site.h"
+
+/* Adds a revision if the cluster file differs from the one that was last served. Call it before the roles are published.
+ * Errors: errno. */
+int lineage_advance(const struct site *site, struct err *err) MUST_USE;
+
+struct lineage_query {
+	struct api *api; /* NULL: the cluster does not answer, so the last result holds */
+	/* The objects that a round of add-ons would prune or change, or NULL if that is not known. */
+	const struct strlist *at_risk;
+	int failure; /* without api: why, as an error code */
+	bool is_dry; /* nothing is written, to the site or to the cluster */
+};
+
+/* Compares the site with its cluster. Returns 0 if the site is up to date, and stores its revision in the cluster. Returns 1 if it
+ * is out of date. Appends a warning to ret in that case, and if another cluster answers. Errors: those of api_get(), errno. */
+int lineage_compare(const struct site *site, const struct lineage_query *query,
+	struct buf *ret, struct err *err) MUST_USE;
+
+/* Connects and compares, if the site has a cluster. Blocks for a few seconds per API server that is silent. Errors: errno. */
+int lineage_check(
+	const struct site *site, bool is_dry, struct buf *ret, struct err *err) MUST_USE;
+
+/* `serve --confirm`: makes the site supersede everything that the cluster and its members have. Errors: errno. */
+int lineage_confirm(const struct site *site, struct err *err) MUST_USE;
+
+#endif

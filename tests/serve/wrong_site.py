@@ -1,0 +1,111 @@
+# SPDX-License-Identifier: MIT
+"""A site directory that is missing, is another cluster's, or is out of date. tests/cluster/test_old_site.py has a real cluster."""
+import json
+import shutil
+
+from browser import Browser
+from stage import DOCUMENT, LAB, WORK, Machine, Serve, has, pair, promenade, until, write
+from testrig import web, x509
+
+WAY_BACK = "a Kubernetes API answers at https://10.9.0.11:6443, .* \"If the site directory is lost\""
+MARKER = "/api/v1/namespaces/kube-system/configmaps/promenade-site"
+MISSING = {"kind": "Status", "reason": "NotFound", "code": 404}
+
+
+class Answers(web.Handler):
+    def do_GET(self):
+        status, body = self.server.answers.get(self.path, (404, MISSING))
+        self.reply(status, json.dumps(body).encode())
+
+
+class ApiServer(web.Server):
+    """Its certificate is from the CA in the directory `pki`, or from a new CA."""
+
+    def __init__(self, pki=None, answers=None):
+        self.answers = answers or {"/version": (200, {"gitVersion": "v1.34.2"})}
+        authority = x509.Certificate(pki / "ca") if pki else x509.create("other-ca")
+        super().__init__(Answers, "10.9.0.11", 6443, pem=authority.issue(WORK / "api", "IP:10.9.0.11").pem)
+
+
+def case_the_site_is_missing():
+    first, worker = pair()
+    write(first, worker)
+    with ApiServer():
+        has(promenade("plan", DOCUMENT), WAY_BACK)
+        assert not LAB.exists()
+        has(promenade("serve", "--write", DOCUMENT, status=1), WAY_BACK, f"--new-cluster {DOCUMENT}")
+    # The API no longer answers, as when the control plane netboots.
+    with Serve() as serve:
+        has(serve.said(), WAY_BACK)
+        assert first.role() is None and worker.role() is None and not (LAB / "pki").exists()
+        with Browser() as browser:
+            browser.shows("does not have the keys of that cluster", "#needs")
+        has(promenade("serve", "--confirm", DOCUMENT, status=1), "use --new-cluster")
+        with ApiServer():
+            promenade("serve", "--new-cluster", DOCUMENT)
+            assert first.awaits_role()["cluster"]["action"] == "bootstrap"
+    (LAB / "cluster-exists").touch()
+    has(promenade("serve", "--new-cluster", DOCUMENT, status=1), "Starting over")
+
+
+def case_the_cluster_answers_after_new_keys_were_generated():
+    first, worker = pair()
+    write(first, worker)
+    with Serve() as serve:
+        assert first.role()["cluster"]["action"] == "bootstrap"
+        with ApiServer(answers={"/version": (401, {"kind": "Status", "reason": "Unauthorized"})}):
+            serve.says(WAY_BACK)
+        until(lambda: first.role() is None and worker.role() is None)
+        serve.takes(Machine("cp", 11, role="control-plane", advertiseAddress="10.9.0.12"), worker)
+        assert first.awaits_role()["cluster"]["action"] == "bootstrap", "the address was a typing mistake"
+
+
+def case_the_keys_are_restored_while_serve_runs():
+    first, worker = pair()
+    write(first, worker)
+    promenade("serve", "--write", DOCUMENT)
+    LAB.rename("lost")
+    with ApiServer(WORK / "lost/pki"), Serve() as serve:
+        has(serve.said(), WAY_BACK)
+        shutil.copytree("lost/pki", LAB / "pki")
+        (LAB / "cluster-exists").touch()
+        assert first.awaits_role()["cluster"]["action"] == "join"
+
+
+def case_a_web_server_is_no_cluster():
+    write(*pair())
+    with ApiServer(answers={"/version": (200, {"version": "1"})}) as server:
+        assert "Kubernetes API" not in promenade("serve", "--write", DOCUMENT)
+        assert server.connections
+
+
+def case_the_site_of_another_cluster():
+    write(*pair())
+    promenade("serve", "--write", DOCUMENT)
+    (LAB / "cluster-exists").touch()
+    with ApiServer():
+        for words in (("plan",), ("serve", "--write")):
+            has(promenade(*words, DOCUMENT), WAY_BACK + ".* nothing is applied")
+        with Serve("--watch", first="watching") as serve:
+            serve.says(WAY_BACK)
+
+
+def case_running_machines_get_no_role_from_an_old_site():
+    """An agent of an earlier release would drain and reboot for it."""
+    def status_for_running_agent():
+        return worker.request(f"/roles/mac/{worker.mac.replace(':', '-')}.yaml", headers={"X-Promenade-Running": "yes"})[0]
+
+    first, worker = pair()
+    write(first, worker)
+    promenade("serve", "--write", DOCUMENT)
+    ahead = 2**62  # the other host's clock was wrong
+    marker = {"apiVersion": "v1", "kind": "ConfigMap", "data": {"revision": str(ahead), "parts": json.dumps({"machines: w2": "0"})}}
+    with ApiServer(LAB / "pki", {MARKER: (200, marker)}):
+        has(promenade("serve", "--write", DOCUMENT), "is older than its cluster.* Only the cluster has machines: w2")
+    with Serve() as serve:
+        serve.says("is older than its cluster")
+        assert status_for_running_agent() == 503 and worker.role()
+        assert b"outdated=" in worker.request("/history")[1]
+        promenade("serve", "--confirm", DOCUMENT)
+        assert status_for_running_agent() == 200
+        assert int(worker.request("/history")[1].decode().removeprefix("base=")) > ahead
