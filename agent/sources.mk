@@ -141,7 +141,7 @@ SRC_site/adopt := \
 SRC_site/ask := \
 	ask ask_explain pxe
 SRC_site/bmc := \
-	console control identity ipmi passwords proof redfish session tend
+	console control identity ipmi login passwords power proof redfish session tend
 SRC_site/change := \
 	change inputs judge kubeadm lineage other_cluster revisions snapshot
 SRC_site/cloud := \

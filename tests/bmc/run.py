@@ -5,6 +5,7 @@ import hashlib
 import json
 import os
 import re
+import signal
 import ssl
 import subprocess
 import sys
@@ -16,6 +17,7 @@ from testrig import TOP, bmc, commands, web, x509
 from testrig.bmc import BASIC, PASSWORD, USER
 
 sys.path.append(str(TOP / "tests/serve"))
+import faults  # noqa: E402
 import runner  # noqa: E402
 from browser import Browser  # noqa: E402
 from stage import AGENT, DOCUMENT, HOST, LAB, WORK, Machine, Serve, has, pair, promenade, until, write  # noqa: E402
@@ -136,6 +138,20 @@ def case_a_refused_password_is_sent_once():
         await_code("b2", "BMC-RUNNING")
 
 
+def case_an_interrupted_command_counts_its_refusal():
+    bmc.start_redfish(WORK, BOARDS)
+    prepare(one := Server("w1"))
+    set_passwords(f"* {USER} wrong")
+    one.board.refusal_gate = threading.Event()
+    process = commands.start(AGENT, "bmc", DOCUMENT, start_new_session=True)
+    until(lambda: one.board.requests)
+    os.killpg(process.pid, signal.SIGTERM)
+    process.wait()
+    one.board.refusal_gate.set()
+    has(control(status=1), "BMC-LOGIN")
+    assert one.board.requests == ["refused"]
+
+
 def case_a_changed_key_or_machine_needs_trust():
     redfish, one = bmc.start_redfish(WORK, BOARDS), Server("w1")
     prepare(one)
@@ -232,6 +248,123 @@ def case_byte_orders_and_duplicates():
         await_code("twin", "BMC-IDENTITY")
         await_code("liar", "BMC-IDENTITY")
         assert one.role()["name"] == "cp" and not liar.board.history
+
+
+def reports(server):
+    server.awaits_role()
+    server.runs_its_os()
+    until(lambda: view(server.name).get("serial") == server.serial, lambda: str(view(server.name)))
+
+
+def case_a_bmc_must_fit_what_its_machine_has_reported():
+    bmc.start_redfish(WORK, BOARDS)
+    by_mac, by_bmc, other = Server("by-mac", is_on=True), Server("by-bmc", is_on=True), Server("other", is_on=True)
+    by_serial = Server("by-serial", is_on=True, UUID="", SerialNumber="XY77")
+    # The firmware and the BMC disagree, but only about placeholders, the byte order, or which serial number to report.
+    vague, swapped = Server("vague", is_on=True, SerialNumber="XY78"), Server("swapped", is_on=True, SerialNumber="XY79")
+    vague.uuid, vague.serial = "03000200-0400-0500-0006-000700080009", "0123456789"
+    swapped.board.uuid = str(uuid.UUID(bytes_le=uuid.UUID(swapped.uuid).bytes))
+    matched = (by_mac, by_serial, vague, swapped)
+    prepare(by_bmc, *({"name": one.name, "match": {"mac": one.mac}} for one in matched))
+    with Serve():
+        for one in (by_bmc, *matched):
+            reports(one)
+    for one in matched:
+        one.entry["match"] = {"mac": one.mac}
+    by_mac.entry["bmc"], by_bmc.entry["bmc"] = other.entry["bmc"], by_mac.entry["bmc"]
+    prepare(by_bmc, *matched)
+    has(control(status=1), f"by-mac +BMC-IDENTITY: .*{other.uuid}.*{by_mac.uuid}", "by-bmc +BMC-IDENTITY", "by-serial +BMC-IDENTITY: .*XY77",
+        "vague +on", "swapped +on")
+    with Serve():
+        by_mac.runs_its_os()
+        until(lambda: "itself has reported" in view("by-mac").get("bmc", ""))
+        for words in (["netboot", "by-mac"], ["off", "by-mac", "--force"], ["on", "by-mac"], ["netboot", "by-bmc"]):
+            has(control(*words, status=1), "BMC-IDENTITY")
+        assert [(one.board.history, one.board.device) for one in (other, by_mac)] == [([], "None")] * 2
+        # As after a new mainboard.
+        has(control("trust", "by-mac"), f"warning: by-mac: trusted, although .*{by_mac.uuid}")
+        control("netboot", "by-mac")
+    assert other.board.history == ["shutdown", "Pxe"]
+
+
+def case_two_machines_name_one_bmc():
+    bmc.start_redfish(WORK, BOARDS)
+    owner = Server("owner", is_on=True)
+    typo = {"name": "typo", "match": {"mac": "52:54:00:00:00:99"}, "bmc": {"url": f"https://{owner.bmc}{bmc.SYSTEM}"}}
+    prepare({**owner.entry, "match": {"uuid": owner.uuid}}, typo)
+    for action in ("off", "trust"):
+        has(control(action, "typo", status=1), "BMC-IDENTITY: .*'match' of owner")
+    owner.entry["match"] = {"mac": owner.mac}
+    prepare(owner, typo)
+    control()
+    for name, other in (("typo", "owner"), ("owner", "typo")):
+        has(control("off", name, status=1), f"BMC-IDENTITY: .*bmc.url of {other}")
+    with Serve():
+        reports(owner)
+    has(control("off", "typo", status=1), "BMC-IDENTITY: .*it is owner")
+    assert not owner.board.history
+    control("off", "owner")
+
+
+def case_exchanged_urls_are_noticed():
+    bmc.start_redfish(WORK, BOARDS)
+    first, second = Server("w1", is_on=True), Server("w2", is_on=True)
+    prepare(first, second)
+    with Serve() as serve:
+        reports(first), reports(second)
+        first.entry["bmc"], second.entry["bmc"] = second.entry["bmc"], first.entry["bmc"]
+        serve.takes(pair()[0], first, second)
+        serve.settle()
+        has(control("off", "w1", status=1), "BMC-IDENTITY")
+    assert not first.board.history + second.board.history
+
+
+def start_netboot(target, server):
+    """Returns while the machine is shutting down, which it does until the caller lets it finish."""
+    server.board.shutdown_reads, server.board.history = 10**6, []
+    (log := WORK / f"{target}.log").unlink(missing_ok=True)
+    process = commands.start(AGENT, "bmc", DOCUMENT, "netboot", target, log=log, start_new_session=True)
+    until(lambda: server.board.reads_left)
+    return process, log
+
+
+def case_an_interrupted_netboot_powers_the_machine_on():
+    bmc.start_redfish(WORK, BOARDS)
+    one, later = Server("w1", entry={"groups": ["all"]}, is_on=True), Server("w2", entry={"groups": ["all"]}, is_on=True, quirk="hangs")
+    prepare(one, later, groups={"all": {}})
+    # A background job inherits them as ignored.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    for send, number in ((os.killpg, signal.SIGINT), (os.kill, signal.SIGTERM), (os.killpg, signal.SIGHUP), (os.kill, signal.SIGKILL)):
+        process, log = start_netboot("all", one)
+        send(process.pid, number)
+        until(lambda process=process, log=log: process.poll() or "interrupted" in log.read_text())
+        one.board.finish_shutdown()
+        assert process.wait(60) == -number
+        if number != signal.SIGKILL:
+            has(log.read_text(), "w1 +on", "w2 +interrupted, and not shut down")
+        until(lambda: one.board.history == ["shutdown", "Pxe"])
+
+
+def case_serve_finishes_a_netboot_that_was_killed():
+    bmc.start_redfish(WORK, BOARDS)
+    killed, cancelled, old = servers = [Server(name, is_on=True) for name in ("killed", "cancelled", "old")]
+    prepare(cancelled, old, killed)
+    for one in servers:
+        process, _ = start_netboot(one.name, one)
+        os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+        one.board.finish_shutdown()
+    control("off", "cancelled")
+    record = LAB / f"bmc/{old.bmc}_443.json"
+    record.write_text(re.sub(r'"restarting":\d+', f'"restarting":{int(time.time()) - 1000}', record.read_text()))
+    with Serve():
+        until(lambda: killed.board.is_on and "restarting" not in (LAB / f"bmc/{killed.bmc}_443.json").read_text())
+        killed.board.is_on = False
+        await_survey(killed)
+        until(lambda: all(view(one.name).get("power") == "off" for one in servers))
+        await_survey(killed)
+    assert [one.board.history for one in servers] == [["shutdown", "Pxe"], ["shutdown"], ["shutdown"]]
 
 
 def case_bmcs_that_hang_delay_no_other():
@@ -383,4 +516,5 @@ def case_a_person_uses_the_console():
 
 
 if __name__ == "__main__":
-    runner.main({name[5:]: case for name, case in globals().items() if name.startswith("case_")})
+    # The slowest cases start first.
+    runner.main({"ipmi": case_ipmi} | faults.CASES | {name[5:]: case for name, case in globals().items() if name.startswith("case_")})

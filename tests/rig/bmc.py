@@ -3,9 +3,12 @@
 service with the faults that real ones are reported to have."""
 import base64
 import contextlib
+import dataclasses
 import json
+import os
 import pathlib
 import socket
+import socketserver
 import ssl
 import threading
 import time
@@ -19,6 +22,20 @@ BASIC = "Basic " + base64.b64encode(f"{USER}:{PASSWORD}".encode()).decode()
 SYSTEMS = "/redfish/v1/Systems"
 SYSTEM = f"{SYSTEMS}/Host.1"
 TARGET, ENABLED, MODE = (f"BootSourceOverride{end}" for end in ("Target", "Enabled", "Mode"))
+# With "lost" and "late-error" the request takes effect. With "ignored" a change is confirmed, and takes none.
+FAULTS = ("refused", "forbidden", "busy", "error", "unauthorized", "dropped", "lost", "late-error", "ignored")
+RESET_TYPES = {"button-only": ["On", "ForceOff", "PushPowerButton"], "lacks-on": ["GracefulShutdown", "ForceOff"],
+               "force-on": ["ForceOn", "GracefulShutdown"]}
+
+
+@dataclasses.dataclass
+class Fault:
+    """Strikes the request with the number `at`, and all later ones if it lasts."""
+    kind: str
+    at: int
+    lasts: bool = False
+    has_struck: bool = False
+    follows_login: bool = False
 
 
 class Board:
@@ -27,6 +44,50 @@ class Board:
     def __init__(self, system_uuid, quirk="", is_on=False, **system):
         self.uuid, self.quirk, self.is_on, self.system = system_uuid, quirk, is_on, system
         self.device, self.mode, self.history, self.requests, self.readers = "None", "UEFI", [], [], []
+        self.fault, self.request_count, self.has_login, self.guid = None, 0, False, None
+        self.shutdown_reads, self.reads_left, self.refusal_gate = 0, None, None
+
+    def take_request(self):
+        """The kind of this request's fault, or ""."""
+        fault, number = self.fault, self.request_count
+        self.request_count += 1
+        if not fault or number < fault.at or (number > fault.at and not fault.lasts):
+            return ""
+        if number == fault.at:
+            fault.has_struck, fault.follows_login = True, self.has_login
+        return fault.kind
+
+    def read_power(self):
+        """A shutdown takes `shutdown_reads` readings."""
+        if self.reads_left is not None:
+            self.reads_left -= 1
+            if self.reads_left <= 0:
+                self.finish_shutdown()
+        return self.is_on
+
+    def finish_shutdown(self):
+        if self.reads_left is not None:
+            self.power_off("shutdown")
+
+    def switch(self, how):
+        """`how` is "on", "shutdown" or "cut". Returns whether the BMC accepts that now."""
+        if self.is_on == (how == "on") or (how == "on" and self.quirk == "refuses-on"):
+            return False
+        if how == "on":
+            self.boot()
+        elif how == "cut" or not self.shutdown_reads:
+            self.power_off(how)
+        elif self.reads_left is None and self.quirk != "ignores-shutdown":
+            self.reads_left = self.shutdown_reads
+        return True
+
+    def select(self, device):
+        """Returns whether the BMC accepts the selection."""
+        if (self.quirk == "selects-only-when-on" and not self.is_on) or (self.quirk == "one-selection" and self.device != "None"):
+            return False
+        if self.quirk != "forgets":
+            self.device = device
+        return True
 
     def boot(self):
         self.history.append("Hdd" if self.device == "None" else self.device)
@@ -34,7 +95,9 @@ class Board:
 
     def power_off(self, how):
         self.history.append(how)
-        self.is_on = False
+        self.is_on, self.reads_left = False, None
+        if self.quirk in ("shutdown-clears", "selects-only-when-on"):
+            self.device = "None"
 
     def open_serial_port(self):
         listener = socket.create_server(("127.0.0.1", 0))
@@ -57,12 +120,14 @@ def link(path):
 
 class Redfish(web.Handler):
     """The server's `boards` are by host."""
-    protocol_version = "HTTP/1.1"
+    protocol_version, disable_nagle_algorithm = "HTTP/1.1", True
 
     def resources(self, board):
+        is_on = board.read_power()
         boot = {TARGET: board.device, ENABLED: "Disabled" if board.device == "None" else "Once", MODE: board.mode}
-        system = {"Boot": boot, "UUID": board.uuid.upper(), "PowerState": "On" if board.is_on else "Off", "Oem": {"counter": 2**70},
-                  "Actions": {"#ComputerSystem.Reset": {"target": f"{SYSTEM}/Go"}}, "@Redfish.Settings": {"SettingsObject": link(f"{SYSTEM}/Next")},
+        reset = {"target": f"{SYSTEM}/Go", **({"ResetType@Redfish.AllowableValues": RESET_TYPES[board.quirk]} if board.quirk in RESET_TYPES else {})}
+        system = {"Boot": boot, "UUID": board.uuid.upper(), "PowerState": "On" if is_on else "Off", "Oem": {"counter": 2**70},
+                  "Actions": {"#ComputerSystem.Reset": reset}, "@Redfish.Settings": {"SettingsObject": link(f"{SYSTEM}/Next")},
                   **board.system}
         members = {"gpu-board": [f"{SYSTEMS}/GPUs", SYSTEM], "two-systems": [SYSTEM, f"{SYSTEMS}/Host.2"], "foreign-link": ["@127.0.0.1:1/redfish/"]}
         page = {"Members": [link(path) for path in members.get(board.quirk, [SYSTEM])]}
@@ -75,6 +140,8 @@ class Redfish(web.Handler):
         tag = self.headers["If-Match"]
         if tag != {"etag": 'W/"a"', "etag-strong": '"a"', "etag-any": "*", "etag-none": None}.get(board.quirk, tag):
             return 412 if tag else 428, "PreconditionFailed"
+        if board.quirk == "settings-only" and not self.path.endswith("Next"):
+            return 400, "OperationSupportedInFutureStateURI"
         if self.path.endswith("Next") != (board.quirk == "settings-object") or (MODE in boot and board.quirk == "mode-refused"):
             return 400, "PropertyNotWritable"
         if boot[ENABLED] != "Once":
@@ -83,25 +150,32 @@ class Redfish(web.Handler):
             return 400, "UnableToModifyDuringSystemPOST"
         if board.quirk == "error-in-200":
             return 200, "InternalError"
-        board.device, board.mode = boot[TARGET], boot.get(MODE, "Legacy" if board.quirk == "mode-needed" else board.mode)
+        if not board.select(boot[TARGET]):
+            return 400, "GeneralError"
+        board.mode = boot.get(MODE, "Legacy" if board.quirk == "mode-needed" else board.mode)
         return 200, {}
 
     def reset(self, board, how):
         if board.quirk.startswith("busy-") and board.requests.count("POST") < 3:
             return int(board.quirk[5:]), "InvalidOperationForSystemState"
-        if how == "On":
-            board.boot()
-        else:
-            board.power_off({"ForceOff": "cut", "GracefulShutdown": "shutdown"}[how])
+        if how not in RESET_TYPES.get(board.quirk, [how]):
+            return 400, "ActionParameterValueNotInList"
+        if not board.switch({"On": "on", "ForceOn": "on", "ForceOff": "cut", "GracefulShutdown": "shutdown"}[how]):
+            return 409, "InvalidOperationForSystemState"
         return 202, link("/redfish/v1/Tasks/1")
 
-    def decide(self, board, body):
-        login = self.headers["Authorization"]
+    def decide(self, board, body, fault):
+        login = "wrong" if fault == "unauthorized" and self.headers["Authorization"] else self.headers["Authorization"]
+        if status := {"refused": 400, "forbidden": 403, "busy": 503, "error": 500, "dropped": 500}.get(fault):
+            return status, "GeneralError"
+        if fault == "ignored" and self.command != "GET":
+            return 200, {}
         refusals = {"expired": (403, "PasswordChangeRequired"), "expired-dell": (401, "SWC1908"), "echo": (500, f"\x1b[2J{PASSWORD}"), "redirect": (307, "")}
         if login or self.path != "/redfish/v1/":
             board.requests.append(self.command if login == BASIC else "refused")
             if login != BASIC or board.quirk in refusals:
                 return refusals.get(board.quirk, (401, "NoValidSession"))
+            board.has_login |= self.path != "/redfish/v1/" and fault not in ("lost", "late-error")
         if board.quirk == "stalls" and "POST" in board.requests[-2:-1] + board.requests[-4:-3] and self.command == "GET":
             return 503, "ServiceTemporarilyUnavailable"
         if self.command == "GET":
@@ -111,7 +185,15 @@ class Redfish(web.Handler):
     def do_GET(self):
         board = self.server.boards[self.headers["Host"].partition(":")[0]]
         time.sleep({"slow": 1, "hangs": 600}.get(board.quirk, 0))
-        status, body = self.decide(board, json.loads(self.read_body() or "{}"))
+        fault = board.take_request()
+        status, body = self.decide(board, json.loads(self.read_body() or "{}"), fault)
+        if status == 401 and board.refusal_gate:
+            board.refusal_gate.wait()
+        if fault in ("dropped", "lost"):
+            self.close_connection = True
+            return
+        if fault == "late-error":
+            status, body = 500, "InternalError"
         if isinstance(body, str):
             info = {"MessageId": f"Base.1.0.{body}"}
             body = {"error": {"@Message.ExtendedInfo": info if status == 403 else [info]}}
@@ -159,6 +241,59 @@ def start_ipmi(work, board, address):
     (directory / "start").write_text("mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 1 1 0 0x9f 0 0\nmc_enable 0x20\n")
     commands.start("ipmi_sim", "-n", "-c", directory / "lan.conf", "-f", directory / "start", "-s", directory, log=directory / "log", restore_signals=False)
     wait.until("ipmi_sim listens", lambda: commands.run("ss", "-Hlun", f"src {address}:623"), 60)
+
+
+class Ipmitool(socketserver.StreamRequestHandler):
+    """Takes ipmitool's password and arguments, and answers with its output. ipmi_sim cannot fail a chosen request."""
+
+    def execute(self, board, request):
+        """The bytes of the answer, or a completion code."""
+        match request:
+            case [0, 1]:
+                return [board.read_power(), 0, 0]
+            case [6, 0x37]:
+                return board.guid or uuid.UUID(board.uuid).bytes_le
+            case [0, 9, 5, *_]:
+                return [1, 5, 0x80, 4, 0, 0, 0] if board.device == "Pxe" else [1, 5, 0, 0, 0, 0, 0]
+            case [0, 8, 5, _, 4, *_]:
+                return [] if board.select("Pxe") else 0xcc
+            case [0, 8, 3, _]:
+                return []
+            case [0, 2, how]:
+                return [] if board.switch({0: "cut", 1: "on", 5: "shutdown"}[how]) else 0xd5
+        return 0xc1
+
+    def output(self, password, words):
+        board = self.server.boards[words[words.index("-H") + 1]]
+        if "raw" not in words:
+            return ""
+        fault, request = board.take_request(), [int(word, 0) for word in words[words.index("raw") + 1:]]
+        is_refused = fault == "unauthorized" or password != PASSWORD
+        board.requests.append("refused" if is_refused else request)
+        if is_refused:
+            return "> RAKP 2 HMAC is invalid\nError: Unable to establish IPMI v2 / RMCP+ session"
+        answer = {"refused": 0xcc, "forbidden": 0xd4, "busy": 0xc0, "error": 0xff, "dropped": 0xff}.get(fault)
+        if not answer:
+            answer = [] if fault == "ignored" and request[1] in (2, 8) else self.execute(board, request)
+        if fault in ("dropped", "lost"):
+            return "Error: Unable to establish IPMI v2 / RMCP+ session"
+        if fault == "late-error" or isinstance(answer, int):
+            return f"Unable to send RAW command (channel=0x0 netfn=0x0 lun=0x0 cmd=0x1 rsp={0xff if fault == 'late-error' else answer:#x}): failed"
+        board.has_login = True
+        return f"RAW RSP ({len(answer)} bytes)\n {bytes(answer).hex(' ')}"
+
+    def handle(self):
+        password, *words = self.rfile.readline().decode().split()
+        self.wfile.write(self.output(password, words).encode())
+
+
+def install_fake_ipmitool(work, boards):
+    server = web.Server(Ipmitool)
+    server.boards = boards
+    (work / "ipmitool").write_text(f'#!/bin/bash\nexec 3<>/dev/tcp/127.0.0.1/{server.port}\necho "$IPMI_PASSWORD $*" >&3\n'
+                                   'read -r -d "" output <&3\necho "$output"\n')
+    (work / "ipmitool").chmod(0o755)
+    os.environ["PATH"] = f"{work}:{os.environ['PATH']}"
 
 
 def start_ssh(work, board, address, command, password=PASSWORD):

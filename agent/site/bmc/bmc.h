@@ -23,7 +23,8 @@ struct str_path bmc_swap_uuid(const char *uuid) MUST_USE;
 /* True if the machine, which may be NULL, gets its credential only after its key has been read from its console. */
 bool bmc_proves_key(const struct cluster_machine *machine) MUST_USE;
 
-/* `promenade bmc`. target is a machine, a group or NULL. Returns the exit status. Blocks. Errors: E_USAGE, errno. */
+/* `promenade bmc`. target is a machine, a group or NULL. Returns the exit status. Blocks. A signal ends `netboot` only
+ * once the machines that it has shut down are on again. Errors: E_USAGE, errno. */
 int bmc_control(const struct site *site, const char *action, const char *target,
 	bool is_forced, struct err *err) MUST_USE;
 
@@ -37,10 +38,11 @@ struct bmc_tender {
 	size_t slot_count;
 	json_t *positions; /* of the slots, by URL */
 	json_t *notes;     /* RECORD_SITE_BMC_NOTES */
+	json_t *reports;   /* BMC_REPORTS */
 	struct timespec passwords, document,
 		notes_changed;                   /* when those files last changed */
 	uint64_t round_ms, start_ms, publish_ms; /* not before then */
-	bool has_news, must_publish;
+	bool has_news, has_requests, must_publish;
 };
 
 /* Takes a line of the log. sender may be NULL. */

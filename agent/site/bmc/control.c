@@ -2,7 +2,10 @@
 /* `promenade bmc`. */
 #include "site/bmc/parts.h"
 
+#include <errno.h>
+#include <signal.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 
 #include "formats/json.h"
@@ -11,6 +14,15 @@
 #include "site/bmc/bmc.h"
 #include "site/rack/verdict.h"
 #include "site/serve/screen.h"
+
+#define SIGNAL_WAIT_NS 20000000L
+
+/* The children of one command, by the machine's position in the cluster file. */
+struct children {
+	pid_t pids[CLUSTER_MACHINES_MAX];
+	sigset_t deferred;
+	int signal; /* the deferred signal that has arrived, or 0 */
+};
 
 static const char *const actions[] = {[BMC_SURVEY] = "status",
 	[BMC_TRUST] = "trust",
@@ -53,18 +65,13 @@ static int check_usage(const struct site *site, size_t job, const char *target,
 }
 
 static void show_result(const struct site *site, const struct cluster_machine *machine,
-	enum bmc_job job, int status)
+	enum bmc_job job, int status, const struct bmc_failure *failure)
 {
 	json_t *state CLEANUP(json_done) = bmc_read_state(site, machine);
-	const json_t *fault = json_object_get(state, "fault");
 
-	if (!fault)
-		fault = json_object_get(
-			state, job == BMC_CONSOLE ? "consoleFault" : "actionFault");
-	if (status == 1)
-		screen_say(site->screen, "%-16s %s: %s. %s", machine->name,
-			json_text_at(fault, "code"), json_text_at(fault, "text"),
-			rack_bmc_remedy(json_text_at(fault, "code")));
+	if (*failure->code)
+		screen_say(site->screen, "%-16s %s: %s. %s", machine->name, failure->code,
+			failure->text, rack_bmc_remedy(failure->code));
 	else if (status)
 		screen_say(site->screen, "%-16s no result", machine->name);
 	else if (job != BMC_CONSOLE)
@@ -74,17 +81,73 @@ static void show_result(const struct site *site, const struct cluster_machine *m
 			json_text_at(state, "pin"));
 }
 
+/* A signal that is ignored, as under nohup, would become pending if it were blocked. */
+static void defer_signals(sigset_t *deferred)
+{
+	static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
+	struct sigaction action;
+
+	for (size_t i = 0; i < ARRAY_LEN(signals); i++)
+		if (sigaction(signals[i], NULL, &action) == 0 &&
+			action.sa_handler != SIG_IGN)
+			(void)sigaddset(deferred, signals[i]);
+	(void)sigprocmask(SIG_BLOCK, deferred, NULL);
+}
+
+/* Waits briefly for a signal, and passes it on. A second signal ends this process, but no child that is restarting a machine. */
+static bool is_interrupted(const struct site *site, struct children *children)
+{
+	const int number = sigtimedwait(
+		&children->deferred, NULL, &(struct timespec){.tv_nsec = SIGNAL_WAIT_NS});
+
+	if (number > 0) {
+		children->signal = number;
+		for (size_t i = 0; i < site->document.machine_count; i++)
+			if (children->pids[i] > 0)
+				(void)kill(children->pids[i], SIGTERM);
+		screen_say(site->screen,
+			"interrupted: waiting to power on the machines that are already shutting down");
+		(void)sigprocmask(SIG_UNBLOCK, &children->deferred, NULL);
+	}
+	return children->signal != 0;
+}
+
+/* Returns the wait status, or -1. */
+static int await_child(const struct site *site, struct children *children, size_t index,
+	enum bmc_job job)
+{
+	int status = -1;
+
+	while (children->pids[index] > 0 &&
+		waitpid(children->pids[index], &status,
+			job == BMC_NETBOOT && !children->signal ? WNOHANG : 0) == 0)
+		(void)is_interrupted(site, children);
+	children->pids[index] = 0;
+	return status;
+}
+
 int bmc_control(const struct site *site, const char *action, const char *target,
 	bool is_forced, struct err *err)
 {
 	const struct cluster_document *document = &site->document;
-	pid_t children[CLUSTER_MACHINES_MAX] = {0};
+	const size_t failures_bytes =
+		document->machine_count * sizeof(struct bmc_failure);
+	struct children children = {.signal = 0};
 	bool has_failed = false, is_first = true;
+	struct bmc_failure *failures;
 	size_t job = 0;
 
 	while (job < ARRAY_LEN(actions) && strcmp(actions[job], action) != 0)
 		job++;
 	TRY(check_usage(site, job, target, is_forced, err));
+	/* The record cannot carry the cause, because `serve` may replace it before it is shown. */
+	failures = mmap(NULL, failures_bytes, PROT_READ | PROT_WRITE,
+		MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (failures == MAP_FAILED)
+		return ERR_OOM(err);
+	(void)sigemptyset(&children.deferred);
+	if (job == BMC_NETBOOT)
+		defer_signals(&children.deferred);
 	for (size_t i = 0; i < document->machine_count; i++) {
 		if (!is_chosen(document, &document->machines[i], target))
 			continue;
@@ -92,20 +155,32 @@ int bmc_control(const struct site *site, const char *action, const char *target,
 			site->env->sleep_ms(job == BMC_ON || job == BMC_NETBOOT
 						    ? BMC_STAGGER_MS
 						    : BMC_ROUND_MS / BMC_JOBS_PER_ROUND);
+		if (job == BMC_NETBOOT && is_interrupted(site, &children))
+			break;
 		is_first = false;
-		children[i] = bmc_spawn(
-			site, &document->machines[i], (enum bmc_job)job, is_forced);
+		children.pids[i] = bmc_spawn(site, &document->machines[i],
+			(enum bmc_job)job, is_forced, &failures[i]);
 	}
 	for (size_t i = 0; i < document->machine_count; i++) {
-		int status = -1;
+		const struct cluster_machine *machine = &document->machines[i];
+		const bool was_started = children.pids[i] != 0;
+		const int status = await_child(site, &children, i, (enum bmc_job)job);
 
-		if (!children[i])
+		if (!is_chosen(document, machine, target))
 			continue;
-		if (children[i] > 0)
-			(void)waitpid(children[i], &status, 0);
-		show_result(site, &document->machines[i], (enum bmc_job)job,
-			WIFEXITED(status) ? WEXITSTATUS(status) : -1);
+		if (children.signal &&
+			(!was_started ||
+				(WIFSIGNALED(status) && sigismember(&children.deferred,
+								WTERMSIG(status)))))
+			screen_say(site->screen, "%-16s interrupted, and not shut down",
+				machine->name);
+		else
+			show_result(
+				site, machine, (enum bmc_job)job, status, &failures[i]);
 		has_failed |= status != 0;
 	}
+	(void)munmap(failures, failures_bytes);
+	if (children.signal)
+		(void)raise(children.signal);
 	return has_failed;
 }

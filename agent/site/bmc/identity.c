@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -11,6 +12,7 @@
 
 #include "crypto/verify.h"
 #include "formats/json.h"
+#include "formats/json_text.h"
 #include "model/install.h"
 #include "record/record.h"
 #include "role/rack/bmc_address.h"
@@ -21,6 +23,14 @@
 #define BY_MATCH                                                                         \
 	(-1) /* in place of the time since which a machine has had its identity */
 #define ALPHANUMERIC "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+
+/* "" stands for an unknown value. */
+struct identity {
+	const char *uuid, *serial;
+};
+
+/* How well two identities agree, in ascending order. */
+enum fit { FIT_CONFLICT, FIT_UNKNOWN, FIT_SERIAL, FIT_UUID, FIT_BOTH };
 
 struct str_path bmc_swap_uuid(const char *uuid)
 {
@@ -36,9 +46,33 @@ bool bmc_proves_key(const struct cluster_machine *machine)
 	       machine->bmc.console != CLUSTER_CONSOLE_NONE;
 }
 
+/* IPMI 2.0, section 20.8, reverses all 16 bytes. Takes a well-formed UUID. */
+static struct str_path reverse_uuid(const char *uuid)
+{
+	return str_path(
+		"%.2s%.2s%.2s%.2s-%.2s%.2s-%.2s%.2s-%.2s%.2s-%.2s%.2s%.2s%.2s%.2s%.2s",
+		uuid + 34, uuid + 32, uuid + 30, uuid + 28, uuid + 26, uuid + 24,
+		uuid + 21, uuid + 19, uuid + 16, uuid + 14, uuid + 11, uuid + 9, uuid + 6,
+		uuid + 4, uuid + 2, uuid);
+}
+
+static bool is_same_but_for_swap(const char *uuid, const char *other)
+{
+	return strcasecmp(uuid, other) == 0 ||
+	       strcasecmp(bmc_swap_uuid(uuid).text, other) == 0;
+}
+
+static bool is_same_uuid(const char *uuid, const char *other)
+{
+	return is_same_but_for_swap(uuid, other) ||
+	       is_same_but_for_swap(reverse_uuid(uuid).text, other) ||
+	       is_same_but_for_swap(reverse_uuid(bmc_swap_uuid(uuid).text).text, other);
+}
+
 static bool is_usable_uuid(const char *uuid)
 {
 	return !value_uuid(uuid) && install_uuid_is_unique(uuid) &&
+	       install_uuid_is_unique(reverse_uuid(bmc_swap_uuid(uuid).text).text) &&
 	       uuid[strspn(uuid, "0f-")];
 }
 
@@ -50,27 +84,194 @@ static bool is_usable_serial(const char *serial)
 	       strpbrk(serial, "123456789") && !strstr("01234567890", serial);
 }
 
-static int compare(struct bmc *bmc, const char *uuid, const char *serial,
-	const char *source, struct err *err)
+static struct identity usable(const char *uuid, const char *serial)
 {
-	if (uuid && *uuid && *bmc->uuid) {
-		if (strcmp(uuid, bmc->uuid) != 0 &&
-			strcmp(bmc_swap_uuid(uuid).text, bmc->uuid) != 0)
-			return bmc_fail(bmc, "BMC-IDENTITY", err,
-				"the BMC reports the UUID %s, but %s %s", bmc->uuid,
-				source, uuid);
-	} else if (serial && *serial && *bmc->serial &&
-		   strcasecmp(serial, bmc->serial) != 0) {
-		return bmc_fail(bmc, "BMC-IDENTITY", err,
-			"the BMC reports the serial number %s, but %s %s", bmc->serial,
-			source, serial);
+	return (struct identity){
+		is_usable_uuid(uuid) ? uuid : "", is_usable_serial(serial) ? serial : ""};
+}
+
+/* Of a BMC's state or a machine's report, either of which may be NULL. */
+static struct identity identity_in(const json_t *object)
+{
+	return usable(json_text_at(object, "uuid"), json_text_at(object, "serial"));
+}
+
+static struct identity identity_in_match(const struct cluster_machine *machine)
+{
+	const struct role_match *match = &machine->match;
+
+	return (struct identity){match->present && match->uuid ? match->uuid : "",
+		match->present && match->serial ? match->serial : ""};
+}
+
+/* The UUID decides, because a BMC may report the board's serial number, or one that the nodes of a chassis share. */
+static enum fit compare(struct identity one, struct identity other)
+{
+	const bool has_serials = *one.serial && *other.serial,
+		   is_same_serial =
+			   has_serials && strcasecmp(one.serial, other.serial) == 0;
+
+	if (*one.uuid && *other.uuid)
+		return !is_same_uuid(one.uuid, other.uuid) ? FIT_CONFLICT
+		       : is_same_serial                    ? FIT_BOTH
+							   : FIT_UUID;
+	return !has_serials ? FIT_UNKNOWN : is_same_serial ? FIT_SERIAL : FIT_CONFLICT;
+}
+
+static enum fit fit_of(const struct bmc *bmc, struct identity known)
+{
+	return compare((struct identity){bmc->uuid, bmc->serial}, known);
+}
+
+/* A report ends when `match` names other hardware. Borrowed, or NULL. */
+static json_t *find_report(const json_t *reports, const struct cluster_machine *machine)
+{
+	json_t *report = json_object_get(reports, machine->name);
+	const char *id = NULL;
+	const enum rack_key key = rack_key_of(&machine->match, &id);
+
+	return !machine->match.present ||
+			       (id && strcmp(json_text_at(report, rack_key_name(key)),
+					      id) == 0)
+		       ? report
+		       : NULL;
+}
+
+static struct str_path overruled_key(const char *name, struct identity known)
+{
+	return str_path("%s %s", name, *known.uuid ? known.uuid : known.serial);
+}
+
+static bool is_overruled(const json_t *state, const char *name, struct identity known)
+{
+	return json_object_get(
+		json_object_get(state, "overruled"), overruled_key(name, known).text);
+}
+
+json_t *bmc_collect_reports(
+	const struct site *site, const struct rack *rack, const json_t *previous)
+{
+	json_t *reports CLEANUP(json_done) = json_object();
+
+	for (size_t i = 0; i < site->document.machine_count && i < rack->listed_count;
+		i++) {
+		const struct cluster_machine *machine = &site->document.machines[i];
+		const struct rack_machine *seen = &rack->machines[i];
+		json_t *report = find_report(previous, machine),
+		       *state CLEANUP(json_done) = NULL;
+		bool is_current = seen->heard && !machine->match.cloud;
+
+		/* Without `match`, the rack follows bmc.url to whichever machine that is. */
+		if (is_current && !machine->match.present &&
+			compare(identity_in(report),
+				usable(seen->ids[RACK_UUID], seen->ids[RACK_SERIAL])) ==
+				FIT_CONFLICT) {
+			state = bmc_read_state(site, machine);
+			is_current =
+				is_overruled(state, machine->name, identity_in(report));
+		}
+		if ((is_current || report) &&
+			json_object_set_new(reports, machine->name,
+				!is_current
+					? json_incref(report)
+					: json_pack("{s:o, s:o, s:o}", "uuid",
+						  json_text(seen->ids[RACK_UUID]), "mac",
+						  json_text(seen->ids[RACK_MAC]),
+						  "serial",
+						  json_text(seen->ids[RACK_SERIAL]))) < 0)
+			return NULL;
+	}
+	return json_incref(reports);
+}
+
+/* Names the values that compare() has decided by. */
+static int fail_identity(
+	struct bmc *bmc, const char *source, struct identity known, struct err *err)
+{
+	const bool has_uuids = *known.uuid && *bmc->uuid;
+
+	return bmc_fail(bmc, "BMC-IDENTITY", err, "the BMC reports the %s %s, but %s %s",
+		has_uuids ? "UUID" : "serial number", has_uuids ? bmc->uuid : bmc->serial,
+		source, has_uuids ? known.uuid : known.serial);
+}
+
+/* For evidence that can be outdated or forged. `trust` dismisses it, and it then stays dismissed. */
+static int fail_unless_overruled(
+	struct bmc *bmc, const char *source, struct identity known, struct err *err)
+{
+	const char *name = bmc->machine->name;
+	int rc;
+
+	if (is_overruled(bmc->state, name, known))
+		return 0;
+	rc = fail_identity(bmc, source, known, err);
+	if (bmc->job != BMC_TRUST)
+		return rc;
+	(void)fprintf(stderr, "warning: %s: trusted, although %s\n", name, err->text);
+	return OOM_IF(json_object_set(json_ensure(bmc->state, "overruled"),
+			      overruled_key(name, known).text, json_true()) < 0,
+		err);
+}
+
+/* The BMC must not contradict its own machine, or fit another machine better. */
+static int check_machines(struct bmc *bmc, struct err *err)
+{
+	const struct cluster_document *document = &bmc->site->document;
+	json_t *reports CLEANUP(json_done) = site_read_json(bmc->site, BMC_REPORTS);
+	struct identity match = identity_in_match(bmc->machine),
+			report = identity_in(find_report(reports, bmc->machine));
+	const enum fit best = fit_of(bmc, (struct identity){bmc->uuid, bmc->serial});
+	enum fit own = fit_of(bmc, match);
+
+	if (own == FIT_CONFLICT)
+		return fail_identity(bmc, "'match' has", match, err);
+	if (fit_of(bmc, report) == FIT_CONFLICT)
+		TRY(fail_unless_overruled(
+			bmc, "the machine itself has reported", report, err));
+	if (fit_of(bmc, report) > own)
+		own = fit_of(bmc, report);
+	bmc->is_confirmed = own > FIT_UNKNOWN;
+	for (size_t i = 0; i < document->machine_count && own < best; i++) {
+		const struct cluster_machine *other = &document->machines[i];
+
+		match = identity_in_match(other);
+		report = identity_in(find_report(reports, other));
+		if (fit_of(bmc, match) > own)
+			return fail_identity(
+				bmc, PATH("'match' of %s has", other->name), match, err);
+		if (fit_of(bmc, report) > own)
+			TRY(fail_unless_overruled(bmc,
+				PATH("it is %s that has reported", other->name), report,
+				err));
 	}
 	return 0;
 }
 
-int bmc_check_identity(struct bmc *bmc, struct err *err)
+int bmc_check_other_bmcs(struct bmc *bmc, struct err *err)
 {
-	const struct role_match *match = &bmc->machine->match;
+	const struct cluster_document *document = &bmc->site->document;
+
+	for (size_t i = 0; i < document->machine_count && !bmc->is_confirmed; i++) {
+		const struct cluster_machine *other = &document->machines[i];
+		json_t *state CLEANUP(json_done) =
+			other != bmc->machine && other->bmc.url
+				? bmc_read_state(bmc->site, other)
+				: NULL;
+
+		/* Two BMCs with different serial numbers merely share a placeholder UUID. */
+		if (fit_of(bmc, identity_in(state)) > FIT_UNKNOWN &&
+			fit_of(bmc, usable("", json_text_at(state, "serial"))) !=
+				FIT_CONFLICT)
+			TRY(fail_unless_overruled(bmc,
+				PATH("bmc.url of %s also leads to", other->name),
+				identity_in(state), err));
+	}
+	return 0;
+}
+
+int bmc_check_same_machine(struct bmc *bmc, struct err *err)
+{
+	const struct identity recorded = identity_in(bmc->state);
 
 	for (char *at = bmc->uuid; *at; at++)
 		*at = (char)tolower((unsigned char)*at);
@@ -78,11 +279,20 @@ int bmc_check_identity(struct bmc *bmc, struct err *err)
 		*bmc->uuid = '\0';
 	if (!is_usable_serial(bmc->serial))
 		*bmc->serial = '\0';
-	if (match->present)
-		TRY(compare(bmc, match->uuid, match->serial, "'match' has", err));
+	return json_object_get(bmc->state, "identified") &&
+			       fit_of(bmc, recorded) == FIT_CONFLICT
+		       ? fail_identity(bmc, "it used to report", recorded, err)
+		       : 0;
+}
+
+int bmc_check_identity(struct bmc *bmc, struct err *err)
+{
+	const struct role_match *match = &bmc->machine->match;
+
+	TRY(bmc_check_same_machine(bmc, err));
+	TRY(check_machines(bmc, err));
 	if (json_object_get(bmc->state, "identified"))
-		return compare(bmc, json_text_at(bmc->state, "uuid"),
-			json_text_at(bmc->state, "serial"), "it used to report", err);
+		return 0;
 	if (!*bmc->uuid && !*bmc->serial)
 		return match->present
 			       ? 0

@@ -22,9 +22,19 @@
 #define GET_BOOT_FLAGS "0 9 5 0 0"
 #define KEEP_BOOT_FLAGS "0 8 3 0x1f" /* otherwise they end after 60 s, or at a reset */
 
+#define GUID_TRIES 3U
+
+/* Completion codes, from section 5.2. */
+#define CODE_BUSY 0xc0
+#define CODE_INVALID_COMMAND 0xc1
+#define CODE_TIMEOUT 0xc3
+#define CODE_WRONG_STATE 0xd5
+#define CODE_UNSPECIFIED 0xff
+
 struct reply {
 	uint8_t bytes[16];
 	size_t count;
+	unsigned long code; /* of a refused command, or 0 */
 };
 
 static int add_command(struct bmc *bmc, unsigned int port, const char *cipher,
@@ -56,6 +66,12 @@ static bool is_refusal(const char *output)
 	       !str_contains_any(output, excuses, ARRAY_LEN(excuses));
 }
 
+static int fail_command(struct bmc *bmc, const struct reply *reply, struct err *err)
+{
+	return bmc_fail(bmc, "BMC-ERROR", err,
+		"the BMC has refused an IPMI command with code 0x%02lx", reply->code);
+}
+
 static int read_reply(
 	struct bmc *bmc, const char *output, struct reply *ret, struct err *err)
 {
@@ -63,10 +79,10 @@ static int read_reply(
 	char *end;
 
 	*ret = (struct reply){.count = 0};
-	if (!at && strstr(output, "Unable to send RAW") && code)
-		return bmc_fail(bmc, "BMC-ERROR", err,
-			"the BMC has refused an IPMI command with code %.4s",
-			code + strlen("rsp="));
+	if (!at && strstr(output, "Unable to send RAW") && code) {
+		ret->code = strtoul(code + strlen("rsp="), NULL, 16);
+		return fail_command(bmc, ret, err);
+	}
 	if (!at && is_refusal(output))
 		return bmc_fail(bmc, "BMC-LOGIN", err,
 			"the BMC has refused the IPMI login in line %zu of the password file",
@@ -83,7 +99,7 @@ static int read_reply(
 	return 0;
 }
 
-static int run_raw(struct bmc *bmc, unsigned int port, const char *cipher,
+static int run_once(struct bmc *bmc, unsigned int port, const char *cipher,
 	const char *request, struct reply *ret, struct err *err)
 {
 	struct proc_result result CLEANUP(proc_result_done) = {.status = 0};
@@ -109,6 +125,20 @@ static int run_raw(struct bmc *bmc, unsigned int port, const char *cipher,
 		&result, err));
 	bmc->pause_ms = env->now_ms() + PAUSE_MS;
 	return read_reply(bmc, buf_text(&result.output), ret, err);
+}
+
+/* The logins for a console are counted by the caller of bmc_console(), because the record is unlocked meanwhile. */
+static int run_raw(struct bmc *bmc, unsigned int port, const char *cipher,
+	const char *request, struct reply *ret, struct err *err)
+{
+	const sigset_t mask UNUSED CLEANUP(bmc_restore_signals) = bmc_block_signals();
+	int rc;
+
+	do {
+		TRY(bmc_check_login(bmc, err));
+		rc = run_once(bmc, port, cipher, request, ret, err);
+	} while (!bmc->uses_console && bmc_record_login(bmc, rc, err));
+	return rc;
 }
 
 static const char *cipher_of(const struct bmc *bmc)
@@ -154,6 +184,22 @@ static int try_command(
 	return rc == -E_CHECK && strcmp(bmc->fault, "BMC-ERROR") == 0 ? 0 : rc;
 }
 
+/* A passing failure must not count as a BMC without a GUID, because the machine's identity would then go unchecked. */
+static int read_guid(struct bmc *bmc, struct reply *ret, struct err *err)
+{
+	const bool had_guid = json_object_get(bmc->state, "identified") &&
+			      *json_text_at(bmc->state, "uuid");
+	unsigned int tries = 0;
+
+	do
+		TRY(try_command(bmc, GET_GUID, ret, err));
+	while (ret->code && ret->code != CODE_INVALID_COMMAND && ++tries < GUID_TRIES);
+	return ret->code == CODE_BUSY || ret->code == CODE_TIMEOUT ||
+			       (ret->code && had_guid)
+		       ? fail_command(bmc, ret, err)
+		       : 0;
+}
+
 static int ipmi_read(struct bmc *bmc, const char **ret, struct err *err)
 {
 	const bool is_first = !bmc->pause_ms;
@@ -165,7 +211,7 @@ static int ipmi_read(struct bmc *bmc, const char **ret, struct err *err)
 	*ret = !reply.count ? "changing" : reply.bytes[0] & 1 ? "on" : "off";
 	if (!is_first)
 		return 0;
-	TRY(try_command(bmc, GET_GUID, &reply, err));
+	TRY(read_guid(bmc, &reply, err));
 	if (reply.count == sizeof(reply.bytes))
 		memcpy(guid, reply.bytes, sizeof(reply.bytes));
 	str_hex32(guid, hex);
@@ -178,18 +224,25 @@ static int ipmi_read(struct bmc *bmc, const char **ret, struct err *err)
 }
 
 /* The first byte of the flags has 0x80 for valid, 0x40 for permanent and 0x20 for UEFI. The second has the device, which is 4 for PXE. */
-static int ipmi_select_network(struct bmc *bmc, bool yields, struct err *err)
+static int ipmi_select_network(
+	struct bmc *bmc, enum bmc_selection selection, struct err *err)
 {
 	struct reply reply = {.count = 0};
 
-	if (yields)
+	if (selection == BMC_SELECT_UNLESS_CHOSEN)
 		TRY(try_command(bmc, GET_BOOT_FLAGS, &reply, err));
 	if ((reply.bytes[2] & 0xc0) == 0x80 && (reply.bytes[3] & 0x3c))
 		return 0;
 	TRY(try_command(bmc, KEEP_BOOT_FLAGS, &reply, err));
-	return command(bmc,
+	TRY(command(bmc,
 		bmc->machine->bmc.is_uefi ? "0 8 5 0xa0 4 0 0 0" : "0 8 5 0x80 4 0 0 0",
-		&reply, err);
+		&reply, err));
+	/* Only the device is compared, because ipmi_sim never reports the flags as valid. */
+	TRY(try_command(bmc, GET_BOOT_FLAGS, &reply, err));
+	return reply.count < 4 || (reply.bytes[3] & 0x3c) == 4
+		       ? 0
+		       : bmc_fail(bmc, "BMC-ERROR", err,
+				 "the BMC has not accepted the network as the boot device");
 }
 
 static int ipmi_switch_power(struct bmc *bmc, enum bmc_switch how, struct err *err)
@@ -197,13 +250,16 @@ static int ipmi_switch_power(struct bmc *bmc, enum bmc_switch how, struct err *e
 	static const char *const requests[] = {[BMC_SWITCH_ON] = "0 2 1",
 		[BMC_SWITCH_SHUTDOWN] = "0 2 5",
 		[BMC_SWITCH_CUT] = "0 2 0"};
-	const int rc = command(bmc, requests[how], &(struct reply){.count = 0}, err);
+	struct reply reply = {.count = 0};
+	const int rc = command(bmc, requests[how], &reply, err);
 
 	bmc->pause_ms = bmc->site->env->now_ms() + SWITCH_PAUSE_MS;
-	return rc < 0 && (str_has_suffix(err->text, "0xc0") ||
-				 str_has_suffix(err->text, "0xd5"))
-		       ? -E_NOT_YET
-		       : rc; /* busy, or not in this state */
+	if (reply.code == CODE_BUSY || reply.code == CODE_WRONG_STATE)
+		return -E_NOT_YET;
+	return reply.code == CODE_TIMEOUT || reply.code == CODE_UNSPECIFIED ||
+			       bmc_has_fault(bmc, rc, "BMC-NO-ANSWER")
+		       ? -E_TIMEOUT
+		       : rc;
 }
 
 const struct bmc_driver ipmi_driver = {ipmi_read, ipmi_select_network, ipmi_switch_power};

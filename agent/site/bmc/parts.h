@@ -4,16 +4,21 @@
  *
  *	pin, vendor, cipher  what was found at the first contact
  *	refused              by the digest of a login: the fault with which it was refused
+ *	accepted             by user: a short digest of the login that has worked since the last refusal
  *	systems              by the system's path in the URL, usually "":
  *	  path, uuid, serial, identified  which machine it is, and since when that is known
+ *	  overruled                       as keys, the conflicting identities that `trust` has dismissed
  *	  power                           "on", "off" or "changing"
  *	  touched                         it has been on, or was switched, so `serve` does not power it on
  *	  started, netbooted              when it was last powered on for a netboot, and when by `promenade bmc`
+ *	  restarting                      when `netboot` began to shut it down, until it is on again
  *	  proof, proved                   the digest on its console, and when reading began
  *	  fault, actionFault, consoleFault  {code, text} of the last survey, action and reading
  */
 #ifndef PROMENADE_SITE_BMC_PARTS_H
 #define PROMENADE_SITE_BMC_PARTS_H
+
+#include <signal.h>
 
 #include "fetch/fetch.h"
 #include "role/rack/bmc_address.h"
@@ -22,6 +27,8 @@
 #define BMC_DIGEST_DIGITS 32U
 #define BMC_TOUCHED                                                                      \
 	RECORD_SITE_BMC "/%s.touched" /* by name, so that `touched` outlasts a new URL */
+#define BMC_REPORTS RECORD_SITE_BMC "/reported.json" /* by name: {uuid, mac, serial} */
+#define BMC_SURVEY_MS 90000U
 #define BMC_UNRECORDED                                                                   \
 	2 /* the exit status of a child that could not read or write its record */
 #define BMC_STAGGER_MS 2000U /* between two machines that are powered on */
@@ -42,6 +49,16 @@ enum bmc_job {
 	BMC_PROVE
 };
 enum bmc_switch { BMC_SWITCH_ON, BMC_SWITCH_SHUTDOWN, BMC_SWITCH_CUT };
+enum bmc_selection {
+	BMC_SELECT_ALWAYS,
+	BMC_SELECT_AGAIN, /* after a shutdown, which may have cleared the selection */
+	BMC_SELECT_UNLESS_CHOSEN /* a device that somebody has selected for the next boot stays */
+};
+
+/* Why a child's job has failed. */
+struct bmc_failure {
+	char code[24], text[ERR_TEXT_MAX];
+};
 
 struct bmc_login {
 	char user[64], password[256];
@@ -52,6 +69,9 @@ struct bmc_login {
 struct bmc {
 	const struct site *site;
 	const struct cluster_machine *machine;
+	enum bmc_job job;
+	bool is_forced;
+	struct bmc_failure *failure; /* NULL in a child of `serve` */
 	struct bmc_address address;
 	struct bmc_login login;
 	int lock;
@@ -59,6 +79,10 @@ struct bmc {
 	const char *fault;      /* the code of the last error */
 	uint64_t end_ms, pause_ms;
 	char uuid[40], serial[64]; /* as just read, and not yet checked */
+	bool is_confirmed;         /* by the machine's match or its own report */
+	bool knows_power;          /* the last reading has succeeded */
+	bool lacks_power_on;       /* by the BMC's own list of what it can do */
+	bool uses_console;
 	struct redfish *redfish;
 };
 
@@ -66,9 +90,10 @@ struct bmc {
 struct bmc_driver {
 	/* Sets the session's uuid and serial, and returns the value for `power` in *ret. */
 	int (*read)(struct bmc *bmc, const char **ret, struct err *err);
-	/* Selects the network for the next boot. With yields, a device that somebody has selected for that boot stays. */
-	int (*select_network)(struct bmc *bmc, bool yields, struct err *err);
-	/* E_NOT_YET: worth repeating. */
+	/* Selects the network for the next boot, and reads the selection back. */
+	int (*select_network)(
+		struct bmc *bmc, enum bmc_selection selection, struct err *err);
+	/* E_NOT_YET: refused, but worth repeating. E_TIMEOUT: the request may have taken effect. */
 	int (*switch_power)(struct bmc *bmc, enum bmc_switch how, struct err *err);
 };
 
@@ -85,6 +110,38 @@ int ipmi_prepare(struct bmc *bmc, unsigned int port, struct strlist *ret,
 int bmc_fail(struct bmc *bmc, const char *code, struct err *err, const char *fmt, ...)
 	PRINTF(4, 5);
 
+/* True if rc comes from bmc_fail() with one of these codes, which are separated by spaces. */
+bool bmc_has_fault(const struct bmc *bmc, int rc, const char *codes) MUST_USE;
+
+/* Writes the record, which must be locked. Errors: errno. */
+int bmc_save(const struct bmc *bmc, struct err *err) MUST_USE;
+
+/* Sets a member of the state, takes ownership of value, and writes the record. Errors: errno. */
+int bmc_note(
+	const struct bmc *bmc, const char *key, json_t *value, struct err *err) MUST_USE;
+
+/* Blocks all signals, and returns the previous mask. */
+sigset_t bmc_block_signals(void);
+
+/* Sets the signal mask. For CLEANUP. */
+void bmc_restore_signals(const sigset_t *mask);
+
+/* Fails if the session's login must not be sent again. */
+int bmc_check_login(struct bmc *bmc, struct err *err) MUST_USE;
+
+/* Takes the result of a request that needed the login. Returns true, after a pause, if a refused request is to be sent once more.
+ * Signals should be blocked since the request was sent, so that no refusal goes uncounted. */
+bool bmc_record_login(struct bmc *bmc, int rc, const struct err *err) MUST_USE;
+
+/* Reads the power state into the record, and the identity into the session. */
+int bmc_read_power(struct bmc *bmc, struct err *err) MUST_USE;
+
+/* Runs BMC_ON, BMC_OFF, BMC_NETBOOT, BMC_START or BMC_ARM after a survey. Blocks all signals before it restarts a machine. */
+int bmc_act(struct bmc *bmc, struct err *err) MUST_USE;
+
+/* True if `netboot` has recently begun to shut the machine down, and has not powered it on again. */
+bool bmc_awaits_restart(const json_t *state) MUST_USE;
+
 /* The path of a BMC's file with this suffix, in the site directory. */
 struct str_path bmc_file(const struct bmc_address *address, const char *suffix) MUST_USE;
 
@@ -92,12 +149,23 @@ struct str_path bmc_file(const struct bmc_address *address, const char *suffix) 
 json_t *bmc_read_state(
 	const struct site *site, const struct cluster_machine *machine) MUST_USE;
 
-/* Starts a child, which exits with 0 if the job has succeeded. Errors: errno. */
+/* Starts a child, which exits with 0 if the job has succeeded. Otherwise it may fill in failure, which is shared memory or NULL.
+ * Errors: errno. */
 pid_t bmc_spawn(const struct site *site, const struct cluster_machine *machine,
-	enum bmc_job job, bool is_forced) MUST_USE;
+	enum bmc_job job, bool is_forced, struct bmc_failure *failure) MUST_USE;
 
-/* Compares the identity that was read with the record and with `match`, and records it. */
+/* Compares the identity that was read with the record, and with the match and the report of every machine. Then records it. */
 int bmc_check_identity(struct bmc *bmc, struct err *err) MUST_USE;
+
+/* Compares the identity that was read with the record alone. */
+int bmc_check_same_machine(struct bmc *bmc, struct err *err) MUST_USE;
+
+/* Fails if the BMC of another machine has the same identity, and nothing shows which entry is right. Reads all records. */
+int bmc_check_other_bmcs(struct bmc *bmc, struct err *err) MUST_USE;
+
+/* The contents of BMC_REPORTS, from the rack and from the previous contents. The caller owns the result, which is NULL without memory. */
+json_t *bmc_collect_reports(const struct site *site, const struct rack *rack,
+	const json_t *previous) MUST_USE;
 
 /* Where the passwords are. True for a systemd credential. */
 bool bmc_find_passwords(const struct site *site, char ret[PATH_MAX]);

@@ -18,6 +18,7 @@
 #define ANSWER_BYTES_MAX (1U << 20)
 #define REQUEST_MS 30000U
 #define SEARCH_REQUESTS_MAX 64U
+#define SERVICE_ROOT "/redfish/v1/"
 #define LINK "@odata.id"
 #define TARGET "BootSourceOverrideTarget"
 #define ENABLED "BootSourceOverrideEnabled"
@@ -80,7 +81,7 @@ static int read_pin(struct bmc *bmc, char ret[CERTIFICATE_PIN_SIZE], struct err 
 	TRY(fetch_new(&bmc->redfish->env, &config, &fetch, err));
 	if (fetch_status(fetch,
 		    &(struct fetch_request){
-			    .url = PATH("%s/redfish/v1/", bmc->address.origin),
+			    .url = PATH("%s" SERVICE_ROOT, bmc->address.origin),
 			    .limit = ANSWER_BYTES_MAX,
 			    .stay = true,
 			    .max_ms = REQUEST_MS,
@@ -198,7 +199,12 @@ static bool is_plain(const char *text)
 	return strlen(text) < 300;
 }
 
-static int send_request(struct bmc *bmc, const char *method, const char *path,
+static bool is_own_link(const char *path)
+{
+	return str_has_prefix(path, "/redfish/") && is_plain(path);
+}
+
+static int send_once(struct bmc *bmc, const char *method, const char *path,
 	const json_t *body, json_t **ret, struct err *err)
 {
 	char *text CLEANUP(str_free) = body ? json_dumps(body, 0) : NULL,
@@ -208,7 +214,7 @@ static int send_request(struct bmc *bmc, const char *method, const char *path,
 	int rc;
 
 	redfish->status = 0;
-	if (!str_has_prefix(path, "/redfish/") || !is_plain(path))
+	if (!is_own_link(path))
 		return bmc_fail(bmc, "BMC-ERROR", err,
 			"a link in the BMC's answer is missing, or leads away from it");
 	if (redfish->env.now_ms() > bmc->end_ms)
@@ -247,7 +253,22 @@ static int send_request(struct bmc *bmc, const char *method, const char *path,
 		       : bmc_fail(bmc, "BMC-ERROR", err, "the BMC's answer is not JSON");
 }
 
-/* Replaces *ret, from which path may be borrowed. */
+/* Replaces *ret, from which link may be borrowed. The service root needs no login, so its answer proves no password. */
+static int send_request(struct bmc *bmc, const char *method, const char *link,
+	const json_t *body, json_t **ret, struct err *err)
+{
+	const sigset_t mask UNUSED CLEANUP(bmc_restore_signals) = bmc_block_signals();
+	const struct str_path path = str_path("%s", link);
+	int rc;
+
+	do {
+		TRY(bmc_check_login(bmc, err));
+		rc = send_once(bmc, method, path.text, body, ret, err);
+	} while ((rc < 0 || strcmp(path.text, SERVICE_ROOT) != 0) &&
+		 bmc_record_login(bmc, rc, err));
+	return rc;
+}
+
 static int get(struct bmc *bmc, const char *path, json_t **ret, struct err *err)
 {
 	return send_request(bmc, "GET", path, NULL, ret, err);
@@ -291,7 +312,7 @@ static int discover(struct bmc *bmc, struct err *err)
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 	json_t *root CLEANUP(json_done) = NULL;
 
-	TRY(get(bmc, "/redfish/v1/", &root, err));
+	TRY(get(bmc, SERVICE_ROOT, &root, err));
 	if (!*bmc->address.system)
 		TRY(find_system(bmc, json_text_at(json_object_get(root, "Systems"), LINK),
 			&paths, err));
@@ -304,22 +325,46 @@ static int discover(struct bmc *bmc, struct err *err)
 		err);
 }
 
+static const json_t *reset_action(const struct bmc *bmc)
+{
+	return json_object_get(json_object_get(bmc->redfish->system, "Actions"),
+		"#ComputerSystem.Reset");
+}
+
+/* True also if the BMC has no list. */
+static bool allows_reset(const struct bmc *bmc, const char *type)
+{
+	const json_t *types =
+		json_object_get(reset_action(bmc), "ResetType@Redfish.AllowableValues");
+
+	for (size_t i = 0; i < json_array_size(types); i++) {
+		const char *listed = json_string_value(json_array_get(types, i));
+
+		if (listed && strcmp(listed, type) == 0)
+			return true;
+	}
+	return !json_array_size(types);
+}
+
+/* A failed reading keeps the previous system, whose links are still needed to power it on. */
 static int redfish_read(struct bmc *bmc, const char **ret, struct err *err)
 {
+	json_t *system CLEANUP(json_done) = NULL;
 	const char *maker, *power;
 	struct str_path serial;
-	const json_t *system;
 
 	if (!bmc->redfish)
 		TRY(open_client(bmc, err));
 	if (!json_object_get(bmc->state, "path"))
 		TRY(discover(bmc, err));
-	if (get(bmc, json_text_at(bmc->state, "path"), &bmc->redfish->system, err) < 0) {
+	if (get(bmc, json_text_at(bmc->state, "path"), &system, err) < 0) {
 		if (bmc->redfish->status == 404)
 			(void)json_object_del(bmc->state, "path");
 		return err->code;
 	}
-	system = bmc->redfish->system;
+	json_decref(bmc->redfish->system);
+	bmc->redfish->system = json_incref(system);
+	bmc->lacks_power_on = !allows_reset(bmc, "On") && !allows_reset(bmc, "ForceOn");
 	maker = json_text_at(system, "Manufacturer");
 	power = json_text_at(system, "PowerState");
 	/* The serial number that a Dell's OS sees is its service tag. */
@@ -381,7 +426,8 @@ static bool needs_mode(const char *vendor)
 }
 
 /* Lenovo has no "Continuous". The result is read back, because iDRAC 8 reports errors with status 200. */
-static int redfish_select_network(struct bmc *bmc, bool yields, struct err *err)
+static int redfish_select_network(
+	struct bmc *bmc, enum bmc_selection selection, struct err *err)
 {
 	const struct redfish *redfish = bmc->redfish;
 	const char *target = bmc->machine->bmc.boots_by_http ? "UefiHttp" : "Pxe",
@@ -397,13 +443,16 @@ static int redfish_select_network(struct bmc *bmc, bool yields, struct err *err)
 	json_t *body CLEANUP(json_done) = json_pack("{s:{s:s, s:s, s:s*}}", "Boot",
 		ENABLED, "Once", TARGET, target, MODE, mode);
 	const char *selected = selected_in(redfish->system);
+	const bool is_selected = strcmp(selected, target) == 0,
+		   is_once = strcmp(json_find_text(redfish->system, "Boot." ENABLED),
+				     "Once") == 0;
 	json_t *result CLEANUP(json_done) = NULL;
 	int rc;
 
-	if (yields && *selected &&
-		(strcmp(selected, target) == 0 ||
-			strcmp(json_find_text(redfish->system, "Boot." ENABLED),
-				"Once") == 0))
+	if (selection == BMC_SELECT_UNLESS_CHOSEN && *selected &&
+		(is_selected || is_once))
+		return 0;
+	if (selection == BMC_SELECT_AGAIN && is_selected && is_once)
 		return 0;
 	rc = body ? patch(bmc, path, body, err) : ERR_OOM(err);
 	/* On iDRAC 10 the system is read-only. iDRAC 9 has the same link, but not these keys behind it. */
@@ -428,21 +477,24 @@ static int redfish_switch_power(struct bmc *bmc, enum bmc_switch how, struct err
 	static const char *const types[] = {[BMC_SWITCH_ON] = "On",
 		[BMC_SWITCH_SHUTDOWN] = "GracefulShutdown",
 		[BMC_SWITCH_CUT] = "ForceOff"};
-	json_t *body CLEANUP(json_done) = json_pack("{s:s}", "ResetType", types[how]),
+	const struct redfish *redfish = bmc->redfish;
+	const bool needs_force = how == BMC_SWITCH_ON && !allows_reset(bmc, "On") &&
+				 allows_reset(bmc, "ForceOn");
+	json_t *body CLEANUP(json_done) =
+		json_pack("{s:s}", "ResetType", needs_force ? "ForceOn" : types[how]),
 		     *answer CLEANUP(json_done) = NULL;
-	const json_t *action =
-		json_object_get(json_object_get(bmc->redfish->system, "Actions"),
-			"#ComputerSystem.Reset");
-	const int rc = body ? send_request(bmc, "POST", json_text_at(action, "target"),
-				      body, &answer, err)
+	const char *target = json_text_at(reset_action(bmc), "target");
+	const int rc = body ? send_request(bmc, "POST", target, body, &answer, err)
 			    : ERR_OOM(err);
 
-	return rc < 0 && !strstr(bmc->redfish->causes, "NotSupported") &&
-			       !strstr(bmc->redfish->causes, "NotInList") &&
-			       role_has_word("400 409 500 503",
-				       PATH("%ld", bmc->redfish->status))
-		       ? -E_NOT_YET
-		       : rc;
+	if (!bmc_has_fault(bmc, rc, "BMC-ERROR BMC-NO-ANSWER BMC-POST BMC-TLS") ||
+		!is_own_link(target) || strstr(redfish->causes, "NotSupported") ||
+		strstr(redfish->causes, "NotInList"))
+		return rc;
+	if (role_has_word("400 409 429 503", PATH("%ld", redfish->status)) ||
+		bmc_has_fault(bmc, rc, "BMC-POST"))
+		return -E_NOT_YET;
+	return redfish->status < 300 || redfish->status >= 500 ? -E_TIMEOUT : rc;
 }
 
 const struct bmc_driver redfish_driver = {

@@ -14,6 +14,7 @@
 #include <time.h>
 
 #include "base/fs.h"
+#include "base/fs_copy.h"
 #include "base/proc.h"
 #include "crypto/verify.h"
 #include "formats/json.h"
@@ -187,6 +188,7 @@ void bmc_take_request(struct bmc_tender *tender, const json_t *request,
 		sscanf(json_text_at(request, "uri"), "/roles/uuid/%36[0-9a-f-]", uuid) ==
 			1)
 		correct_byte_order(tender, uuid);
+	tender->has_requests |= sender != NULL;
 	if (!sender || !slot)
 		return;
 	event = json_loads(json_text_at(request, "event"), 0, NULL);
@@ -307,6 +309,7 @@ static bool choose_job(struct bmc_tender *tender, struct bmc_slot *slot,
 			      machine->bmc.is_identified;
 	const bool may_act =
 		is_sound && machine->bmc.may_start && now_ms >= slot->action_ms;
+	const bool must_start = seen->bmc.awaits_start || bmc_awaits_restart(slot->state);
 
 	if (slot->child > 0 || slot->is_unrecorded)
 		return false;
@@ -315,14 +318,13 @@ static bool choose_job(struct bmc_tender *tender, struct bmc_slot *slot,
 		seen->bmc.may_prove) {
 		slot->must_prove = false;
 		slot->job = BMC_PROVE;
+	} else if (may_act && must_start && strcmp(seen->bmc.power, "off") == 0 &&
+		   !tender->must_publish && now_ms >= tender->start_ms) {
+		tender->start_ms = now_ms + BMC_STAGGER_MS;
+		slot->job = BMC_START;
 	} else if (may_act && slot->must_arm) {
 		slot->has_booted = false;
 		slot->job = BMC_ARM;
-	} else if (may_act && seen->bmc.awaits_start &&
-		   strcmp(seen->bmc.power, "off") == 0 && !tender->must_publish &&
-		   now_ms >= tender->start_ms) {
-		tender->start_ms = now_ms + BMC_STAGGER_MS;
-		slot->job = BMC_START;
 	}
 	return slot->job != BMC_SURVEY || now_ms >= slot->survey_ms;
 }
@@ -409,6 +411,24 @@ static void follow_files(struct bmc_tender *tender)
 	}
 }
 
+/* For all machines, because one may get its bmc.url long after it has booted. */
+static void save_reports(struct bmc_tender *tender)
+{
+	const struct site *site = tender->site;
+	json_t *previous CLEANUP(json_done) =
+		tender->reports ? tender->reports : site_read_json(site, BMC_REPORTS);
+	struct err err = ERR_INIT;
+
+	tender->has_requests = false;
+	tender->reports = bmc_collect_reports(site, tender->rack, previous);
+	if (tender->reports && !json_equal(tender->reports, previous) &&
+		(fs_make_private(site->env->sys, site->fd, RECORD_SITE_BMC, &err) < 0 ||
+			site_put_json(site, BMC_REPORTS, tender->reports, &err) < 0)) {
+		screen_say_once(site->screen, "warning: %s", err.text);
+		json_done(&tender->reports);
+	}
+}
+
 void bmc_tend(struct bmc_tender *tender)
 {
 	const struct site *site = tender->site;
@@ -420,6 +440,8 @@ void bmc_tend(struct bmc_tender *tender)
 		tender->round_ms = site->env->now_ms() + BMC_ROUND_MS;
 		room = BMC_JOBS_PER_ROUND;
 	}
+	if (tender->is_active && (tender->has_requests || is_new_document))
+		save_reports(tender);
 	follow_files(tender);
 	publish(tender);
 	if (!tender->slot_count && !is_new_document)
@@ -443,7 +465,7 @@ void bmc_tend(struct bmc_tender *tender)
 			slot->must_prove = false;
 		}
 		if (room && choose_job(tender, slot, machine, seen)) {
-			slot->child = bmc_spawn(site, machine, slot->job, false);
+			slot->child = bmc_spawn(site, machine, slot->job, false, NULL);
 			room--;
 		}
 	}
@@ -459,6 +481,7 @@ void bmc_tender_done(struct bmc_tender *tender)
 	}
 	free(tender->slots);
 	json_done(&tender->positions);
+	json_done(&tender->reports);
 	json_done(&tender->notes);
 }
 
