@@ -17,7 +17,7 @@ SRC_role/cloud := \
 SRC_role/config := \
 	check files flags
 SRC_role/rack := \
-	append bmc_address csv inventory merge
+	append bmc_address csv damage inventory merge
 SRC_role/tree := \
 	kube_yaml nodes syntax text
 SRC_model := \

@@ -105,6 +105,60 @@ def case_mistakes_in_an_inventory():
         assert words in said, said
 
 
+def read_sheet(text, status=0):
+    """Returns each machine's match, and the messages about cells."""
+    roles, said = render("inventory: m.csv\ngroups: {g: {}, h: {}}", text.encode(), status)
+    return {name: role["match"] for name, role in roles.items()}, re.findall(r"m\.csv, (line .*)", said)
+
+
+def case_damaged_cells_are_named():
+    lost = ("1.23457e+17", "1,23457e+17", "1e+17", "1.23457E17", "1.2 x 10^17", "#REF!", "#NV", "#DIV/0!", "#N/D", "#####", "#\u00a1VALOR!",
+            "#\u0417\u041d\u0410\u0427!", "#N/A", "Err:502", "Fehler:522", "=B7", "NULL", "(null)", "\\N", "NaN", "<NA>", "nil", "undefined", "$null")
+    doubtful = ("123,456,789", "123.456.789", "123 456 789", "123\u00a0456", "123'456'789", "12,34,56,789", "1234567.0", "1.234,00", "0",
+                "123457000000", "123456789012345000", "3/12/2024", 'CZ1"', "'CZ1'")
+    macs = [f"52:54:00:00:00:{i:02x}" for i in range(len(lost + doubtful))]
+    matches, said = read_sheet("Name;Serial;MAC\n" + "".join(f"m{i};{cell};{macs[i]}\n" for i, cell in enumerate(lost + doubtful)))
+    assert [line.partition(": '")[0] for line in said] == [f"line {i + 2}: column 2 ('Serial')" for i in range(len(macs))], said
+    assert [(matches[f"m{i}"]["mac"], "serial" in matches[f"m{i}"]) for i in range(len(macs))] == [(mac, i >= len(lost)) for i, mac in enumerate(macs)]
+    matches, said = read_sheet("name;mac;uuid;sn\nnull;#BEZUG!;NULL;A1\nb;525400000000;;\nc;;;NULL\n")
+    assert matches == {"null": {"serial": "A1"}, "b": {"mac": "52:54:00:00:00:00"}, "c": {"serial": "NULL"}}, matches
+    assert [re.findall(r"\d", line)[:2] for line in said] == [["2", "1"], ["2", "2"], ["2", "3"], ["3", "2"], ["4", "4"]], said
+    for rows, place in (("a;;NULL\nb;;NULL", "line 3: column 3"), ("a;#REF!;", "line 2: column 2"), ("a;5,254E+11;A1", "line 2: column 2")):
+        assert any(line.startswith(place) for line in read_sheet("name;mac;sn\n" + rows, 2)[1]), rows
+
+
+def case_real_serials_get_no_message():
+    serials = ("12E4567", "1E10", "7E-12345", "5NULL12", "NAN1234", "JX7E2K2", "#12345", "123456789012345678", "000000000000", "1234.5678.9012",
+               "0000-0012-3456-7890", "VMware-42 1a 5e", "..CN7475159G0123.", "SN:512", "10.2", "'123.456", "'NULL")
+    matches, said = read_sheet("name;serial\n" + "".join(f"m{i};{serial}\n" for i, serial in enumerate(serials)))
+    assert not said and [matches[f"m{i}"]["serial"] for i in range(len(serials))] == [serial.lstrip("'") for serial in serials], (said, matches)
+
+
+def case_quotes_that_hide_rows_are_named():
+    for text, words in (('name,sn,notes\na,A1,"old\nb,A2,\nc,A3,"new\nd,A4,\n', r"line 2: column 3 \('notes'\): .* lines 2 to 4 .* no role: b, c;"),
+                        ('name,sn,notes\ra,A1,"old\rb,A2,19"\r', "line 2: column 3 .* no role: b;"),
+                        ('name,sn,"notes\na,A1,19"\nb,A2,\n', "line 1: column 3 .* no role: a;"),
+                        ('notes,name,sn\n"old,a,A1\n"new,b,A2\n', "line 2: column 1 .* no role: a;"),
+                        ('name,sn,notes,groups,size\na,A1,"old,g,19"\n', "line 2: column 3 .* misplaced")):
+        assert re.match(words, "\n".join(read_sheet(text)[1])), (text, read_sheet(text))
+    assert read_sheet('name,notes,sn\na,"two\nlines",A1\nb,"x,A2\n', 2)[1] == ["line 4: column 2 ('notes'): a quote is not closed"]
+    assert "line 1: column 1: a quote is not closed" in read_sheet('"Rack 7\nname,sn\na,A1\n', 2)[1]
+    assert not read_sheet('name,sn,notes,groups,role\na,A1,"new:\nfan, disk, cable","g, h",\nb,A2,19" rack,,\nc,A3,"old" PSU,,\n')[1]
+
+
+def case_stray_quotes_never_change_a_machine_silently():
+    dice = random.Random(60)
+    for _ in range(150):
+        order, separator = dice.sample(range(4), 4), dice.choice(",;\t")
+        rows = [["name", "serial", "notes", "rack"], *([f"m{i}", f"CZ{i}", dice.choice(("", "old PSU")), "r7"] for i in range(4))]
+        for _ in range(dice.choice((1, 2, 2, 2, 3))):
+            row, column = dice.choice(rows[1:]), dice.choice((0, 1, 2, 2, 2, 3, 3, 3))
+            row[column] = dice.choice(('"{}', '"{}', '{}"')).format(row[column])
+        text = "".join(separator.join(row[i] for i in order) + "\n" for row in rows)
+        matches, said = read_sheet(text, None)
+        assert said or matches == {f"m{i}": {"serial": f"CZ{i}"} for i in range(4)}, (text, matches)
+
+
 def case_limits():
     def machines(count):
         return "machines:\n" + "".join(

@@ -6,10 +6,12 @@
 #include <string.h>
 
 #include "role/rack/csv.h"
+#include "role/rack/damage.h"
 #include "role/role_decode.h"
 #include "role/role_value.h"
 
 #define TITLE_LINES_MAX 50U
+#define DAMAGED_SHOWN 100U
 
 enum column {
 	COLUMN_NAME,
@@ -42,12 +44,17 @@ static const struct {
 
 struct sheet {
 	struct csv csv;
-	struct strlist row;
+	struct strlist row, header;
+	const char *start;         /* of the row */
 	struct role_place place;   /* of the row */
 	size_t positions[COLUMNS]; /* from 1; 0: there is no such column */
 	size_t width;
 	const char *repeated; /* a key that two columns have */
 	char ignored[160];
+	const char *file;
+	struct strlist *warnings;
+	struct strlist kept; /* damaged serial numbers that identify a machine alone */
+	size_t damaged;      /* cells */
 	struct tree *tree;
 	struct role_mistakes *mistakes;
 };
@@ -55,6 +62,8 @@ struct sheet {
 static void sheet_done(struct sheet *sheet)
 {
 	strlist_done(&sheet->row);
+	strlist_done(&sheet->header);
+	strlist_done(&sheet->kept);
 }
 
 /* Keeps only the letters and digits, in lower case. */
@@ -72,6 +81,7 @@ static const char *fold(const char *text, char ret[32])
 static int next_row(struct sheet *sheet)
 {
 	sheet->place.line = sheet->csv.line;
+	sheet->start = sheet->csv.at;
 	return csv_next(&sheet->csv, &sheet->row);
 }
 
@@ -113,13 +123,23 @@ static bool take_header(struct sheet *sheet)
 	return take_columns(sheet, is_wanted) || take_columns(sheet, true);
 }
 
-static bool find_header(struct sheet *sheet, const char *text)
+/* Without a header, ret_quote is a quote that may hide it. */
+static bool find_header(
+	struct sheet *sheet, const char *text, struct csv_quote *ret_quote)
 {
 	for (const char *separator = ",;\t|"; *separator; separator++) {
-		sheet->csv = (struct csv){text, *separator, 1};
-		while (sheet->csv.line <= TITLE_LINES_MAX && next_row(sheet) > 0)
-			if (take_header(sheet))
+		sheet->csv = (struct csv){.at = text, .separator = *separator, .line = 1};
+		while (sheet->csv.line <= TITLE_LINES_MAX) {
+			const int rc = next_row(sheet);
+
+			if (rc > 0 && take_header(sheet))
 				return true;
+			if (!ret_quote->column)
+				*ret_quote = rc == -E_FORMAT ? sheet->csv.last
+							     : sheet->csv.misplaced;
+			if (rc <= 0)
+				break;
+		}
 	}
 	return false;
 }
@@ -135,6 +155,29 @@ static char *clean(char *cell)
 		return cell + (*cell == '\'');
 	cell[strlen(cell) - 1] = '\0';
 	return cell + 2;
+}
+
+static struct str_path name_column(const struct sheet *sheet, size_t position)
+{
+	const char *heading =
+		position <= sheet->header.count ? sheet->header.items[position - 1] : "";
+
+	return *heading ? str_path("column %zu ('%s')", position, role_show(heading).text)
+			: str_path("column %zu", position);
+}
+
+static void warn(
+	const struct sheet *sheet, unsigned int line, size_t position, const char *text)
+{
+	strlist_printf(sheet->warnings, "%s, line %u: %s: %s",
+		role_show(sheet->file).text, line, name_column(sheet, position).text,
+		text);
+}
+
+static void reject(const struct sheet *sheet, size_t position, const char *text)
+{
+	role_mistake_add(sheet->mistakes, sheet->place, "%s: %s",
+		name_column(sheet, position).text, text);
 }
 
 static int add_node(struct sheet *sheet, struct tree_node *parent, const char *key,
@@ -155,14 +198,12 @@ static int add_cell(
 	const char *key = columns[column].key;
 	char word[32], *rest = NULL;
 
-	if (strstr(cell, "E+") && isdigit((unsigned char)*cell))
-		role_mistake_add(sheet->mistakes, sheet->place,
-			"'%s': the spreadsheet has rounded it to %s; format the column as text, and enter the value again",
-			key, role_show(cell).text);
 	for (char *at = cell; *at; at++) {
 		if ((unsigned char)*at < ' ' || (unsigned char)*at > '~') {
-			role_mistake_add(sheet->mistakes, sheet->place,
-				"'%s': must be one line of ASCII text", key);
+			reject(sheet, sheet->positions[column],
+				strpbrk(cell, "\r\n")
+					? "must be one line of ASCII text; look for a stray quote"
+					: "must be one line of ASCII text");
 			return add_node(sheet, map, key, TREE_REFUSED, NULL);
 		}
 		if (column != COLUMN_SERIAL && column != COLUMN_BMC)
@@ -203,23 +244,179 @@ static bool is_placeholder(const char *cell)
 	       role_has_word("none unknown tbd", fold(cell, word));
 }
 
+/* The cell of a column in one line of the text, with quotes as ordinary characters. */
+static struct str_path cell_in_line(
+	const struct sheet *sheet, const char *line, enum column column)
+{
+	const char ends[] = {sheet->csv.separator, '\r', '\n', '\0'};
+	size_t position = sheet->positions[column], len;
+
+	for (; position > 1 && line[strcspn(line, ends)] == *ends; position--)
+		line += strcspn(line, ends) + 1;
+	line += strspn(line, " \"");
+	len = position == 1 ? strcspn(line, ends) : 0;
+	while (len && strchr(" \"", line[len - 1]))
+		len--;
+	return str_path("%.*s", (int)len, line);
+}
+
+/* Tells a row from a line of prose that has separators. */
+static bool has_identifier(const struct sheet *sheet, const char *line)
+{
+	for (enum column column = COLUMN_BMC; column < COLUMNS; column++) {
+		const struct str_path cell = cell_in_line(sheet, line, column);
+
+		if (strpbrk(cell.text, "0123456789") ||
+			(*cell.text && !strpbrk(cell.text, "abcdefghijklmnopqrstuvwxyz")))
+			return true;
+	}
+	return false;
+}
+
+/* Lists the machines whose lines are a part of this row. */
+static void find_hidden(const struct sheet *sheet, char *ret, size_t size)
+{
+	const size_t position = sheet->positions[COLUMN_NAME];
+	const char *own =
+		position <= sheet->row.count ? sheet->row.items[position - 1] : "";
+
+	own += strspn(own, " ");
+	for (const char *line = sheet->start;
+		line < sheet->csv.at && strlen(ret) + 1 < size;
+		line += strcspn(line, "\r\n"), line += strspn(line, "\r\n")) {
+		const struct str_path name = cell_in_line(sheet, line, COLUMN_NAME);
+		const size_t len = strlen(name.text);
+
+		if (len && !strchr(name.text, ' ') && has_identifier(sheet, line) &&
+			(strncmp(own, name.text, len) != 0 || !strchr(" ", own[len])))
+			role_list_add(ret, size, role_show(name.text).text);
+	}
+}
+
+/* The position of a cell that has moved the used columns behind it, by enclosing a separator or by failing to; or 0. */
+static size_t find_shift(const struct sheet *sheet)
+{
+	const bool is_short = sheet->row.count < sheet->width;
+	size_t last = 0;
+
+	for (enum column column = 0; column < COLUMNS; column++)
+		last = sheet->positions[column] > last ? sheet->positions[column] : last;
+	for (size_t i = 0;
+		sheet->row.count != sheet->width && i < sheet->row.count && i < last; i++)
+		if (is_short ? strchr(sheet->row.items[i], sheet->csv.separator) &&
+					i + 1 != sheet->positions[COLUMN_GROUPS] &&
+					(i + 1 < last ||
+						last == sheet->positions[COLUMN_SERIAL])
+			     : str_has_suffix(sheet->row.items[i], "\"") &&
+					*sheet->row.items[i] != '=')
+			return i + 1;
+	return 0;
+}
+
+/* The row is read as RFC 4180 says, because a guess could give a running machine another role. */
+static void check_quotes(const struct sheet *sheet)
+{
+	const struct csv *csv = &sheet->csv;
+	char hidden[160] = "";
+	struct csv_quote quote = csv->misplaced;
+
+	if (csv->multiline.column)
+		find_hidden(sheet, hidden, sizeof(hidden));
+	if (!quote.column && *hidden)
+		quote = csv->multiline;
+	if (!quote.column)
+		quote = (struct csv_quote){
+			sheet->place.line, (unsigned int)find_shift(sheet)};
+	if (quote.column)
+		warn(sheet, quote.line, quote.column,
+			*hidden ? PATH("a quote joins lines %u to %u into one row, so these machines get no role: %s; close the quote, or remove it",
+					  sheet->place.line, csv->line - 1, hidden)
+				: "a quote seems to be misplaced, and joins or splits cells; put quotes around whole cells only");
+}
+
+struct cell {
+	char *text; /* NULL: it is empty */
+	enum damage damage;
+};
+
+static struct cell read_cell(const struct sheet *sheet, enum column column)
+{
+	const size_t position = sheet->positions[column];
+	char *raw = position && position <= sheet->row.count
+			    ? sheet->row.items[position - 1]
+			    : NULL;
+	char *text = raw ? clean(raw) : NULL;
+	enum damage damage;
+
+	if (!text || !*text ||
+		(column >= COLUMN_BMC && is_placeholder(text) && *text != '#'))
+		return (struct cell){NULL, DAMAGE_NONE};
+	damage = column == COLUMN_NAME || column >= COLUMN_BMC ? damage_of(text)
+							       : DAMAGE_NONE;
+	/* An IPv4 address looks like a formatted number, and a spreadsheet may have taken it for one. */
+	if (column == COLUMN_BMC && damage < DAMAGE_QUOTE)
+		damage = text[strspn(text, "0123456789,' ")] ? DAMAGE_NONE
+							     : DAMAGE_FORMATTED;
+	if (text > raw && text[-1] == '\'' && !str_has_suffix(text, "'") &&
+		damage != DAMAGE_ROUNDED && damage != DAMAGE_ERROR)
+		damage = DAMAGE_NONE;
+	return (struct cell){text, damage};
+}
+
+/* A file that has been accepted must stay so, or an upgrade would stop its site. Damage is therefore a warning wherever the row
+ * is valid with it. Returns false if the cell counts as empty. */
+static bool check_cell(
+	struct sheet *sheet, enum column column, struct cell cell, bool has_other)
+{
+	const size_t position = sheet->positions[column];
+	const bool is_lost = cell.damage >= DAMAGE_ROUNDED,
+		   is_empty = column >= COLUMN_BMC &&
+			      ((is_lost && has_other) || is_placeholder(cell.text));
+	const bool is_kept = is_lost && !is_empty;
+	struct str_path text;
+
+	if (strstr(cell.text, "E+") && isdigit((unsigned char)*cell.text)) {
+		reject(sheet, position,
+			PATH("'%s' %s", role_show(cell.text).text,
+				damage_text(DAMAGE_ROUNDED)));
+		return true;
+	}
+	if (cell.damage == DAMAGE_NONE)
+		return !is_empty;
+	text = str_path("'%s' %s%s", role_show(cell.text).text,
+		is_empty ? "counts as empty, because it " : "", damage_text(cell.damage));
+	if (is_kept && column >= COLUMN_MAC &&
+		(column != COLUMN_SERIAL || strlist_has(&sheet->kept, cell.text)))
+		reject(sheet, position, text.text);
+	else if (sheet->damaged++ < DAMAGED_SHOWN)
+		warn(sheet, sheet->place.line, position, text.text);
+	if (is_kept && column == COLUMN_SERIAL)
+		strlist_add(&sheet->kept, cell.text);
+	return !is_empty;
+}
+
 static int add_row(struct sheet *sheet, struct tree_node *machines)
 {
 	struct tree_node *machine = NULL;
+	struct cell cells[COLUMNS];
+	bool has_sound_key = false;
 
+	check_quotes(sheet);
 	for (size_t i = sheet->width; i < sheet->row.count; i++)
 		if (*clean(sheet->row.items[i])) {
-			role_mistake_add(sheet->mistakes, sheet->place,
-				"more cells than the header has; put a cell that contains the separator in quotes");
+			reject(sheet, i + 1,
+				"more cells than the header has; put a cell that contains the separator in quotes, and look for a stray quote");
 			return 0;
 		}
 	for (enum column column = 0; column < COLUMNS; column++) {
-		const size_t position = sheet->positions[column];
-		char *cell = position && position <= sheet->row.count
-				     ? clean(sheet->row.items[position - 1])
-				     : NULL;
-
-		if (!cell || !*cell || (column >= COLUMN_BMC && is_placeholder(cell)))
+		cells[column] = read_cell(sheet, column);
+		has_sound_key |= column >= COLUMN_MAC && cells[column].text &&
+				 cells[column].damage < DAMAGE_ROUNDED &&
+				 !is_placeholder(cells[column].text);
+	}
+	for (enum column column = 0; column < COLUMNS; column++) {
+		if (!cells[column].text ||
+			!check_cell(sheet, column, cells[column], has_sound_key))
 			continue;
 		if (!machine) {
 			TRY(add_node(sheet, machines, NULL, TREE_MAP, NULL));
@@ -227,11 +424,18 @@ static int add_row(struct sheet *sheet, struct tree_node *machines)
 			TRY(add_node(sheet, machine, "match", TREE_MAP, NULL));
 		}
 		TRY(add_cell(sheet, column >= COLUMN_MAC ? machine->first : machine,
-			column, cell));
+			column, cells[column].text));
 	}
 	if (tree_child(machine, "bmc") && !machine->first->first)
 		(void)tree_detach(machine, "match");
 	return 0;
+}
+
+static int refuse_quote(struct sheet *sheet, struct csv_quote quote)
+{
+	sheet->place.line = quote.line;
+	reject(sheet, quote.column, "a quote is not closed");
+	return -E_ROLE;
 }
 
 static int refuse(const struct sheet *sheet, int code, const char *text)
@@ -244,16 +448,22 @@ int inventory_add_machines(const struct buf *text, struct tree *tree,
 	struct tree_node *machines, struct strlist *warnings,
 	struct role_mistakes *mistakes)
 {
-	struct sheet sheet CLEANUP(sheet_done) = {
-		.tree = tree, .mistakes = mistakes, .place.line = 1};
+	struct sheet sheet CLEANUP(sheet_done) = {.tree = tree,
+		.mistakes = mistakes,
+		.warnings = warnings,
+		.file = tree_child(tree->root, "inventory")->text,
+		.place.line = 1};
+	struct csv_quote quote = {0, 0};
 	const char *start = buf_text(text);
 	int rc;
 
 	if (strlen(start) != text->len)
 		return refuse(&sheet, E_ROLE,
 			"this is not a text file; save the spreadsheet as CSV");
-	if (!find_header(
-		    &sheet, start + (str_has_prefix(start, "\xef\xbb\xbf") ? 3 : 0))) {
+	if (!find_header(&sheet, start + (str_has_prefix(start, "\xef\xbb\xbf") ? 3 : 0),
+		    &quote)) {
+		if (quote.column)
+			(void)refuse_quote(&sheet, quote);
 		sheet.place.line = 1;
 		return refuse(&sheet, E_ROLE,
 			"none of the first 50 lines is a header with the column 'name' and one of 'mac', 'serial', 'uuid' and 'bmc'");
@@ -266,6 +476,8 @@ int inventory_add_machines(const struct buf *text, struct tree *tree,
 		TRY(strlist_printf(warnings,
 			"these columns of the inventory are not used: %s",
 			sheet.ignored));
+	strlist_add_all(&sheet.header, &sheet.row);
+	check_quotes(&sheet);
 	while ((rc = next_row(&sheet)) > 0) {
 		TRY(add_row(&sheet, machines));
 		if (machines->count > CLUSTER_MACHINES_MAX)
@@ -273,8 +485,12 @@ int inventory_add_machines(const struct buf *text, struct tree *tree,
 				PATH("more than %u machines, which is the limit",
 					CLUSTER_MACHINES_MAX));
 	}
-	if (rc == -E_FORMAT || rc == -E_TOO_BIG)
-		return refuse(&sheet, E_ROLE,
-			rc == -E_FORMAT ? "a quote is not closed" : "too many columns");
-	return rc;
+	if (sheet.damaged > DAMAGED_SHOWN)
+		strlist_printf(warnings, "%s: %zu more cells are damaged",
+			role_show(sheet.file).text, sheet.damaged - DAMAGED_SHOWN);
+	if (rc == -E_FORMAT)
+		return refuse_quote(&sheet, sheet.csv.last);
+	if (rc == -E_TOO_BIG)
+		return refuse(&sheet, E_ROLE, "too many columns");
+	return rc == 0 && (warnings->failed || sheet.kept.failed) ? -ENOMEM : rc;
 }

@@ -5,8 +5,8 @@
 
 #include "role/role_tree.h"
 
-/* Appends a map to machines for each row of the text, which is UTF-8 or another superset of ASCII. The places of these nodes and of
- * the mistakes have the line in the text, and column 0. Errors: E_ROLE, E_TOO_BIG, each with its mistake; -ENOMEM. */
+/* Appends a map to machines for each row of the text, which is UTF-8 or another superset of ASCII. The tree's key 'inventory'
+ * names the file. The places of these nodes and of the mistakes have the line in the text, and column 0. Errors: E_ROLE, E_TOO_BIG, each with its mistake; -ENOMEM. */
 int inventory_add_machines(const struct buf *text, struct tree *tree,
 	struct tree_node *machines, struct strlist *warnings,
 	struct role_mistakes *mistakes) MUST_USE;
