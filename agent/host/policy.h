@@ -48,6 +48,8 @@ struct policy_review {
 	int64_t now;
 	struct err
 		minor; /* an expired CA, or an ignored file such as an editor's backup */
+	/* NULL, or gets a message for each stray file, which is then skipped instead of being refused or noted in minor. */
+	struct strlist *strays;
 };
 
 /* Reads the directory that is open as fd; messages name paths beneath it. With review, which may be NULL, it also

@@ -139,14 +139,11 @@ static int take_conf(struct reader *reader, struct buf *text, struct err *err)
 	return 0;
 }
 
-static int take_ca(struct reader *reader, struct buf *text, struct err *err)
+static int review_ca(struct reader *reader, const struct buf *text, struct err *err)
 {
 	const char *pem = buf_text(text), *path = reader->path;
 	int64_t start, end;
 
-	buf_printf(&reader->policy.ca_pem, "%s\n", pem);
-	if (!reader->review)
-		return 0;
 	if (strstr(pem, "-----BEGIN PKCS7-----") ||
 		strstr(pem, "-----BEGIN TRUSTED CERTIFICATE-----"))
 		return err_set(err, E_FORMAT,
@@ -161,14 +158,22 @@ static int take_ca(struct reader *reader, struct buf *text, struct err *err)
 	return 0;
 }
 
+static int take_ca(struct reader *reader, struct buf *text, struct err *err)
+{
+	if (reader->review)
+		TRY(review_ca(reader, text, err));
+	buf_printf(&reader->policy.ca_pem, "%s\n", buf_text(text));
+	return 0;
+}
+
 static int take_key(struct reader *reader, struct buf *text, struct err *err)
 {
 	struct verify_keys *keys CLEANUP(verify_keys_free) = NULL;
 
+	if (reader->review)
+		TRY(verify_keys_new(buf_text(text), text->len, reader->path, &keys, err));
 	strlist_add(&reader->policy.keys, buf_text(text));
-	return reader->review ? verify_keys_new(buf_text(text), text->len, reader->path,
-					&keys, err)
-			      : 0;
+	return 0;
 }
 
 static bool has_private_key(const struct buf *text)
@@ -315,21 +320,56 @@ static int take_file(
 	return kind->take(reader, &text, err);
 }
 
+/* Turns the error into a message for the caller, if that tolerates stray files. */
+static int skip_stray(const struct reader *reader, int rc, struct err *err)
+{
+	if (!reader->review || !reader->review->strays)
+		return rc;
+	strlist_add(reader->review->strays, err->text);
+	*err = (struct err)ERR_INIT;
+	return 0;
+}
+
+/* A file with a block of the expected type is meant to be in effect, so a mistake in it remains an error. */
+static bool is_stray(const struct reader *reader, const struct kind *kind)
+{
+	struct buf raw CLEANUP(secret_done) = BUF_INIT,
+		       text CLEANUP(secret_done) = BUF_INIT;
+
+	if (kind->take == take_conf)
+		return false;
+	if (fs_read(reader->fd, reader->path, POLICY_FILE_MAX, &raw, NULL) == 0)
+		(void)decode_text(&raw, &text);
+	return !strstr(buf_text(&text),
+		PATH("BEGIN %s-", kind->label ? kind->label : "CERTIFICATE"));
+}
+
+static int take_unless_stray(
+	struct reader *reader, const struct kind *kind, const char *path, struct err *err)
+{
+	const int rc = take_file(reader, kind, path, err);
+
+	return rc < 0 && rc != -ENOMEM && is_stray(reader, kind)
+		       ? skip_stray(reader, rc, err)
+		       : rc;
+}
+
 /* Any other name may be that of a CA or a setting which the operator believes to be in effect. */
 static int report_unknown(
-	struct policy_review *review, const char *path, const char *name, struct err *err)
+	const struct reader *reader, const char *path, const char *name, struct err *err)
 {
 	static const char *const harmless[] = {
 		".*", "*~", "#*#", "*.bak", "*.old", "*.orig", "README*"};
+	struct policy_review *review = reader->review;
 	bool is_harmless = false;
 
-	for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
+	for (size_t i = 0; !review->strays && i < ARRAY_LEN(harmless); i++)
 		is_harmless |= fnmatch(harmless[i], name, 0) == 0;
 	(void)err_set(is_harmless ? &review->minor : err, E_FORMAT,
 		"'%s' would be ignored, because the agent reads only " KNOWN_FILES
 		": rename it, or move it elsewhere",
 		path);
-	return is_harmless ? 0 : -E_FORMAT;
+	return is_harmless ? 0 : skip_stray(reader, -E_FORMAT, err);
 }
 
 /* prefix is "" or ends with a slash. */
@@ -338,8 +378,12 @@ static int read_directory(struct reader *reader, const char *prefix, struct err 
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 	int rc = fs_list(reader->fd, *prefix ? prefix : ".", &names);
 
-	if (rc < 0)
-		return err_errno(err, -rc, "read directory '%s'", prefix);
+	if (rc < 0) {
+		(void)err_errno(err, -rc, "read directory '%s'", prefix);
+		return *prefix && (rc == -ENOTDIR || rc == -ENOENT)
+			       ? skip_stray(reader, rc, err)
+			       : rc;
+	}
 	for (size_t i = 0; i < names.count; i++) {
 		const struct kind *kind = NULL;
 		char path[320];
@@ -352,11 +396,11 @@ static int read_directory(struct reader *reader, const char *prefix, struct err 
 				0)
 				kind = &kinds[k];
 		if (kind)
-			TRY(take_file(reader, kind, path, err));
+			TRY(take_unless_stray(reader, kind, path, err));
 		else if (strcmp(path, "ca") == 0 || strcmp(path, "keys") == 0)
 			TRY(read_directory(reader, *path == 'c' ? "ca/" : "keys/", err));
 		else if (reader->review)
-			TRY(report_unknown(reader->review, path, names.items[i], err));
+			TRY(report_unknown(reader, path, names.items[i], err));
 	}
 	return 0;
 }

@@ -6,7 +6,7 @@ import sys
 import textwrap
 
 from folder import read_policy
-from stage import AGENT, DOCUMENT, HOST, LAB, TOP, has, pair, promenade, write
+from stage import AGENT, DOCUMENT, HOST, LAB, TOP, Serve, has, pair, promenade, sh, write
 from testrig import commands, x509
 
 POLICY = LAB / "policy"
@@ -22,8 +22,8 @@ def added(name, content):
     path.unlink()
 
 
-def verdicts(status):
-    return [promenade("serve", "--write", DOCUMENT, status=status), promenade("validate", POLICY, status=status),
+def verdicts(status, of_serve=None):
+    return [promenade("serve", "--write", DOCUMENT, status=status if of_serve is None else of_serve), promenade("validate", POLICY, status=status),
             commands.output(sys.executable, "-B", "-c", PACK, cwd=TOP / "initramfs", status=status)]
 
 
@@ -55,12 +55,10 @@ def case_all_refuse_the_same():
     verdicts(0)
     before, ca = read_policy(), x509.create("corp").text()
     for name, content, reason in (
-            ("ca/corp.crt", ca, "would be ignored"), ("corp.pem", ca, "would be ignored"),
-            ("ca/cut.pem", b"\x30\x82", ""), ("ca/empty.pem", "", ""), ("ca/p7.pem", "-----BEGIN PKCS7-----\n", "openssl pkcs7 -print_certs"),
             ("ca/key.pem", (ca + x509.new_key()).encode("utf-16"), "holds a private key"),
-            ("keys/ca.pem", ca, ""), ("client.pem", ca, "a certificate and its private key"),
+            ("client.pem", ca, "a certificate and its private key"),
             ("client.pem", ca + x509.new_key(), "a certificate and its private key"),
-            ("ca/both.pem", x509.der_of(ca) + x509.der_of(x509.new_key()), ""), ("ca/half.pem", f"{ca}#{ca}", "intact BEGIN"),
+            ("ca/half.pem", f"{ca}#{ca}", "intact BEGIN"),
             ("ca/mixed.pem", ca.encode("utf-16") + ca.encode(), "mixes encodings"),
             ("policy.conf", "role-server a.examplerequire-signature yes", "one setting per line"),
             ("policy.conf", "role-server a -- was b", "must be host names"), ("policy.conf", "os-cmdline a ; b", "must be names"),
@@ -79,4 +77,28 @@ def case_all_refuse_the_same():
     (POLICY / "policy.conf").symlink_to("missing")
     for said in verdicts(1):
         has(said, "policy.conf")
+    assert read_policy() == before
+
+
+def case_stray_files_stop_only_a_new_site():
+    write(*pair())
+    ca = x509.create("corp").text()
+    with added("ca/corp.crt", ca):
+        for _ in range(2):
+            has(promenade("serve", "--write", DOCUMENT, status=1), "'ca/corp.crt' would be ignored")
+    verdicts(0)
+    before = read_policy()
+    strays = (("ca/corp.crt", ca, "would be ignored"), ("corp.pem", ca, "would be ignored"), ("ca/cut.pem", b"\x30\x82", ""),
+              ("ca/empty.pem", "", ""), ("ca/p7.pem", "-----BEGIN PKCS7-----\n", "openssl pkcs7 -print_certs"), ("keys/ca.pem", ca, ""),
+              ("ca/both.pem", x509.der_of(ca) + x509.der_of(x509.new_key()), ""), ("ca/key.pem", x509.new_key(), "holds a private key"),
+              ("client.pem", "", "a certificate and its private key"))
+    for name, content, reason in strays:
+        with added(name, content):
+            for said in verdicts(1, of_serve=0):
+                has(said, f"policy '{POLICY}': .*{name}", reason)
+            assert read_policy() == before
+    sh("cd lab/policy; rmdir keys; touch keys; mkdir old ca/dir.pem; ln -s missing ca/link.pem; mkfifo pipe ca/pipe.pem")
+    with Serve() as serve:
+        has(serve.said(), *(f"warning: .*skipped: .*{name}" for name in ("keys/", "'old'", "dir.pem", "link.pem", "'pipe'", "pipe.pem")))
+        serve.takes(pair()[0])
     assert read_policy() == before

@@ -142,11 +142,18 @@ static int pack_policy(const struct site *site, struct buf *ret, struct err *err
 {
 	int fd CLEANUP(fd_close) = fs_open(site->fd, RECORD_SITE_POLICY, O_DIRECTORY);
 	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
-	struct policy_review review = {.now = (int64_t)time(NULL)};
+	struct strlist strays CLEANUP(strlist_done) = STRLIST_INIT;
+	/* A site has that certificate once its policy has been packed. */
+	struct policy_review review = {.now = (int64_t)time(NULL),
+		.strays = fs_exists(site->fd, SERVER_PATH) ? &strays : NULL};
 
 	if (policy_read(fd, &review, &policy, err) < 0 ||
 		check_policy(site, &policy, err) < 0)
 		return err_wrap(err, "policy '%s/policy'", site->folder);
+	for (size_t i = 0; i < strays.count; i++)
+		screen_say_once(site->screen,
+			"warning: policy '%s/policy': a file is skipped: %s",
+			site->folder, strays.items[i]);
 	/* An editor's backup or the passing of time must not stop a running site. */
 	if (review.minor.code)
 		screen_say_once(site->screen, "warning: policy '%s/policy': %s",
