@@ -2,10 +2,11 @@
 """The default download hosts and mirrors of them, when they fail or have another layout."""
 import json
 import re
+import socket
 import tarfile
 
 from artifacts import ARTIFACTS, role_of
-from stage import DOCUMENT, LAB, WORK, Machine, has, pair, promenade, write
+from stage import DOCUMENT, LAB, WORK, Machine, Serve, has, pair, promenade, write
 from testrig import upstream, versions
 from testrig.commands import run
 
@@ -35,6 +36,62 @@ def case_no_incomplete_role_is_served():
     said = fetch(1)
     has(said, "kube-proxy.*manifest unknown")
     assert "trying again" not in said and not list(LAB.rglob("roles/**/*.yaml"))
+
+
+def serve_without_downloads():
+    """Leaves the roles that a site has when it could fetch nothing."""
+    write(*pair())
+    promenade("serve", "--write", DOCUMENT)
+    (LAB / "cluster-exists").touch()
+
+
+def case_an_existing_site_goes_on_without_what_it_lacked():
+    serve_without_downloads()
+    server = upstream.start(WORK)
+    server.absent = "."
+    keys = {"defaults": None, "archives": None, "images": {"repository": "mirror.example/k8s"},
+            "serve": {"runtime": True, "image": "https://mirror.example/os.qcow2"}}
+    write(*pair(), **keys)
+    with Serve() as serve:
+        has(serve.said(), *(f"warning: the roles still lack '{name}" for name in ("kubelet", "cni-", "runtime-", "original-", "image-.*etcd")))
+        server.absent, server.faults, keys["serve"] = "flannel|crictl|kubectl", {"kube-proxy/manifests": 200}, {"runtime": True}
+        bare = role_of("w1")
+        assert bare["node"]["kubelet"]["binary"] == "/usr/bin/kubelet" and bare["os"] == {"root": {"label": "root"}}
+        assert "/artifacts/" not in json.dumps(bare) and "coreDNS" not in bare["cluster"]["images"], bare
+        serve.takes(*pair(), Machine("w2", 22), **keys)
+        assert "trying again" not in serve.said()
+    role = role_of("w2")
+    assert set(role["node"]["runtime"]) == set(role_of("cp")["node"]["runtime"]) == {"containerd", "runc"}
+    assert role["artifacts"] and role["cni"]["plugins"] and not re.search("flannel|kube-proxy", json.dumps(role["cluster"]["archives"])), role
+
+
+def case_what_the_last_roles_had_is_never_dropped():
+    serve_without_downloads()
+    server = upstream.start(WORK)
+    server.absent = "flannel"
+    has(fetch(serve={"runtime": True}), "still lack .*flannel")
+    before = role_of("cp"), role_of("w1")
+    for absent, keys in (("kubelet", {"version": "1.34.3"}), ("kube-proxy", {"version": "1.34.3"}), ("kubectl", {"version": "1.34.4"}),
+                         ("sandbox", {"images": {"pause": "mirror.example/sandbox:1"}}),
+                         ("other", {"serve": {"sources": {"cni": "https://mirror.example/other.tgz"}}}),
+                         ("other", {"serve": {"sources": {"runc": "https://mirror.example/other/runc.amd64"}}})):
+        server.absent = f"flannel|{absent}"
+        has(fetch(1, **keys), f"promenade: .*{absent}")
+        assert (role_of("cp"), role_of("w1")) == before
+    write(*pair(), archives=[{"url": "https://mirror.example/all.tar", "sha256": "a" * 64}])
+    promenade("serve", "--write", DOCUMENT)
+    server.absent = "flannel"
+    has(fetch(1), "promenade: .*flannel")
+
+
+def case_a_silent_host_is_asked_once():
+    write(*pair())
+    promenade("serve", "--write", DOCUMENT)
+    with socket.create_server(("127.0.0.1", 5000)):
+        write(*pair(), archives=None, images={"mirror": "127.0.0.1:5000"})
+        said = promenade("serve", "--write", DOCUMENT)
+    assert said.count("skopeo: ") == 1 and "trying again" not in said and "archives" not in role_of("cp")["cluster"], said
+    has(said, "kube-proxy.*unreachable", "cp cannot create the cluster")
 
 
 def case_mirror_for_kubeadm():

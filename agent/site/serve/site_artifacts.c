@@ -28,6 +28,8 @@
 #define NOBODY 65534
 #define NAME_SIZE 240
 #define HOUR_MS 3600000U
+/* The time in which the server of an optional file must answer. A firewall may drop the packets. */
+#define PROBE_S 8U
 
 extern char **environ;
 
@@ -35,6 +37,9 @@ struct artifact {
 	struct site *site;
 	const struct architecture *arch;
 	enum site_artifact kind;
+	const json_t *role; /* that may do without it, or NULL */
+	unsigned int part;  /* of that role */
+	bool is_optional;
 	char name[NAME_SIZE];
 	char source[PATH_MAX]; /* a URL, the name of an image, or a file */
 	bool has_digest;       /* beside it on the server */
@@ -159,7 +164,9 @@ static int download(const struct artifact *artifact, const char *path,
 	name_digest(artifact, url);
 	if (artifact->has_digest)
 		TRY(request(artifact,
-			&(struct fetch_request){.url = url, .limit = FS_TEXT_MAX},
+			&(struct fetch_request){.url = url,
+				.limit = FS_TEXT_MAX,
+				.max_ms = artifact->is_optional ? 1000 * PROBE_S : 0},
 			&published, ret, err));
 	if (strcasestr(buf_text(&published), "<html"))
 		return err_set(err, E_FORMAT,
@@ -217,7 +224,8 @@ static int classify_pull(struct site_attempt *ret, struct err *err)
 	static const char *const permanent[] = {"x509:", "Invalid ", "no space left",
 		"no image found", "permission denied"};
 
-	ret->is_unreachable = strstr(err->text, "dial ") != NULL;
+	ret->is_unreachable =
+		strstr(err->text, "dial ") || strstr(err->text, "deadline exceeded");
 	if (err->code == -E_CHILD &&
 		!str_contains_any(err->text, permanent, ARRAY_LEN(permanent)))
 		err->code = str_contains_any(err->text, absent, ARRAY_LEN(absent))
@@ -243,48 +251,57 @@ static int check_platform(
 	return 0;
 }
 
-/* skopeo takes what follows a colon in the path for the image's name, and each *.crt of a folder for a CA. */
+/* prefix begins the command's options for the registry. skopeo takes each *.crt of a folder for a CA. */
+static int run_skopeo(const struct artifact *artifact, const char *const *command,
+	const char *prefix, struct err *err)
+{
+	const struct site *site = artifact->site;
+	const struct str_path bundle = str_path("%s/" SITE_REGISTRY_CAS, site->folder);
+	const char *ca = fs_exists(site->fd, SITE_REGISTRY_CAS) ? bundle.text
+								: site->ca_path,
+		   *words[16] = {NULL};
+	struct strlist argv CLEANUP(strlist_done) = STRLIST_INIT;
+	char program[PATH_MAX], folder[PATH_MAX], from[PATH_MAX], to[PATH_MAX];
+
+	TRY(site_find_program("skopeo", "skopeo", program, err));
+	path_of(site, UNFINISHED "/ca.crt", to);
+	if (ca && (!realpath(ca, from) || (symlink(from, to) < 0 && errno != EEXIST)))
+		return err_errno(err, errno, "hand '%s' to skopeo", ca);
+	path_of(site, UNFINISHED, folder);
+	strlist_add(&argv, program);
+	if (site->document.shared.registry_count)
+		strlist_printf(&argv, "--registries-conf=%s/" SITE_MIRRORS, site->folder);
+	strlist_add_words(&argv, (const char *[]){"--override-os=linux",
+					 PATH("--override-arch=%s", artifact->arch->go),
+					 "--tmpdir", folder, NULL});
+	strlist_add_words(&argv, command);
+	if (fs_exists(site->fd, SITE_LOGINS))
+		strlist_printf(&argv, "%sauthfile=%s/" SITE_LOGINS, prefix, site->folder);
+	if (ca)
+		strlist_printf(&argv, "%scert-dir=%s", prefix, folder);
+	TRY(OOM_IF(argv.failed, err));
+	memcpy(words, argv.items, argv.count * sizeof(*words));
+	return run(site, words, NULL, err);
+}
+
+/* skopeo takes what follows a colon in the path for the image's name. Its timeout would also limit a copy. */
 static int pull_image(const struct artifact *artifact, const char *path,
 	struct site_attempt *ret, struct err *err)
 {
-	const struct str_path bundle =
-		str_path("%s/" SITE_REGISTRY_CAS, artifact->site->folder);
-	const char *ca = fs_exists(artifact->site->fd, SITE_REGISTRY_CAS)
-				 ? bundle.text
-				 : artifact->site->ca_path,
-		   *words[16] = {NULL};
-	struct strlist argv CLEANUP(strlist_done) = STRLIST_INIT;
-	char program[PATH_MAX], folder[PATH_MAX], from[PATH_MAX + 16],
-		to[2 * PATH_MAX + 16], name[IMAGE_NAME_SIZE];
+	char name[IMAGE_NAME_SIZE];
+	const struct str_path from = str_path("docker://%s",
+				      image_name_normalize(artifact->source, name)),
+			      to = str_path("oci-archive:%s:%s", path, name),
+			      timeout = str_path("--command-timeout=%us", PROBE_S);
+	const char *const probe[] = {timeout.text, "inspect", "--raw", from.text, NULL};
+	const char *const copy[] = {
+		"copy", "--quiet", "--remove-signatures", from.text, to.text, NULL};
 
-	TRY(site_find_program("skopeo", "skopeo", program, err));
 	if (strchr(path, ':'))
 		return err_set(err, E_USAGE,
 			"skopeo takes no path with a colon: move the cluster file to another folder");
-	path_of(artifact->site, UNFINISHED "/ca.crt", to);
-	if (ca && (!realpath(ca, from) || (symlink(from, to) < 0 && errno != EEXIST)))
-		return err_errno(err, errno, "hand '%s' to skopeo", ca);
-	path_of(artifact->site, UNFINISHED, folder);
-	(void)snprintf(from, sizeof(from), "docker://%s",
-		image_name_normalize(artifact->source, name));
-	(void)snprintf(to, sizeof(to), "oci-archive:%s:%s", path, name);
-	strlist_add(&argv, program);
-	if (artifact->site->document.shared.registry_count)
-		strlist_printf(&argv, "--registries-conf=%s/" SITE_MIRRORS,
-			artifact->site->folder);
-	strlist_add_words(&argv, (const char *[]){"--override-os=linux",
-					 PATH("--override-arch=%s", artifact->arch->go),
-					 "--tmpdir", folder, "copy", "--quiet",
-					 "--remove-signatures", from, to, NULL});
-	if (fs_exists(artifact->site->fd, SITE_LOGINS))
-		strlist_printf(
-			&argv, "--src-authfile=%s/" SITE_LOGINS, artifact->site->folder);
-	if (ca)
-		strlist_add_words(
-			&argv, (const char *[]){"--src-cert-dir", folder, NULL});
-	TRY(OOM_IF(argv.failed, err));
-	memcpy(words, argv.items, argv.count * sizeof(*words));
-	if (run(artifact->site, words, NULL, err) < 0)
+	if ((artifact->is_optional && run_skopeo(artifact, probe, "--", err) < 0) ||
+		run_skopeo(artifact, copy, "--src-", err) < 0)
 		return classify_pull(ret, err);
 	return check_platform(artifact, path, err);
 }
@@ -364,7 +381,7 @@ static int bring(struct artifact *artifact, const char *locked, struct err *err)
 {
 	struct site *site = artifact->site;
 	int fd CLEANUP(fd_close) = -1, folder CLEANUP(fd_close) = -1;
-	char part[PATH_MAX];
+	char part[PATH_MAX], image[IMAGE_NAME_SIZE];
 	int rc;
 
 	path_of(site, "", part);
@@ -383,8 +400,14 @@ static int bring(struct artifact *artifact, const char *locked, struct err *err)
 		artifact->kind == SITE_IMAGE
 			? site_arch_tag(" for ", artifact->arch, "").text
 			: "");
-	rc = site_retry(site, PATH("%s/artifacts/" UNFINISHED, site->folder), create,
-		artifact, err);
+	rc = site_retry(site,
+		&(struct site_download){
+			artifact->kind == SITE_IMAGE
+				? image_name_normalize(artifact->source, image)
+				: artifact->source,
+			PATH("%s/artifacts/" UNFINISHED, site->folder),
+			artifact->is_optional},
+		create, artifact, err);
 	if (rc == 0)
 		rc = hash_file(site, part, artifact->digest, err);
 	if (rc == 0)
@@ -398,9 +421,22 @@ static int bring(struct artifact *artifact, const char *locked, struct err *err)
 	return rc;
 }
 
-/* Returns 1 if nothing may be fetched. */
+/* An image without a role is an add-on's, which the nodes can pull themselves. */
+static bool is_optional(const struct artifact *artifact)
+{
+	struct site *site = artifact->site;
+
+	if (artifact->role)
+		return site_did_without(site, artifact->role, artifact->part);
+	return artifact->kind == SITE_IMAGE &&
+	       fs_exists(site->fd, PATH("roles/%s.yaml", site->first.name)) &&
+	       !site_role_had(site, site->first.name, artifact->name);
+}
+
+/* Returns 1 if nothing may be fetched, or if the role does without the file. */
 static int get_missing(struct artifact *artifact, const char *locked, struct err *err)
 {
+	struct site *site = artifact->site;
 	int rc;
 
 	if (!artifact->site->fetch) {
@@ -412,10 +448,21 @@ static int get_missing(struct artifact *artifact, const char *locked, struct err
 					: "");
 		return 1;
 	}
+	artifact->is_optional = is_optional(artifact);
+	if (artifact->role && artifact->is_optional &&
+		json_object_get(site->artifacts, artifact->name))
+		return 1; /* it has failed for another role */
 	rc = bring(artifact, locked, err);
 	if (rc == -E_DIGEST && artifact->make == convert_os) {
 		artifact->is_one_frame = true;
 		rc = bring(artifact, locked, err);
+	}
+	if (rc < 0 && artifact->role && artifact->is_optional) {
+		screen_say(site->screen, "warning: the roles still lack '%s': %s",
+			artifact->name, err->text);
+		(void)json_object_set_new(site->artifacts, artifact->name, json_false());
+		*err = (struct err)ERR_INIT;
+		return 1;
 	}
 	if (rc == -E_NOT_FOUND && artifact->kind == SITE_IMAGE)
 		return err_wrap(err,
@@ -492,10 +539,14 @@ static int get(struct artifact *artifact, struct err *err)
 static int describe_os(struct artifact *artifact, struct err *err)
 {
 	const char *given = artifact->site->document.serve.image;
-	struct artifact original = {.site = artifact->site, .kind = SITE_OS};
+	struct artifact original = {.site = artifact->site,
+		.kind = SITE_OS,
+		.role = artifact->role,
+		.part = SITE_OS};
 	const struct architecture *arch = artifact->arch;
 	int rc;
 
+	artifact->role = NULL; /* a conversion is not a download */
 	if (given &&
 		site_arch_rename(artifact->site, arch, given, original.source, err) < 0)
 		return err_wrap(err, "serve.image");
@@ -594,39 +645,50 @@ bool site_knows_artifact(struct site *site, enum site_artifact kind, const char 
 	return false;
 }
 
-static int provide(struct site *site, const struct architecture *arch,
-	enum site_artifact kind, const char *source, json_t **ret, struct err *err)
+static int provide(
+	struct artifact *artifact, const char *source, json_t **ret, struct err *err)
 {
-	struct artifact artifact = {.site = site, .arch = arch};
-	int rc = describe(&artifact, kind, source, err);
+	struct site *site = artifact->site;
+	struct buf key CLEANUP(buf_done) = BUF_INIT;
+	int rc;
 
-	*ret = NULL;
+	TRY(OOM_IF(buf_printf(&key, "%s %d %s", artifact->arch->go, (int)artifact->kind,
+			   source ? source : "") < 0,
+		err));
+	*ret = json_copy(json_object_get(site->artifacts, key.bytes));
+	if (*ret)
+		return 0;
+	rc = describe(artifact, artifact->kind, source, err);
 	if (rc == 0)
-		rc = get(&artifact, err);
-	if (rc < 0)
-		return rc;
+		rc = get(artifact, err);
+	if (rc < 0 || (rc > 0 && site->fetch))
+		return rc < 0 ? rc : 0;
 	if (site->fetch)
-		check_readable(&artifact);
+		check_readable(artifact);
 	if (rc > 0) /* a role is checked as it will be */
-		(void)snprintf(artifact.digest, sizeof(artifact.digest), "%064d", 0);
+		(void)snprintf(artifact->digest, sizeof(artifact->digest), "%064d", 0);
 	*ret = json_pack("{s:o, s:s}", "url",
-		json_sprintf("%s/artifacts/%s", site->http, artifact.name), "sha256",
-		artifact.digest);
+		json_sprintf("%s/artifacts/%s", site->http, artifact->name), "sha256",
+		artifact->digest);
+	(void)json_object_set_new(site->artifacts, key.bytes, json_copy(*ret));
 	return OOM_IF(!*ret, err);
 }
 
 int site_artifact(struct site *site, const struct architecture *arch,
 	enum site_artifact kind, const char *source, json_t **ret, struct err *err)
 {
-	struct buf key CLEANUP(buf_done) = BUF_INIT;
+	return provide(&(struct artifact){.site = site, .arch = arch, .kind = kind},
+		source, ret, err);
+}
 
-	TRY(OOM_IF(buf_printf(&key, "%s %d %s", arch->go, (int)kind,
-			   source ? source : "") < 0,
-		err));
-	*ret = json_copy(json_object_get(site->artifacts, key.bytes));
-	if (*ret)
-		return 0;
-	TRY(provide(site, arch, kind, source, ret, err));
-	(void)json_object_set_new(site->artifacts, key.bytes, json_copy(*ret));
-	return 0;
+int site_role_artifact(struct site *site, const json_t *role, unsigned int part,
+	const char *source, json_t **ret, struct err *err)
+{
+	struct artifact artifact = {.site = site,
+		.arch = site_arch_of_role(role),
+		.kind = part > SITE_OS ? SITE_IMAGE : (enum site_artifact)part,
+		.role = role,
+		.part = part};
+
+	return provide(&artifact, source, ret, err);
 }

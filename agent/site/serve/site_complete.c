@@ -31,11 +31,14 @@ static int set_default(json_t *map, const char *key, json_t *value, struct err *
 	return 0;
 }
 
-/* Appends an artifact to the list at a key; more has further keys for it, and is taken over. */
+/* Appends an artifact, unless it is NULL, to the list at a key; more has further keys for it, and is taken over. */
 static int append(
 	json_t *map, const char *key, json_t *source, json_t *more, struct err *err)
 {
-
+	if (!source) {
+		json_decref(more);
+		return 0;
+	}
 	return OOM_IF(json_object_update_new(source, more) < 0 ||
 			      set_default(map, key, json_array(), NULL) < 0 ||
 			      json_array_append(json_object_get(map, key), source) < 0,
@@ -78,16 +81,19 @@ static int complete_os(struct site *site, json_t *role, struct err *err)
 	if (site->document.serve.node_os)
 		TRY(check_node_os(site, role, install, err));
 	if (site->document.serve.image || site->document.serve.node_os) {
-		TRY(site_artifact(
-			site, site_arch_of_role(role), SITE_OS, NULL, &image, err));
-		return set_default(map_at(os, "install"), "image", image, err);
-	}
-	if (install)
+		TRY(install ? site_artifact(site, site_arch_of_role(role), SITE_OS, NULL,
+				      &image, err)
+			    : site_role_artifact(site, role, SITE_OS, NULL, &image, err));
+		if (image)
+			return set_default(map_at(os, "install"), "image", image, err);
+	} else if (install) {
 		return err_set(err, E_ROLE,
 			"machine '%s' has 'os.install', and no image for it: set 'serve: {nodeOS: true}', or name one as 'serve: {image: FILE}'",
 			json_text_at(role, "name"));
-	screen_say_once(site->screen,
-		"warning: no 'serve.image' for blank disks, and no 'os': a machine must have Linux with containerd, on a file system with the label 'root'. To install an OS, set 'serve: {nodeOS: true}'");
+	} else {
+		screen_say_once(site->screen,
+			"warning: no 'serve.image' for blank disks, and no 'os': a machine must have Linux with containerd, on a file system with the label 'root'. To install an OS, set 'serve: {nodeOS: true}'");
+	}
 	return set_default(os, "root", json_pack("{s:s}", "label", "root"), err);
 }
 
@@ -102,6 +108,18 @@ static int add_approval(const struct site *site, json_t *role, struct err *err)
 		       ? set_default(install, "destroy",
 				 json_string(machine->bmc.approved), err)
 		       : 0;
+}
+
+static int add_addon_archives(struct site *site, json_t *role, struct err *err)
+{
+	json_t *cluster = json_object_get(role, "cluster");
+
+	TRY(set_default(cluster, "archives", json_array(), err));
+	TRY(addons_add_archives(site, site_arch_of_role(role),
+		json_object_get(cluster, "archives"), err));
+	if (!json_array_size(json_object_get(cluster, "archives")))
+		(void)json_object_del(cluster, "archives");
+	return 0;
 }
 
 static int add_archives(struct site *site, const struct cluster_params *params,
@@ -120,16 +138,32 @@ static int add_archives(struct site *site, const struct cluster_params *params,
 		{names->pause, true}, {names->kube_proxy, params->kube_proxy},
 		{names->core_dns, params->core_dns}, {names->flannel, params->flannel},
 		{names->flannel_cni, params->flannel}, {of_kubelet, *of_kubelet}};
+	bool can_bootstrap = true;
 
 	for (size_t i = 0; i < ARRAY_LEN(images); i++) {
+		const char *name = images[i].name;
 		json_t *source CLEANUP(json_done) = NULL;
 
 		if (!images[i].is_wanted)
 			continue;
-		TRY(site_artifact(site, site_arch_of_role(role), SITE_IMAGE,
-			images[i].name, &source, err));
+		TRY(site_role_artifact(site, role,
+			name == of_kubelet ? SITE_IMAGE : SITE_PART_OF_IMAGE(names, name),
+			name, &source, err));
 		TRY(append(cluster, "archives", source, json_object(), err));
+		can_bootstrap &=
+			source || (name != names->etcd && name != names->api_server);
+		if (!source && name == of_kubelet)
+			(void)json_object_del(kubelet, "image");
 	}
+	if (can_bootstrap || strcmp(json_text_at(cluster, "action"), "bootstrap") != 0)
+		return add_addon_archives(site, role, err);
+
+	/* With no archive at all, the machine reports this before it writes to a disk (bootstrap_check_role()). */
+	(void)json_object_del(cluster, "archives");
+	(void)json_object_del(kubelet, "image");
+	screen_say_once(site->screen,
+		"warning: %s cannot create the cluster until the images of etcd and kube-apiserver have been fetched",
+		json_text_at(role, "name"));
 	return 0;
 }
 
@@ -147,7 +181,7 @@ static int complete_images(
 	const struct cluster_images *names = &params->images;
 
 	if (!site->has_chosen_images)
-		TRY(site_choose_images(site, site_arch_of_role(role), params, err));
+		TRY(site_choose_images(site, role, params, err));
 	site->has_chosen_images = true;
 	TRY(name_image(role, "coreDNS", names->core_dns,
 		params->minor < 21 || strstr(names->core_dns, "/coredns/coredns:"), err));
@@ -155,9 +189,7 @@ static int complete_images(
 		str_has_suffix(names->flannel, ":" VERSION_FLANNEL), err));
 	TRY(name_image(role, "flannelCNI", names->flannel_cni,
 		str_has_suffix(names->flannel_cni, ":" VERSION_FLANNEL_CNI), err));
-	TRY(add_archives(site, params, role, err));
-	return addons_add_archives(
-		site, site_arch_of_role(role), json_find(role, "cluster.archives"), err);
+	return add_archives(site, params, role, err);
 }
 
 static int complete_plugins(struct site *site, json_t *role, struct err *err)
@@ -168,8 +200,9 @@ static int complete_plugins(struct site *site, json_t *role, struct err *err)
 	if (json_object_get(json_object_get(role, "cni"), "plugins"))
 		return 0;
 	TRY(site_choose_plugins(site, url, err));
-	TRY(site_artifact(site, site_arch_of_role(role), SITE_CNI, url, &source, err));
-	return append(map_at(role, "cni"), "plugins", source, json_object(), err);
+	TRY(site_role_artifact(site, role, SITE_CNI, url, &source, err));
+	return source ? append(map_at(role, "cni"), "plugins", source, json_object(), err)
+		      : 0;
 }
 
 /* A role that says where its kubelet is, or brings one, gets none. */
@@ -189,11 +222,11 @@ static int complete_kubelet(struct site *site, json_t *role, struct err *err)
 		TRY(set_default(kubelet, "binary", json_string(KUBELET), err));
 	if (json_object_get(kubelet, "binary"))
 		return 0;
-	TRY(site_artifact(
-		site, site_arch_of_role(role), SITE_KUBELET, NULL, &source, err));
+	TRY(site_role_artifact(site, role, SITE_KUBELET, NULL, &source, err));
 	TRY(append(role, "artifacts", source,
 		json_pack("{s:s, s:s}", "path", KUBELET, "mode", "0755"), err));
-	return set_default(kubelet, "binary", json_string(KUBELET), err);
+	return set_default(
+		kubelet, "binary", json_string(source ? KUBELET : SITE_OS_KUBELET), err);
 }
 
 /* With a new disk the first machine gets its keys without a code. Only the other control planes can then tell it that
@@ -265,16 +298,20 @@ bool site_is_for_cloud(const json_t *role)
 	return json_is_true(json_object_get(json_object_get(role, "match"), "cloud"));
 }
 
-/* The log then shows which user-data a cloud VM has, even before it has enrolled. */
-static json_t *make_events_url(const struct site *site, const json_t *role)
+const char *site_owner_of_role(const json_t *role)
 {
 	const char *group = json_text_at(
 		json_object_get(json_object_get(role, "cluster"), "credential"), "group");
 
+	return *group ? group : json_text_at(role, "name");
+}
+
+/* The log then shows which user-data a cloud VM has, even before it has enrolled. */
+static json_t *make_events_url(const struct site *site, const json_t *role)
+{
 	if (!site_is_for_cloud(role))
 		return json_sprintf("%s/events", site->https);
-	return json_sprintf("%s/events?cloud=%s", site->https,
-		*group ? group : json_text_at(role, "name"));
+	return json_sprintf("%s/events?cloud=%s", site->https, site_owner_of_role(role));
 }
 
 static int complete_role(

@@ -61,11 +61,28 @@ enum site_artifact {
 	SITE_OS
 };
 
+/* A part of a role is an enum site_artifact, where SITE_IMAGE is the image that has kubelet, or one of the cluster's images. name
+ * is a member of the struct cluster_images. */
+#define SITE_PART_OF_IMAGE(images, name)                                                 \
+	(SITE_OS + 1U +                                                                  \
+		(unsigned int)((name) - (const char *)(images)) / PARAMS_IMAGE_SIZE)
+
 /* {url, sha256} of an artifact as the role is to have it; caller json_decref()s. source is the name of a container image, or the URL
  * of the CNI plugins or of a part of the runtime. What is not in the folder is fetched. Blocks. Errors: E_DIGEST; E_NOT_FOUND; that of the download; errno. */
 int site_artifact(struct site *site, const struct architecture *arch,
 	enum site_artifact kind, const char *source, json_t **ret,
 	struct err *err) MUST_USE;
+
+/* The kubelet of a role that gets none from the site. */
+#define SITE_OS_KUBELET "/usr/bin/kubelet"
+
+/* As site_artifact(), for a part of a role. If its download fails and site_did_without() is true, this warns and sets ret to NULL. */
+int site_role_artifact(struct site *site, const json_t *role, unsigned int part,
+	const char *source, json_t **ret, struct err *err) MUST_USE;
+
+/* True if the machine's last role had that part in no version and from no source. The first machine's role stands in for that of a
+ * new machine. False without a last role for the same architecture. */
+bool site_did_without(struct site *site, const json_t *role, unsigned int part) MUST_USE;
 
 /* Reads artifacts/SHA256SUMS; ret stays empty if there is none. Errors: those of fs_read(). */
 int site_read_lock(const struct site *site, struct buf *ret, struct err *err) MUST_USE;
@@ -80,8 +97,14 @@ int site_choose_plugins(
 
 /* Adjusts the default images to the versions that the site has fetched before, and to the layout of its mirror.
  * May fetch CoreDNS. Errors: as site_artifact(). */
-int site_choose_images(struct site *site, const struct architecture *arch,
+int site_choose_images(struct site *site, const json_t *role,
 	struct cluster_params *params, struct err *err) MUST_USE;
+
+struct site_download {
+	const char *source;    /* a URL, a file, or the full name of an image */
+	const char *directory; /* into which it is written */
+	bool is_optional; /* it gets one attempt, and none if its host was unreachable for the same roles */
+};
 
 struct site_attempt {
 	unsigned int retry_after_s; /* that the server has asked for */
@@ -90,7 +113,7 @@ struct site_attempt {
 
 /* Calls fetch() until it succeeds, fails permanently or has failed several times, and shows how much is in the directory
  * meanwhile. SIGINT and SIGTERM kill the process during that time. Errors: the last one of fetch(). */
-int site_retry(struct site *site, const char *directory,
+int site_retry(struct site *site, const struct site_download *download,
 	int (*fetch)(const void *context, struct site_attempt *ret, struct err *err),
 	const void *context, struct err *err) MUST_USE;
 
@@ -115,6 +138,9 @@ struct str_path site_install_command(const char *packages) MUST_USE;
 
 /* True if the role that was last written for this machine contains the text. */
 bool site_role_had(const struct site *site, const char *name, const char *text) MUST_USE;
+
+/* The name of the machine or of the group of instances. */
+const char *site_owner_of_role(const json_t *role) MUST_USE;
 
 /* True if the role is that of a cloud VM or of a group of them. */
 bool site_is_for_cloud(const json_t *role) MUST_USE;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Retries and progress for the downloads of `promenade serve`. */
 #include <signal.h>
+#include <string.h>
 
 #include "base/fs.h"
 #include "base/proc.h"
@@ -78,16 +79,26 @@ static bool pause_after(const struct site *site, unsigned int retries,
 	return true;
 }
 
-int site_retry(struct site *site, const char *directory,
+static struct str_path key_of_host(const char *source)
+{
+	const char *scheme = strstr(source, "://"), *host = scheme ? scheme + 3 : source;
+
+	return str_path("unreachable %.*s", (int)strcspn(host, "/"), host);
+}
+
+int site_retry(struct site *site, const struct site_download *download,
 	int (*fetch)(const void *context, struct site_attempt *ret, struct err *err),
 	const void *context, struct err *err)
 {
-	struct progress progress = {site, directory};
+	const struct str_path host = key_of_host(download->source);
+	struct progress progress = {site, download->directory};
 	struct site_attempt attempt;
 	unsigned int retries = 0;
 	sigset_t none, blocked;
 	int rc;
 
+	if (download->is_optional && json_object_get(site->artifacts, host.text))
+		return err_set(err, E_NET, "its server is unreachable");
 	/* This may take hours, so signals do not wait for the main loop. */
 	(void)sigemptyset(&none);
 	(void)sigprocmask(SIG_SETMASK, &none, &blocked);
@@ -99,7 +110,10 @@ int site_retry(struct site *site, const char *directory,
 		rc = fetch(context, &attempt, err);
 		if (reporter > 0 && kill(reporter, SIGKILL) == 0)
 			(void)proc_wait(reporter);
-	} while (rc < 0 && pause_after(site, retries++, &attempt, err));
+	} while (rc < 0 && !download->is_optional &&
+		 pause_after(site, retries++, &attempt, err));
 	(void)sigprocmask(SIG_SETMASK, &blocked, NULL);
+	if (rc < 0 && attempt.is_unreachable)
+		(void)json_object_set_new(site->artifacts, host.text, json_true());
 	return rc;
 }

@@ -129,17 +129,19 @@ static bool image_needs_runtime(const struct site *site, const json_t *role)
 	return false;
 }
 
-static int add_source(struct site *site, const struct architecture *arch, json_t *runtime,
+static int add_source(struct site *site, const json_t *role, json_t *runtime,
 	const struct part *part, const char *url, struct err *err)
 {
 	json_t *source = NULL;
 
 	if (json_object_get(runtime, part->name))
 		return 0;
-	TRY(site_artifact(site, arch, part->kind, url, &source, err));
-	return OOM_IF(json_object_set_new(runtime, part->name, source) < 0, err);
+	TRY(site_role_artifact(site, role, part->kind, url, &source, err));
+	return OOM_IF(
+		source && json_object_set_new(runtime, part->name, source) < 0, err);
 }
 
+/* Returns 1 if the role does without the runtime. */
 static int add_sources(struct site *site, json_t *role, struct err *err)
 {
 	json_t *node = json_object_get(role, "node"),
@@ -151,10 +153,12 @@ static int add_sources(struct site *site, json_t *role, struct err *err)
 
 	for (const struct part *part = parts; part < parts + ARRAY_LEN(parts); part++) {
 		TRY(choose_url(site, part, url, err));
-		TRY(add_source(site, arch, runtime, part, url, err));
+		TRY(add_source(site, role, runtime, part, url, err));
 	}
+	if (!json_object_get(runtime, "containerd") || !json_object_get(runtime, "runc"))
+		return 1;
 	if (strcmp(json_text_at(json_object_get(role, "cluster"), "role"), "worker") != 0)
-		TRY(add_source(site, arch, runtime,
+		TRY(add_source(site, role, runtime,
 			&(struct part){"kubectl", SITE_KUBECTL, 0}, NULL, err));
 	if (json_object_get(runtime, "kubectl") && arch != ARCHITECTURE_OWN)
 		TRY(site_artifact(
@@ -172,20 +176,24 @@ int site_add_runtime(struct site *site, json_t *role, struct err *err)
 
 	if (strcmp(json_text_at(engine, "name"), "containerd") != 0)
 		return 0;
-	if (setting(site, "runtime"))
-		return site->document.serve.runtime ? add_sources(site, role, err) : 0;
-	if (site->document.serve.node_os || site_is_for_cloud(role) ||
+	if (setting(site, "runtime") && !site->document.serve.runtime)
+		return 0;
+	if (setting(site, "runtime") || site->document.serve.node_os ||
+		site_is_for_cloud(role) ||
 		site_role_had(site, json_text_at(role, "name"),
-			"/" RECORD_SITE_ARTIFACTS "/runtime-"))
-		return add_sources(site, role, err);
+			"/" RECORD_SITE_ARTIFACTS "/runtime-")) {
+		const int rc = add_sources(site, role, err);
+
+		return rc < 0 ? rc : 0;
+	}
 
 	/* A site without internet may bring its runtime in a way that cannot be seen here. */
 	if (!*lacks_runtime && image_needs_runtime(site, role) &&
-		add_sources(site, role, &why) < 0) {
+		add_sources(site, role, &why) != 0) {
 		*lacks_runtime = true;
 		screen_say(site->screen,
 			"warning: the machines get no container runtime; set serve.runtime to true to try again: %s",
-			why.text);
+			why.code ? why.text : "a download has failed");
 	}
 	return 0;
 }
