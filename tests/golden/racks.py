@@ -127,6 +127,11 @@ def case_damaged_cells_are_named():
         assert any(line.startswith(place) for line in read_sheet("name;mac;sn\n" + rows, 2)[1]), rows
 
 
+def case_totals_and_repeated_headers_are_named():
+    said = read_sheet("Name,SN\na,4711\nName,SN\nb,4712\nTotal,9423\n")[1]
+    assert [line.partition(" is read")[0] for line in said] == ["line 3: column 1 ('Name'): 'name'", "line 5: column 1 ('Name'): 'total'"], said
+
+
 def case_real_serials_get_no_message():
     serials = ("12E4567", "1E10", "7E-12345", "5NULL12", "NAN1234", "JX7E2K2", "#12345", "123456789012345678", "000000000000", "1234.5678.9012",
                "0000-0012-3456-7890", "VMware-42 1a 5e", "..CN7475159G0123.", "SN:512", "10.2", "'123.456", "'NULL")

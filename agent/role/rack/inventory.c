@@ -395,6 +395,21 @@ static bool check_cell(
 	return !is_empty;
 }
 
+/* add_cell() has converted the name to lower case. */
+static void check_name(const struct sheet *sheet, const char *name)
+{
+	const size_t position = sheet->positions[COLUMN_NAME];
+
+	if (role_has_word(
+		    "total totals subtotal sum summe gesamt totaal totale somme suma average count",
+		    name) ||
+		(position <= sheet->header.count &&
+			strcasecmp(name, sheet->header.items[position - 1]) == 0))
+		warn(sheet, sheet->place.line, position,
+			PATH("'%s' is read as a machine, but looks like a total or a heading; remove that row",
+				role_show(name).text));
+}
+
 static int add_row(struct sheet *sheet, struct tree_node *machines)
 {
 	struct tree_node *machine = NULL;
@@ -426,6 +441,8 @@ static int add_row(struct sheet *sheet, struct tree_node *machines)
 		TRY(add_cell(sheet, column >= COLUMN_MAC ? machine->first : machine,
 			column, cells[column].text));
 	}
+	if (cells[COLUMN_NAME].text)
+		check_name(sheet, cells[COLUMN_NAME].text);
 	if (tree_child(machine, "bmc") && !machine->first->first)
 		(void)tree_detach(machine, "match");
 	return 0;
