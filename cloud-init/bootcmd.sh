@@ -31,7 +31,26 @@ enable() {
 	mkdir -p "$(dirname "$link")"
 	ln -s ../promenade.service "$link"
 }
+# Text that is appended to the user-data follows this script, or the last MIME boundary. cloud-init reads its configuration
+# again after the boothooks. Its second vendor data ranks just below user-data; cloud.cfg.d is for a cloud that has its own.
+# The report has another prefix than the notice, because the agent removes those when it succeeds.
+appended() { # BOOTHOOK
+	cd /var/lib/cloud/instance
+	link=/etc/cloud/cloud.cfg.d/99-promenade.cfg
+	report="/var/lib/cloud/scripts/per-boot/user-data: appended text is not cloud-config, or another part has its key"
+	[ ! -e $own/keys ] || rm -f $own/keys vendor2-cloud-config.txt
+	rm -f $link "$report"
+	text=$(sed '1,/^ exit #PROMENADE/d' "$1"; gzip -cdf user-data.txt | sed -E '1,/^--[0-9a-f]{24}--/d')
+	first=$(printf '%s\n' "$text" | grep -Evm1 '^(\s*(#|$)|---\s*$)') || return 0
+	printf '%s\n' "$first" | grep -Eq '^\W?\w+\W?:(\s|$)' || { ln -s /bin/false "$report"; return; }
+	(umask 077 && printf '%s\n' "$text" | tee $own/keys >vendor2-cloud-config.txt)
+	ln -s $own/keys $link
+	printf '#!/bin/sh\n! grep -Eo "^\\w+:" %s | sed s/^/^/ | grep -qsf - %s\n' $own/keys "$PWD/cloud-config.txt" >"$report"
+	chmod +x "$report"
+}
 # FILES
+# As a bootcmd, this has no argument, and cloud-init has read the appended keys itself.
+[ $# = 0 ] || appended "$1"
 # The engine and kubelet may wait in this very boot already: their gates hold them from here on. Waiting
 # for the unit here would wait for this script.
 if [ -n "$changed" ]; then

@@ -97,7 +97,7 @@ def check_url(url, what, schemes=("https",)):
 
 def put(path, text, mode):
     """A line of the script that has the text in place when it has run."""
-    if parts.is_plain(text) and len(text) <= PLAIN_MAX and END not in text.split("\n"):
+    if parts.is_plain(text) and len(text) <= PLAIN_MAX and END not in text:
         return f"put {path} {mode} cat <<'{END}'\n{text}{END}\n"
     return put_packed(path, text.encode(), mode)
 

@@ -16,6 +16,15 @@ PACKAGE = {"DEBIAN/control": "Package: containerd\nVersion: 1.7.24\nArchitecture
            "usr/lib/systemd/system/containerd.service": "[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n"}
 INSTALL = "#!/bin/sh\nset -e\ndpkg -i /containerd.deb\nsystemctl is-active containerd\ntest ! -e /etc/promenade/role.yaml\n"
 
+APPENDED = """users: [{name: alice}]
+write_files:
+- path: /reset
+  content: |
+    #!/bin/sh
+    touch /ran
+runcmd: [touch /theirs]
+"""
+
 
 class OwnData(unittest.TestCase):
     machine, give = test_boots.Boots.machine, test_boots.Boots.give
@@ -49,11 +58,46 @@ class OwnData(unittest.TestCase):
             self.assertEqual(machine.call("sh", "-c", "ls /run/theirs; hostname; grep -c worker-07 /etc/hosts"), "/run/theirs\nworker-07\n1")
             machine.kill()
 
+    def append(self, machine, text):
+        with open(machine.path("files/seed/user-data"), "a", encoding="ascii") as file:
+            file.write(text)
+
+    def check_appended(self, machine):
+        self.assertEqual(machine.read("reset"), "#!/bin/sh\ntouch /ran\n")
+        self.assertEqual(machine.call("sh", "-c", "id -un alice; ls /theirs /ran 2>/dev/null"), "alice\n/theirs")
+
+    def test_appended_keys_apply_to_their_instance(self):
+        machine = self.machine()
+        self.append(machine, APPENDED)
+        machine.serve("seed/vendor-data", "#cloud-config\nruncmd: [date]\n")
+        machine.boot()
+        self.assertRegex(machine.wait(), "^status: done\n(?!.*degraded)")
+        self.check_appended(machine)
+        self.assertEqual(machine.read("etc/motd"), "prepared\n")
+        machine.call("rm", "/theirs")
+        machine.kill()
+        self.give(machine, seed={"INSTANCE": "i-2"})
+        self.append(machine, " touch /ran\ntouch /ran\n")
+        machine.boot()
+        self.assertRegex(machine.wait(), "(?s)status: error.*appended text is not cloud-config")
+        self.assertEqual(machine.call("sh", "-c", "ls /theirs /ran 2>/dev/null; systemctl is-active promenade"), "active")
+
+    def test_keys_after_mime_parts_apply_or_are_reported(self):
+        machine = self.machine()
+        os_tree.write(machine.folder, {"own.yaml": "#cloud-config\nbootcmd: [date]\n"})
+        self.give(machine, WITH=machine.path("own.yaml"), LIMIT=8000)
+        self.append(machine, APPENDED + "bootcmd: [uptime]\n")
+        machine.boot()
+        self.assertRegex(machine.wait(), "(?s)status: error.*another part has its key")
+        self.check_appended(machine)
+
     def test_declared_as_cloud_config(self):
         machine = self.machine()
+        self.append(machine, APPENDED)
         self.wrap(machine, "cloud-config")
         machine.boot()
         self.check_prepared(machine, machine.wait())
+        self.assertEqual(machine.call("sh", "-c", "ls /reset /theirs /ran 2>/dev/null"), "/reset\n/theirs")
 
     def test_the_bootcmd_of_the_image_runs_and_a_missing_runtime_fails(self):
         machine = self.stock()
