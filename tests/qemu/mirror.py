@@ -11,10 +11,11 @@ from storage import Case
 sys.path.append(f"{storage.TOP}/tests/install")
 import small_os  # noqa: E402
 
+BIG_SECTORS = "virtio-blk-pci,DRIVE,addr=0x10,logical_block_size=4096,physical_block_size=4096"  # vdd
 # pull and insert take a disk's letter. has_data needs no agent: it is what the OS's initramfs would find.
 HELPERS = r"""
 ip link set lo up; httpd -p 127.0.0.1:80 -h /sbin; echo 900000 >/proc/sys/dev/raid/speed_limit_min
-for disk in a b c; do eval "device_$disk=$(basename $(readlink /sys/block/vd$disk/device))"; done
+for disk in a b c d; do eval "device_$disk=$(basename $(readlink /sys/block/vd$disk/device))"; done
 pull() { volumes release; eval "echo \$device_$1" >/sys/bus/virtio/drivers/virtio_blk/unbind; }
 insert() { volumes release; eval "echo \$device_$1" >/sys/bus/virtio/drivers/virtio_blk/bind; }
 blank() { volumes release; for disk; do blkdiscard /dev/vd$disk; blockdev --rereadpt /dev/vd$disk; done; }
@@ -46,12 +47,20 @@ kill_at_each_write() {
     done
 }
 second_alone() { head -c 11 /dev/vdb2 | grep -q 'boot loader' && pull a && mirror_one; has_data $1; set $?; insert a; return $1; }
-pull c
+loose() { both; pull b; mirror_one; write new; }
+rejoins() { insert b; mirror_one | tee /dev/console | grep -q '^add /dev/vdb' && complete && has_data new; }
+pull c; pull d
 """
 CASES = [
     Case("creation", "single", "^add /dev/vdb", "complete && sfdisk --verify /dev/vdb && second_alone old"),
     Case("one_disk", "single; pull b", "not mirrored: no free disk", "[ $(device 5) = /dev/vda5 ] && has_data old && insert b"),
     Case("stale_half", "both; pull a; mirror_one; write new; insert a; echo back", "^add /dev/vda", "complete && has_data new"),
+    # A spare that cannot be used neither converts the OS nor shuts out a half that is only loose.
+    Case("spare_sectors_first", "single; pull b; insert d", "not mirrored: .*sectors of 4096 bytes",
+         "set $(device 5); pull d; insert b; [ $1 = /dev/vda5 ]"),
+    Case("spare_sectors", "loose; insert d", "degraded: .*sectors of 4096 bytes", "pull d; rejoins"),
+    Case("spare_busy", "loose; insert c; echo 0 8 linear /dev/vdb 0 | dmsetup create busy; exec 7</dev/mapper/busy",
+         "degraded: open .*busy", "exec 7<&-; pull c; rejoins"),
     Case("diverged", "both; pull a; mirror_one; write b; insert a; pull b; mirror_one; write a; insert b", "have run separately",
          "role \"erase: [$(mirror_one | grep -o \"'[0-9a-f]*'\" | head -1)],\"; mirror_one; complete && has_data b"),
     Case("named_for_data", 'both; blank b; role "disks: [{disk: {byPath: \'$(path 2)\'}, filesystem: raw}],"', "degraded: no free disk", "[ ! -e /dev/vdb1 ]"),
@@ -71,7 +80,8 @@ def main():
         image.write_bytes(small_os.make("one", slot_mib=26))
         image.chmod(0o755)
         programs = (str(image), *(f"{storage.TOP}/build/musl/{name}" for name in ("mirror_one", "install/install_one")))
-        storage.main({name: storage.Kind("dm-mod raid1", "true", cases, HELPERS, programs=programs, disk_mib=86, discard="unmap")
+        storage.main({name: storage.Kind("dm-mod raid1", "true", cases, HELPERS, programs=programs, disk_mib=86, discard="unmap",
+                                         devices=(BIG_SECTORS,))
                       for name, cases in (("mirror", CASES[:-1]), ("rebuild", CASES[-1:]))}, "mirror_one")
 
 

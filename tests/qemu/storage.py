@@ -84,9 +84,9 @@ class Kind:
     helpers: str  # functions for setup and more
     root: str = "root: {lv: vg0/root}"  # in the role of the case that enters the OS
     paths: int = 0  # to a disk of 64 MiB beside the others
-    devices: tuple = ()  # more of QEMU's; each DRIVE becomes a disk of 64 MiB
+    devices: tuple = ()  # more of QEMU's; each DRIVE becomes a disk
     programs: tuple = ()  # beside PROGRAMS
-    disk_mib: int = 64  # of vda, vdb and vdc
+    disk_mib: int = 64  # of vda, vdb, vdc and each DRIVE
     discard: str = "ignore"  # what QEMU does when they are trimmed
 
 
@@ -477,7 +477,7 @@ def run(name, kind, cases, action):
     for number, device in enumerate(kind.devices):
         if "DRIVE" in device:
             with open(f"{folder}/{number}", "wb") as file:
-                file.truncate(64 << 20)
+                file.truncate(kind.disk_mib << 20)
             extra += ["-drive", f"if=none,id=more{number},file={folder}/{number},format=raw,cache=unsafe,discard=unmap"]
         extra += ["-device", device.replace("DRIVE", f"drive=more{number}")]
     kernel = os.path.join(artifacts.kernel_folder(), "vmlinuz")

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "steps/install/mirror_prepare.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "base/fs.h"
@@ -89,14 +92,44 @@ static bool is_data(const void *context UNUSED, const struct fact_disk *disk)
 	return disk_is_data(disk);
 }
 
-int mirror_find_second(const struct facts *facts, const struct role_install *install,
-	const struct fact_disk *own, struct err *err)
+static int read_sector_size(const struct env *env, const struct fact_disk *disk,
+	int *ret_bytes, struct err *err)
+{
+	int fd CLEANUP(fd_close) = fs_open(env->run_fd, disk->path, O_RDONLY);
+
+	return fd < 0 || ioctl(fd, BLKSSZGET, ret_bytes) < 0
+		       ? err_errno(err, fd < 0 ? -fd : errno,
+				 "read the sector size of %s", disk->path)
+		       : 0;
+}
+
+int mirror_find_spare(const struct env *env, struct disk_search *search,
+	const struct fact_disk **ret, struct err *err)
+{
+	const struct fact_disk *spare;
+	int needed_bytes = 0, spare_bytes = 0;
+	char name[DISK_TEXT_SIZE];
+
+	TRY(disk_search_run(search, &spare, err));
+	TRY(read_sector_size(env, search->half, &needed_bytes, err));
+	TRY(read_sector_size(env, spare, &spare_bytes, err));
+	disk_describe(search->facts, spare, name, sizeof(name));
+	if (spare_bytes != needed_bytes)
+		return err_set(err, E_INSTALL,
+			"%s has sectors of %d bytes, and the mirror needs %d; replace that disk, or name another one in os.install.mirror",
+			name, spare_bytes, needed_bytes);
+	*ret = spare;
+	return 0;
+}
+
+int mirror_find_second(const struct env *env, const struct facts *facts,
+	const struct role_install *install, const struct fact_disk *own, struct err *err)
 {
 	struct disk_search search = disk_search_mirror(facts, install, own, false);
 	const struct fact_disk *second;
 
 	search.is_taken = disk_given_name(&install->mirror) ? NULL : is_data;
-	return disk_search_run(&search, &second, err);
+	return mirror_find_spare(env, &search, &second, err);
 }
 
 int mirror_prepare(struct env *env, const struct facts *facts,
@@ -113,7 +146,7 @@ int mirror_prepare(struct env *env, const struct facts *facts,
 		return 0;
 	/* The conversion is permanent, and a machine with one disk would always report a degraded mirror. */
 	if (!state.is_mirrored &&
-		mirror_find_second(facts, install, own, &(struct err)ERR_INIT) < 0)
+		mirror_find_second(env, facts, install, own, &(struct err)ERR_INIT) < 0)
 		return 0;
 	state.is_mirrored = true;
 	if (!own->slots.is_mirrored)

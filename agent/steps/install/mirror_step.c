@@ -87,7 +87,7 @@ static int find_second(struct mirror *mirror, struct err *err)
 	const struct role_install *install = &mirror->context->role->os.install;
 	struct disk_search search =
 		disk_search_mirror(&mirror->facts, install, mirror->own, false);
-	const struct fact_disk *half = NULL;
+	const struct fact_disk *half = NULL, *spare;
 
 	for (size_t i = 0; i < mirror->facts.disk_count; i++) {
 		const struct fact_disk *disk = &mirror->facts.disks[i];
@@ -110,9 +110,13 @@ static int find_second(struct mirror *mirror, struct err *err)
 			"%s is not in all of its arrays; see /proc/mdstat",
 			mirror->own->path);
 	mirror->half = half;
+	if (half)
+		return 0;
 	search.is_taken = is_taken;
 	search.context = mirror;
-	return half ? 0 : disk_search_run(&search, &mirror->replacement, err);
+	TRY(mirror_find_spare(mirror->context->env, &search, &spare, err));
+	mirror->replacement = spare;
+	return 0;
 }
 
 static int survey(struct step_context *context, struct mirror *ret, struct err *err)
@@ -125,8 +129,8 @@ static int survey(struct step_context *context, struct mirror *ret, struct err *
 	if (ret->own && ret->own->slots.is_mirrored)
 		IGNORE_RESULT(find_second(ret, &ret->why));
 	else if (ret->own && ret->own->slots.has_raid)
-		IGNORE_RESULT(mirror_find_second(
-			&ret->facts, &context->role->os.install, ret->own, &ret->why));
+		IGNORE_RESULT(mirror_find_second(context->env, &ret->facts,
+			&context->role->os.install, ret->own, &ret->why));
 	return 0;
 }
 
@@ -174,25 +178,22 @@ static int partition(const struct mirror *mirror, struct err *err)
 	disk_describe(&mirror->facts, choice.disk, choice.name, sizeof(choice.name));
 	TRY(random_hex(state.pair, sizeof(state.pair), err));
 	TRY(random_uuid(guid, err));
-	TRY(slot_store_write(env, &state, err));
 	TRY(install_disk_open(&disk, err));
 	if (pread(from, disk.memory, GPT_HEAD_BYTES, 0) != GPT_HEAD_BYTES ||
 		gpt_parse(disk.memory, &disk.gpt, err) < 0)
 		return err_errno(
 			err, EIO, "read the partition table of %s", mirror->own->path);
-	if (disk.gpt.sector_bytes != (size_t)disk.sector_bytes)
-		return err_set(err, E_INSTALL,
-			"%s has sectors of %d bytes, and the mirror needs %zu",
-			choice.name, disk.sector_bytes, disk.gpt.sector_bytes);
 	for (unsigned int number = SLOT_VAR + 1; gpt_entry(&disk.gpt, number); number++)
 		memset(gpt_entry(&disk.gpt, number), 0, GPT_ENTRY_BYTES);
 	disk.gpt.last = SLOT_VAR;
 	disk.gpt.end_bytes = slots_partition(mirror->own, SLOT_VAR)->start_bytes +
 			     slots_partition(mirror->own, SLOT_VAR)->size_bytes;
-	state.serial++; /* still lower than that of the first disk */
-	slot_state_format(&state, disk.memory + SLOT_STATE_OFFSET);
 	TRY(install_disk_blank(&disk, err));
 	TRY(copy_start(&disk, from, err));
+	/* The new pair shuts out a half that is only loose, so it waits until the spare has proved usable. */
+	TRY(slot_store_write(env, &state, err));
+	state.serial++; /* still lower than that of the first disk */
+	slot_state_format(&state, disk.memory + SLOT_STATE_OFFSET);
 	return install_disk_commit(&disk,
 		&(struct gpt_disk){.size_bytes = disk.size_bytes, .guid = guid}, err);
 }
