@@ -20,7 +20,7 @@ pull() { volumes release; eval "echo \$device_$1" >/sys/bus/virtio/drivers/virti
 insert() { volumes release; eval "echo \$device_$1" >/sys/bus/virtio/drivers/virtio_blk/bind; }
 blank() { volumes release; for disk; do blkdiscard /dev/vd$disk; blockdev --rereadpt /dev/vd$disk; done; }
 role() {
-    echo "{apiVersion: promenade/v1, kind: Role, name: a, os: {$1 install: {mirror: true, disk: {onTie: first}, $2
+    echo "{apiVersion: promenade/v1, kind: Role, name: a, os: {$1 install: {mirror: $second, disk: {$first}, $2
         image: {url: 'http://127.0.0.1/image', sha256: '$sum'}}}}" >/promenade/role.yaml
 }
 sum=$(sha256sum /sbin/image | cut -c-64)
@@ -49,6 +49,15 @@ kill_at_each_write() {
 second_alone() { head -c 11 /dev/vdb2 | grep -q 'boot loader' && pull a && mirror_one; has_data $1; set $?; insert a; return $1; }
 loose() { both; pull b; mirror_one; write new; }
 rejoins() { insert b; mirror_one | tee /dev/console | grep -q '^add /dev/vdb' && complete && has_data new; }
+array() { mdadm -q --create /dev/md$1 --run --homehost=box --assume-clean -e 1.2 -l 1 -n 2 $2 $3; }
+approve_and_install() {
+    hashes=
+    for disk in a b; do
+        role "erase: [$hashes]," "$1"; hashes="$(install | tee /dev/console | grep -o "'[0-9a-f]\{16\}'"), $hashes"
+    done
+    role "erase: [$hashes]," "$1"; install
+}
+first='onTie: first' second=true
 pull c; pull d
 """
 CASES = [
@@ -66,9 +75,12 @@ CASES = [
     Case("named_for_data", 'both; blank b; role "disks: [{disk: {byPath: \'$(path 2)\'}, filesystem: raw}],"', "degraded: no free disk", "[ ! -e /dev/vdb1 ]"),
     Case("bay_of_a_raw_disk", 'both; blank b; mkdir -p /os/etc/promenade; echo "raw 0 $(path 2) - -" >/os/etc/promenade/disks',
          "degraded: no free disk", "rm /os/etc/promenade/disks; [ ! -e /dev/vdb1 ]"),
-    Case("reinstall", "both; hashes=; for disk in a b; do role \"erase: [$hashes],\" 'generation: 2,'; "
-         "hashes=\"$(install | tee /dev/console | grep -o \"'[0-9a-f]\\{16\\}'\"), $hashes\"; done; role \"erase: [$hashes],\" 'generation: 2,'; install",
-         "other half of the old mirror", "complete && ! has_data old"),
+    Case("reinstall", "both; approve_and_install 'generation: 2,'", "other half of the old mirror", "complete && ! has_data old"),
+    # The array on both approved disks starts without the erased one. That on the third disk lacks a half that may be newer.
+    Case("foreign_array", "insert c; blank a b c; parts /dev/vdc 8M 8M; array 1 /dev/vdc1 /dev/vdc2; array 0 /dev/vda /dev/vdb; "
+         "/sbin/mke2fs -qF -t ext4 /dev/md0; volumes release; hide /dev/vdc2; dmesg -c >/dev/null; "
+         "(first=\"byPath: '$(path 1)'\" second=\"{byPath: '$(path 2)'}\"; approve_and_install); role; dmesg >/said; blank c; pull c",
+         "^add /dev/vdb", "complete && grep 'md0: active with 1 out of 2' /said && ! grep 'md1: active' /said"),
     Case("killed_creation", "kill_at_each_write single", "^killed at", "second_alone old"),
     Case("killed_rebuild", "both; kill_at_each_write degraded", "^killed at", "second_alone old"),
 ]

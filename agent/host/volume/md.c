@@ -197,15 +197,16 @@ static bool take_back(struct env *env, const struct raid_member *members, size_t
 }
 
 /* Starts an array, or says in its members why not. */
-static bool try_array(struct env *env, const struct raid_member *members, size_t count)
+static bool try_array(struct env *env, const struct raid_member *members, size_t count,
+	enum raid_lack lack)
 {
 	struct raid_start start;
 	struct err err = ERR_INIT;
 	/* The mirror of the node OS starts with either half, once the other has had time to appear. */
-	const bool is_own = env->raid_lack != RAID_LACK_NOTHING &&
+	const bool is_own = lack != RAID_LACK_NOTHING &&
 			    str_has_prefix(members->name, SLOTS_ARRAY_PREFIX);
-	bool started = raid_judge(members, count, is_own ? RAID_LACK_ANY : env->raid_lack,
-			       &start, &err) == 0 &&
+	bool started = raid_judge(members, count, is_own ? RAID_LACK_ANY : lack, &start,
+			       &err) == 0 &&
 		       start_array(env, members, &start, &err) == 0;
 
 	if (started && start.warning[0])
@@ -219,6 +220,16 @@ static bool try_array(struct env *env, const struct raid_member *members, size_t
 	return started;
 }
 
+/* A bit for each member that is in a running array. */
+static uint64_t find_running(const struct raid_member *members, size_t count)
+{
+	uint64_t running = 0;
+
+	for (size_t i = 0; i < count; i++)
+		running |= (uint64_t) !!members[i].part->holder[0] << i;
+	return running;
+}
+
 bool md_assemble(struct env *env, struct facts *facts)
 {
 	struct raid_member *members = calloc(RAID_MEMBERS_MAX, sizeof(*members));
@@ -228,18 +239,33 @@ bool md_assemble(struct env *env, struct facts *facts)
 	if (!members)
 		return false;
 	FOR_EACH_PARTITION (part, facts) {
-		uint64_t running = 0;
+		uint64_t running;
 		size_t count = 0;
 
 		if (strcmp(part->type, "linux_raid_member") == 0 && !part->why[0])
 			count = find_members(env, facts, part->uuid, members);
-		for (size_t i = 0; i < count; i++)
-			running |= (uint64_t) !!members[i].part->holder[0] << i;
-		changed |= running ? take_back(env, members, count, running)
-				   : count && try_array(env, members, count);
+		running = find_running(members, count);
+		changed |=
+			running ? take_back(env, members, count, running)
+				: count && try_array(env, members, count, env->raid_lack);
 	}
 	free(members);
 	return changed;
+}
+
+bool md_start_degraded(struct env *env, struct facts *facts, const struct strlist *uuids)
+{
+	struct raid_member *members = calloc(RAID_MEMBERS_MAX, sizeof(*members));
+	bool started = false;
+
+	for (size_t i = 0; members && !started && i < uuids->count; i++) {
+		const size_t count = find_members(env, facts, uuids->items[i], members);
+
+		started = count && !find_running(members, count) &&
+			  try_array(env, members, count, RAID_LACK_ANY);
+	}
+	free(members);
+	return started;
 }
 
 void md_name_arrays(struct facts *facts)

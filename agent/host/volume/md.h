@@ -14,6 +14,11 @@
  * were taken back. */
 bool md_assemble(struct env *env, struct facts *facts) MUST_USE;
 
+/* Starts the first array with one of these UUIDs that is stopped, even if a missing member may have newer data.
+ * True if one was started: the disks must then be listed again. */
+bool md_start_degraded(
+	struct env *env, struct facts *facts, const struct strlist *uuids) MUST_USE;
+
 /* True when the device has the superblock of an older array at its end, and the one that counts at its front. */
 bool md_has_remnant(int fd, uint64_t size_bytes) MUST_USE;
 

@@ -10,10 +10,14 @@
 #include "base/fs.h"
 #include "host/probe/block.h"
 #include "host/probe/probe.h"
+#include "host/volume/md.h"
 #include "record/record.h"
 #include "steps/install/artifact_probe.h"
 #include "steps/install/install_parts.h"
 #include "steps/ops.h"
+
+/* Of arrays on arrays, as in the hash of a disk. */
+#define DEPTH_MAX 4U
 
 /* The choice by the disks as they are now. Caller facts_done()s ret_facts, also on failure. */
 static int choose_again(struct step_context *context, struct facts *ret_facts,
@@ -66,19 +70,48 @@ static bool replaces_other(const struct step_context *context)
 	return false;
 }
 
+/* Adds the UUIDs of the running arrays that the disk is a member of, and of the arrays on those. */
+static void list_arrays(const struct facts *facts, const struct fact_disk *disk,
+	unsigned int depth, struct strlist *ret)
+{
+	for (size_t i = 0; i < disk->partition_count; i++) {
+		const struct fact_partition *part = &disk->partitions[i];
+
+		if (part->holder[0] && strcmp(part->type, "linux_raid_member") == 0)
+			strlist_add(ret, part->uuid);
+		for (size_t d = 0; d < facts->disk_count && depth < DEPTH_MAX; d++)
+			if (install_is_made_of(&facts->disks[d], part))
+				list_arrays(facts, &facts->disks[d], depth + 1, ret);
+	}
+}
+
+/* The hash of the first disk covers its arrays, so those that it shared with an erased disk must start without that disk. */
+static int restart_arrays(struct env *env, const struct strlist *uuids, struct err *err)
+{
+	struct facts now CLEANUP(facts_done) = {.disk_count = 0};
+
+	TRY(OOM_IF(uuids->failed, err));
+	for (size_t round = 0; env->initramfs && round < uuids->count; round++) {
+		TRY(block_probe(env, &now, err));
+		if (!md_start_degraded(env, &now, uuids))
+			break;
+	}
+	return 0;
+}
+
 static int erase_others(struct step_context *context, struct err *err)
 {
 	const struct facts *facts = context->facts;
+	struct strlist uuids CLEANUP(strlist_done) = STRLIST_INIT;
 
 	for (size_t i = 0; i < facts->disk_count; i++) {
 		if (!install_replaces(&context->plan->install, &facts->disks[i]))
 			continue;
 		TRY(install_erase(context->env, facts, &context->role->os.install,
 			&facts->disks[i], err));
-		/* The hash of the first disk covers its arrays, so they must start without this one. */
-		context->env->raid_lack = RAID_LACK_ANY;
+		list_arrays(facts, &facts->disks[i], 0, &uuids);
 	}
-	return 0;
+	return restart_arrays(context->env, &uuids, err);
 }
 
 /* A digest is known only at the end of a download. So where that would be too late for an old OS,
@@ -96,12 +129,8 @@ static int install_apply(
 	if (context->steps->check_install(context, has_data, err) < 0 ||
 		(!is_first && pass_image(context, true, err) < 0))
 		return err_wrap(err, "nothing was written");
-	const enum raid_lack lack = context->env->raid_lack;
-	const int rc = erase_others(context, err) < 0 ? err->code
-						      : pass_image(context, false, err);
-
-	context->env->raid_lack = lack;
-	return rc;
+	TRY(erase_others(context, err));
+	return pass_image(context, false, err);
 }
 
 const struct step_ops step_install_ops = {
