@@ -200,6 +200,19 @@ class Data(Node):
         self.install(more=f"{ETCD} erase: [{approval}],")
         self.assertIn("step=disks state=already", self.boot("running one"))
 
+    def test_an_unparsed_claim_protects_its_disk_and_survives(self):
+        blank = self.new_disk(40, name="vdb")
+        self.use(blank)
+        self.install(more="disks: [{filesystem: raw}],")
+        line = self.read(3, "etc/promenade/disks").replace("raw", "reserved-for-ceph")
+        self.put(3, {"etc/promenade/disks": line})
+        self.ask("one", more=ETCD)
+        self.held("/dev/vdb may be reserved by a line of /etc/promenade/disks")
+        self.assertEqual(blank.path.stat().st_blocks, 0)
+        self.ask("one", more="disks: [{mount: /var/lib/etcd, disk: {serial: S-vdb}}],")
+        self.boot("running one")
+        self.assertRegex(self.read(3, "etc/promenade/disks"), f"^used .* /var/lib/etcd\n{re.escape(line)}$")
+
     def test_a_spare_replaces_a_missing_disk_only_by_name(self):
         first, spare = self.new_disk(40, name="vdb"), self.new_disk(40, name="vdc")
         self.use(first)

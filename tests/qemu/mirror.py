@@ -75,6 +75,8 @@ CASES = [
     Case("named_for_data", 'both; blank b; role "disks: [{disk: {byPath: \'$(path 2)\'}, filesystem: raw}],"', "degraded: no free disk", "[ ! -e /dev/vdb1 ]"),
     Case("bay_of_a_raw_disk", 'both; blank b; mkdir -p /os/etc/promenade; echo "raw 0 $(path 2) - -" >/os/etc/promenade/disks',
          "degraded: no free disk", "rm /os/etc/promenade/disks; [ ! -e /dev/vdb1 ]"),
+    Case("bay_in_an_unparsed_line", 'both; blank b; mkdir -p /os/etc/promenade; echo "raw 0 $(path 2)" >/os/etc/promenade/disks',
+         "degraded: /dev/vdb may be reserved", "rm /os/etc/promenade/disks; [ ! -e /dev/vdb1 ]"),
     Case("reinstall", "both; approve_and_install 'generation: 2,'", "other half of the old mirror", "complete && ! has_data old"),
     # The array on both approved disks starts without the erased one. That on the third disk lacks a half that may be newer.
     Case("foreign_array", "insert c; blank a b c; parts /dev/vdc 8M 8M; array 1 /dev/vdc1 /dev/vdc2; array 0 /dev/vda /dev/vdb; "

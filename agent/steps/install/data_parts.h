@@ -7,24 +7,27 @@
 #include "model/disk/disk_rule.h"
 #include "steps/install/install_parts.h"
 
+#define DATA_HASH_DIGITS 16U
+
 /* A line of RECORD_DISKS. */
 struct data_claim {
 	char state[8]; /* "raw"; "new" until the file system is in use; then "used" */
-	char disk[17]; /* a hash of its WWN and serial number */
-	char bay[128]; /* its byPath, or "-" */
-	char uuid[64], mount[208]; /* "-" for a raw disk */
+	char disk[DATA_HASH_DIGITS + 1]; /* a hash of its WWN and serial number */
+	char bay[128];                   /* its byPath, or "-" */
+	char uuid[64], mount[208];       /* "-" for a raw disk */
 };
 
 struct data_claims {
 	struct data_claim *items;
 	size_t count;
+	struct buf unparsed; /* all other lines, verbatim, each with its newline */
 };
 
 /* Reads the record. The caller frees ret, also on failure. Errors: errno. */
 int data_claims_read(
 	const struct env *env, struct data_claims *ret, struct err *err) MUST_USE;
 
-/* Stores a claim, in the place of any for the same disk or mount point. Errors: errno. */
+/* Stores a claim, in the place of any for the same disk or mount point, and keeps the unparsed lines. Errors: errno. */
 int data_claims_put(const struct env *env, struct data_claims *claims,
 	const struct data_claim *claim, struct err *err) MUST_USE;
 
@@ -35,6 +38,11 @@ struct data_claim data_claim_of(const struct fact_disk *disk, const char *state,
 /* The claim on this very disk, or else on its bay, or NULL. */
 const struct data_claim *data_claims_find(
 	const struct data_claims *claims, const struct fact_disk *disk) MUST_USE;
+
+/* Call this before a disk that a rule has chosen is written. An unparsed line may be a claim on the disk if it has the disk's
+ * hash or bay, or the hash of no disk at all. Errors: E_INSTALL if there is such a line. */
+int data_claims_check_unparsed(const struct data_claims *claims,
+	const struct fact_disk *disk, struct err *err) MUST_USE;
 
 /* Frees the list. */
 void data_claims_done(struct data_claims *claims);

@@ -246,6 +246,8 @@ static int format_new(struct data *data, const struct fact_disk **disk, const ch
 				context->report, &data->facts, install, search.used);
 		return err->code;
 	}
+	if (!is_unfinished && !disk_given_name(&entry->disk))
+		TRY(data_claims_check_unparsed(&data->claims, *disk, err));
 	if (context->is_stale)
 		return err_set(err, E_INSTALL,
 			"formatting a disk needs a role from the boot server");

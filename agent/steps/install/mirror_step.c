@@ -115,6 +115,8 @@ static int find_second(struct mirror *mirror, struct err *err)
 	search.is_taken = is_taken;
 	search.context = mirror;
 	TRY(mirror_find_spare(mirror->context->env, &search, &spare, err));
+	if (!disk_given_name(&install->mirror))
+		TRY(data_claims_check_unparsed(&mirror->claims, spare, err));
 	mirror->replacement = spare;
 	return 0;
 }
