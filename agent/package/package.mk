@@ -20,7 +20,7 @@ release: initramfs $(BUILD)/musl/sources ## build the package, archive, sources 
 			"Run 'make release-corpus' on this commit as root, or as a user who can use sudo." >&2; fi
 release-corpus: agent ## record what this release accepts and stores, in tests/compat/releases; needs root or sudo
 	@agent/deps/need.sh test cluster
-	+@$(JOBS_MAKE) host
+	+@$(JOBS_MAKE) host $(BUILD)/kernel $(BUILD)/musl/ns/pid1
 	$(Q)tests/cluster/kube/build.sh patch >/dev/null
 	$(Q)$(if $(filter 0,$(shell id -u)),,sudo --preserve-env=HOME,XDG_CACHE_HOME,KUBE_BIN) \
 		$(PYTHON) -B tests/compat/run.py --record $(firstword $(subst +, ,$(VERSION)))

@@ -34,6 +34,29 @@ def identity(site, machine):
             "keys": {name: machine.read(f"etc/kubernetes/pki/{name}") for name in ("ca.crt", "etcd/ca.crt", "sa.pub")}}
 
 
+def save(machine):
+    """Stops the machine, and copies its disk into the corpus without the programs."""
+    machine.stop()
+    for path in (*(f"usr/local/bin/{name}" for name in PROGRAMS), "usr/local/sbin/promenade", "lib/modules", "var/log"):
+        run("rm", "-rf", machine.root / path)
+    run("cp", "-a", machine.root, WORK)
+
+
+def restore(site, machine, role):
+    run("cp", "-a", WORK / "root", machine.folder)
+    os_tree.write(machine.root, {path: text for path, text in os_tree.MINIMAL.items() if "modules" in path})
+    # Today's programs stand in for the images that the static pods name.
+    machine.role = role
+    site.old.version, site.old.etcd = role["cluster"]["version"], role["cluster"]["images"]["etcd"]
+    machine.bring_programs(site.old, *PROGRAMS)
+
+
+def log_in(site, machine):
+    """The test's requests use the CA and the administrator's certificate that are on the machine."""
+    shutil.copy(machine.root / "etc/kubernetes/pki/ca.crt", site.folder / "out/pki")
+    (site.folder / "admin.pem").write_bytes(fleet.lab.client_of(machine.root / "etc/kubernetes/admin.conf"))
+
+
 def record(_tree):
     with control_plane() as (site, machine, agent):
         if "exposeCAKeys" not in promenade("--help", "role"):  # 264565f
@@ -43,24 +66,15 @@ def record(_tree):
         machine.await_api()
         site.api("POST", SECRETS, {"metadata": {"name": "kept"}, "stringData": {"written": "before the upgrade"}})
         found = {"identity": identity(site, machine), "role": machine.role}
-        machine.stop()
-        for path in (*(f"usr/local/bin/{name}" for name in PROGRAMS), "usr/local/sbin/promenade", "lib/modules", "var/log"):
-            run("rm", "-rf", machine.root / path)
-        run("cp", "-a", machine.root, WORK)
+        save(machine)
     return found
 
 
 def check(expected):
     with control_plane() as (site, machine, agent):
-        run("cp", "-a", WORK / "root", machine.folder)
-        os_tree.write(machine.root, {path: text for path, text in os_tree.MINIMAL.items() if "modules" in path})
-        shutil.copy(machine.root / "etc/kubernetes/pki/ca.crt", site.folder / "out/pki")
-        # Today's programs stand in for the images that the static pods name.
-        machine.role, cluster = expected["role"], expected["role"]["cluster"]
-        site.old.version, site.old.etcd = cluster["version"], cluster["images"]["etcd"]
-        machine.bring_programs(site.old, *PROGRAMS)
+        restore(site, machine, expected["role"])
         for boot in ("first", "second"):
             said = machine.boot(agent=agent)
             assert "state=bootstrap" not in said, said
-            (site.folder / "admin.pem").write_bytes(fleet.lab.client_of(machine.root / "etc/kubernetes/admin.conf"))
+            log_in(site, machine)
             assert identity(site, machine) == expected["identity"], f"another cluster after the {boot} boot:\n{said}"

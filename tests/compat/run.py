@@ -5,7 +5,7 @@
 releases/NAME holds the corpus of a release. For each part it has PART.tar.xz, the files as that release's agent wrote
 them, and PART.json, what that agent answered. A corpus is never recorded again. Its keys protect nothing.
 
-usage: run.py [PART]...            check all releases; the default is every part except control_plane
+usage: run.py [PART]...            check all releases; the default is every part that needs no Kubernetes
        run.py --record NAME [TREE] add a corpus, from the sources and build/promenade of TREE (this tree)"""
 import concurrent.futures
 import importlib
@@ -19,11 +19,12 @@ import tempfile
 from testrig import TOP, namespace, tally
 from testrig.commands import run
 
-sys.path += [str(TOP / "tests" / folder) for folder in ("serve", "cluster", "cluster/images", "golden")]
+sys.path += [str(TOP / "tests" / folder) for folder in ("serve", "cluster", "cluster/images", "golden", "install")]
 import stage  # noqa: E402
 
 RELEASES = TOP / "tests/compat/releases"
-PARTS = ("interface", "documents", "node", "rendered", "served", "control_plane")
+QUICK_PARTS = ("interface", "documents", "node", "node_disks", "rendered", "served")
+PARTS = (*QUICK_PARTS, "control_plane", "addons")
 
 
 def record_part(part, corpus, tree):
@@ -82,7 +83,7 @@ def main(arguments):
         return record(*arguments[1:])
     tally.require(os.geteuid() == 0, "promenade serve needs root")
     agent = os.environ.get("PROMENADE", TOP / "build/host/promenade")
-    files = [path for part in arguments or PARTS[:-1] for path in sorted(RELEASES.glob(f"*/{part}.json"))]
+    files = [path for part in arguments or QUICK_PARTS for path in sorted(RELEASES.glob(f"*/{part}.json"))]
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         list(pool.map(lambda path: tally.call(f"{path.parent.name} {path.stem}", in_namespaces, agent, path.stem, path.parent), files))
     return tally.finish()

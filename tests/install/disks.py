@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import subprocess
 
 from testrig import netboot
@@ -59,16 +60,28 @@ class Disk:
     def sectors_written(self):
         return int(pathlib.Path("/sys/block", os.path.basename(self.loop), "stat").read_text("ascii").split()[6])
 
+    def is_free(self):
+        """The kernel releases a machine's mounts some time after its last process has ended."""
+        try:
+            return os.close(os.open(self.loop, os.O_EXCL)) is None
+        except OSError:
+            return False
+
+    def slot_state(self):
+        with open(self.loop, "rb") as disk:
+            return dict(re.findall(r"^(\w+)=(.*)", os.pread(disk.fileno(), 512, 512 << 10).decode(), re.M))
+
     @contextlib.contextmanager
     def mounted(self, number=1):
-        """The file system of that partition."""
+        """The file system of that partition, or with None that of the whole disk."""
         place = self.path.with_suffix(".mounted")
         place.mkdir(exist_ok=True)
-        run("mount", f"{self.loop}p{number}", str(place))
+        run("mount", f"{self.loop}p{number}" if number else self.loop, str(place))
         try:
             yield place
         finally:
             run("umount", str(place))
+            place.rmdir()
 
 
 def make_image(path, mib=8, filesystem="ext4", sector=512, files=None):

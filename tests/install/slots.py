@@ -38,12 +38,7 @@ class Node(Site):
         self.role(image, f"disk: {{serial: S-vda}}, trialSeconds: 10, {keys}", f"node: {{installAgent: true}}\n{rest}", root=f"pivot: switch-root, {more}")
 
     def released(self):
-        def is_free(disk):
-            try:
-                return os.close(os.open(disk.loop, os.O_EXCL)) is None
-            except OSError:
-                return False
-        wait.until("the disks are unmounted", lambda: all(map(is_free, self.machine.disks)), 60, pause=0.02)
+        wait.until("the disks are unmounted", lambda: all(disk.is_free() for disk in self.machine.disks), 60, pause=0.02)
 
     def boot(self, pattern):
         boot = self.machine.boot().finish(120)
@@ -71,8 +66,7 @@ class Node(Site):
         return run("unshare", "-m", "sh", "-c", f"mount {disk.loop} {WORK}/data && cat {WORK}/data/{name}")
 
     def state(self):
-        with open(self.disk.loop, "rb") as disk:
-            return dict(re.findall(r"^(\w+)=(.*)", os.pread(disk.fileno(), 512, 512 << 10).decode(), re.M))
+        return self.disk.slot_state()
 
     def install(self, script="", **keys):
         self.ask("one", **keys)

@@ -31,6 +31,12 @@ def add_program(tree, source, path):
         shutil.copy(file, tree / name)
 
 
+def add_programs(tree):
+    add_program(tree, f"{artifacts.kernel_folder()}/busybox", "bin/busybox")
+    for path in ("bin/cp", "sbin/mkfs.ext4", "sbin/mkfs.xfs"):
+        add_program(tree, "/" + path, path)
+
+
 def make(variant, has_raid=True, slot_mib=112):
     """Returns the image, compressed. Every variant has the same UUIDs."""
     with tempfile.TemporaryDirectory() as scratch:
@@ -41,9 +47,7 @@ def make(variant, has_raid=True, slot_mib=112):
         uuid = node_disk.ID_PREFIX + "13"
         os_tree.write(tree, {"usr/lib/variant": variant, "etc/fstab": f"UUID={node_disk.VAR_UUID} /var ext4 x-systemd.device-timeout=15min 0 2\n",
                              "boot/grub/grub.cfg": f"root=UUID={uuid}\n", "usr/local/of-image": variant, "etc/ssh": None, "srv": None, "var": None})
-        add_program(tree, f"{artifacts.kernel_folder()}/busybox", "bin/busybox")
-        for path in ("bin/cp", "sbin/mkfs.ext4", "sbin/mkfs.xfs"):
-            add_program(tree, "/" + path, path)
+        add_programs(tree)
         esp.write_bytes(b"boot loader".ljust(1 << 20, b"\0"))
         run("mkfs.ext4", "-q", "-b", "4096", "-O", "metadata_csum_seed", "-U", uuid, "-d", tree, root, "24M")
         run("mkfs.ext4", "-q", "-b", "4096", "-U", node_disk.VAR_UUID, var, "12M")
