@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The output directory of `promenade render`, with signed roles."""
+import re
 import shutil
 
 import answers
@@ -31,6 +32,11 @@ def roles():
     return {name: [role["match"], *(role["cluster"].get(key) for key in keys)] for name, role in found.items()}
 
 
+def fixed_names(paths):
+    """A sealed secret is named after its content, which differs in a new site."""
+    return {re.sub(r"^secrets/[0-9a-f]{64}$", "secrets/HMAC", path) for path in paths}
+
+
 def record(_tree):
     (WORK / "cluster.yaml").write_text(DOCUMENT)
     x509.new_signer("signing.key", "signing.pub")
@@ -52,4 +58,4 @@ def check(expected):
     # Web servers and scripts name these paths.
     shutil.rmtree(OUT)
     promenade(*RENDER.split())
-    answers.require_all("a new output directory", files, os_tree.snapshot(OUT))
+    answers.require_all("a new output directory", fixed_names(files), fixed_names(os_tree.snapshot(OUT)))
