@@ -48,7 +48,7 @@ SRC_net/ipv6 := \
 SRC_net/wire := \
 	address_owner lacp wire wire_listen
 SRC_fetch := \
-	fetch fetch_error fetch_exchange fetch_head fetch_stream role_source
+	clock_gap fetch fetch_error fetch_exchange fetch_head fetch_stream role_source
 SRC_fetch/artifact := \
 	artifact artifact_place artifact_plugins artifact_remove artifact_space artifact_stamp
 SRC_fetch/unpack := \
@@ -130,8 +130,8 @@ SRC_member/worker := \
 SRC_pid1 := \
 	console guard init rescue spcr switch_root
 SRC_boot := \
-	boot boot_client boot_clock boot_fallback boot_hold boot_install boot_machine boot_network boot_options \
-	boot_progress boot_role boot_slots boot_watch
+	boot boot_client boot_clock boot_clock_vote boot_fallback boot_hold boot_install boot_machine \
+	boot_network boot_options boot_progress boot_role boot_slots boot_watch
 SRC_site := \
 	cluster_file loop
 SRC_site/addons := \

@@ -8,6 +8,7 @@
 #include "base/fs.h"
 #include "base/guard_names.h"
 #include "base/log.h"
+#include "boot/boot_clock_vote.h"
 #include "boot/boot_fallback.h"
 #include "boot/boot_install.h"
 #include "boot/boot_progress.h"
@@ -213,8 +214,10 @@ static int look_at_target(struct boot *boot, struct err *err)
 		target->prepared = false;
 		target->last_serial = target->prepared_serial = 0;
 	}
+	/* For a new slot, the role's notAfter was checked before boot_choose_clock(). */
 	if (!boot->asked.is_stale)
-		TRY(role_check_fresh(&boot->asked.role, (int64_t)time(NULL),
+		TRY(role_check_fresh(&boot->asked.role,
+			boot->machine.facts.tries_slot ? 0 : (int64_t)time(NULL),
 			target->last_serial, err));
 	if (!boot->first_target.known) {
 		boot->first_target.known = true;
@@ -281,6 +284,7 @@ static int prepare_root(struct boot *boot, struct run *run, size_t from, struct 
 	TRY(look_at_target(boot, err));
 	TRY(judge_target(boot, run->context, err));
 	TRY(restore_data_disks(boot, run, err));
+	boot_choose_clock(&boot->asked);
 	TRY(version_choose(&boot->env, &boot->asked.role, &boot->asked.text.bytes,
 		boot->asked.is_stale, &boot->choice, err));
 	run->context->role = &boot->choice.role;

@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 #include "boot/boot_clock.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "base/fs.h"
 #include "base/log.h"
 #include "crypto/certificate.h"
+#include "fetch/clock_gap.h"
 #include "net/clock.h"
 
-/* Clocks that are further apart than this are not both right. */
-#define TRUST_S 300
+#define OWN_START_FILE "run/promenade/own-clock"
+
 /* A Date has whole seconds. */
 #define DATE_S 2
 #define CLAIM_MS 10000U
@@ -35,14 +39,55 @@ static struct clock_window credible_window(const struct boot_clock *clock)
 	return (struct clock_window){clock->floor_s, clock->floor_s + CLOCK_CREDIBLE_S};
 }
 
+static int64_t uptime_s(void)
+{
+	struct timespec now = {0, 0};
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &now); /* cannot fail on Linux */
+	return now.tv_sec;
+}
+
+int64_t boot_own_time(const struct boot_clock *clock)
+{
+	return clock->own_start_s + uptime_s();
+}
+
+/* The policy's CA is no bound here, because the server may have issued it by a wrong clock. The file is for the next
+ * worker of this boot, which finds a clock that has been set. */
+static void remember_own_time(struct boot_clock *clock)
+{
+	const int64_t now = (int64_t)time(NULL), built = clock_build_floor();
+	uint64_t start_s;
+	char line[24];
+
+	if (fs_read_line(clock->env->run_fd, OWN_START_FILE, line, sizeof(line)) == 0 &&
+		str_to_u64(line, INT64_MAX / 2, &start_s)) {
+		clock->own_start_s = (int64_t)start_s;
+		return;
+	}
+	if (now >= built && now <= built + CLOCK_CREDIBLE_S)
+		clock->own_start_s = now - uptime_s();
+	(void)snprintf(line, sizeof(line), "%lld\n", (long long)clock->own_start_s);
+	/* Only a crash of this worker would make the file necessary. */
+	IGNORE_RESULT(
+		env_write_run(clock->env, OWN_START_FILE, BUF_OF(line), 0600, NULL));
+}
+
+bool boot_is_clock_disputed(const struct boot_clock *clock)
+{
+	return clock->own_start_s && llabs(clock->server_ahead_s) > BOOT_CLOCK_TRUST_S;
+}
+
 void boot_floor_clock(struct boot_clock *clock, const struct policy *policy)
 {
 	enum clock_floor_change change = CLOCK_FLOOR_KEPT;
 	struct err err = ERR_INIT;
 
+	remember_own_time(clock);
 	clock->floor_s = floor_of(policy);
 	if (clock_apply_floor(clock->env, clock->floor_s, &change, &err) < 0)
 		log_event(LOG_LEVEL_WARN, "clock", "warn", "%s, ignoring", err.text);
+	clock->server_ahead_s = (int64_t)time(NULL) - boot_own_time(clock);
 	clock->is_lost = change != CLOCK_FLOOR_KEPT;
 	if (clock->is_lost)
 		log_event(LOG_LEVEL_WARN, "clock", "floor",
@@ -59,8 +104,8 @@ bool boot_sync_clock(struct boot_clock *clock, const struct strlist *servers)
 	if (!servers->count)
 		return false;
 	if (clock->is_confirmed) {
-		window.from_s = (int64_t)time(NULL) - TRUST_S;
-		window.to_s = window.from_s + 2 * (int64_t)TRUST_S;
+		window.from_s = (int64_t)time(NULL) - BOOT_CLOCK_TRUST_S;
+		window.to_s = window.from_s + 2 * (int64_t)BOOT_CLOCK_TRUST_S;
 	}
 	if (clock_sync(clock->env, servers, &window, &result, &err) < 0) {
 		/* Once is news, for weeks it is not. */
@@ -69,9 +114,25 @@ bool boot_sync_clock(struct boot_clock *clock, const struct strlist *servers)
 		return false;
 	}
 	clock->set_by = BOOT_TIME_NTP;
+	if (!*clock->server_host)
+		clock->server_ahead_s = 0; /* the time server agrees with the CA */
 	log_event(LOG_LEVEL_INFO, "clock", "done", "%s says we were off by %lld ms%s",
 		result.server, (long long)result.skew_ms, result.stepped ? ", set" : "");
 	return result.stepped;
+}
+
+bool boot_ask_time_servers(const struct boot_clock *clock, const struct strlist *servers,
+	int64_t *ret_behind_s)
+{
+	const struct clock_window window = {
+		clock_build_floor(), clock->floor_s + CLOCK_CREDIBLE_S};
+	struct clock_result result;
+	struct err err = ERR_INIT;
+
+	if (clock_ask(clock->env, servers, &window, &result, &err) < 0)
+		return false;
+	*ret_behind_s = result.skew_ms / 1000;
+	return true;
 }
 
 /* Where it is not allowed (a container), the clock is somebody else's business. */
@@ -85,6 +146,14 @@ static bool shift(struct boot_clock *clock, int64_t by_s)
 	return false;
 }
 
+void boot_restore_clock(struct boot_clock *clock, enum boot_time set_by)
+{
+	const int64_t by_s = boot_own_time(clock) - (int64_t)time(NULL);
+
+	if (llabs(by_s) > BOOT_CLOCK_TRUST_S && shift(clock, by_s))
+		clock->set_by = set_by;
+}
+
 static bool is_credible(const struct boot_clock *clock, int64_t behind_s)
 {
 	struct clock_window window = credible_window(clock);
@@ -95,11 +164,15 @@ static bool is_credible(const struct boot_clock *clock, int64_t behind_s)
 
 bool boot_confirm_clock(struct boot_clock *clock, const struct role_text *text)
 {
+	const int64_t moved_s = (int64_t)time(NULL) - boot_own_time(clock);
 	long long behind = text->behind_s;
-	bool apart = behind > TRUST_S || behind < -TRUST_S;
+	bool apart = llabs(behind) > BOOT_CLOCK_TRUST_S;
 
 	if (!text->dated)
 		return false;
+	if (is_credible(clock, behind) || llabs(moved_s) <= BOOT_CLOCK_TRUST_S)
+		clock->server_ahead_s = moved_s + behind;
+	(void)str_copy(clock->server_host, sizeof(clock->server_host), text->host);
 	if (!is_credible(clock, behind)) {
 		log_event(LOG_LEVEL_WARN, "clock", "warn",
 			"%s: its clock is %lld s from this machine's, which is not credible, ignoring; fix it",
@@ -123,24 +196,39 @@ bool boot_confirm_clock(struct boot_clock *clock, const struct role_text *text)
 	return apart;
 }
 
-/* Seconds that a server claims to be ahead of this machine. It is asked for its front
- * page: the role's own URL may work only once. */
-static int64_t claimed_by(struct fetch *stranger, const char *url)
+/* The server is asked for its front page: the role's own URL may work only once. */
+bool boot_ask_date(
+	struct fetch *fetch, const char *url, unsigned int max_ms, int64_t *ret_behind_s)
 {
 	const size_t scheme = strlen("https://");
 	struct buf front CLEANUP(buf_done) = BUF_INIT;
-	struct fetch_request get = {.limit = 65536, .stay = true, .max_ms = CLAIM_MS};
+	struct fetch_request get = {.limit = 65536, .stay = true, .max_ms = max_ms};
 	struct fetch_answer answer = {.status = 0};
 
 	if (!str_has_prefix(url, "https://"))
-		return 0;
+		return false;
 	buf_add(&front, url, scheme + strcspn(url + scheme, "/?#"));
 	if (buf_add_str(&front, "/") < 0)
-		return 0;
+		return false;
 	get.url = front.bytes;
 	/* Every answer has a Date, a refusal too (RFC 9110 6.6.1). */
-	IGNORE_RESULT(fetch_status(stranger, &get, &answer, NULL));
-	return answer.dated ? answer.behind_s : 0;
+	IGNORE_RESULT(fetch_status(fetch, &get, &answer, NULL));
+	if (answer.dated)
+		*ret_behind_s = answer.behind_s;
+	return answer.dated;
+}
+
+static void refuse_claim(struct boot_clock *clock, int64_t behind_s)
+{
+	const int64_t now = (int64_t)time(NULL);
+	char gap[CLOCK_GAP_TEXT_SIZE];
+
+	if (!clock_gap_is_wide(now + behind_s, now) || clock->is_claim_refused)
+		return;
+	clock->is_claim_refused = true;
+	log_event(LOG_LEVEL_WARN, "clock", "warn",
+		"%s. The machine keeps its time, and rejects the server's certificate: correct the boot server's clock and issue its certificate again, or if that clock is right, the machine's",
+		clock_gap_describe(now + behind_s, now, gap));
 }
 
 int64_t boot_claim_clock(struct boot_clock *clock, const struct fetch_config *config,
@@ -154,14 +242,17 @@ int64_t boot_claim_clock(struct boot_clock *clock, const struct fetch_config *co
 		.idle_context = config->idle_context};
 	struct fetch *fetch CLEANUP(fetch_free) = NULL;
 
-	if (clock->set_by != BOOT_TIME_NOBODY ||
-		fetch_new(clock->env, &stranger, &fetch, NULL) < 0)
+	if (fetch_new(clock->env, &stranger, &fetch, NULL) < 0)
 		return 0;
 	for (size_t i = 0; i < urls->count; i++) {
-		int64_t behind = claimed_by(fetch, urls->items[i]);
+		int64_t behind;
 
-		if (behind > TRUST_S && is_credible(clock, behind))
+		if (!boot_ask_date(fetch, urls->items[i], CLAIM_MS, &behind))
+			continue;
+		if (clock->set_by == BOOT_TIME_NOBODY && behind > BOOT_CLOCK_TRUST_S &&
+			is_credible(clock, behind))
 			return shift(clock, behind) ? behind : 0;
+		refuse_claim(clock, behind);
 	}
 	return 0;
 }

@@ -16,6 +16,8 @@
  * is tried before its certificate was checked (boot_claim_clock()): forward only, so that
  * no certificate that has expired comes back to life, and taken back unless the
  * certificate then holds.
+ *
+ * The machine's own time is remembered, and may be restored later (boot_clock_vote.h).
  */
 #ifndef PROMENADE_BOOT_BOOT_CLOCK_H
 #define PROMENADE_BOOT_BOOT_CLOCK_H
@@ -30,20 +32,29 @@
 #include "host/env.h"
 #include "host/policy.h"
 
+/* Clocks that are further apart than this are not both right. */
+#define BOOT_CLOCK_TRUST_S 300
+
 /* Who has set the clock in this boot. */
 enum boot_time {
 	BOOT_TIME_NOBODY,
 	BOOT_TIME_HTTPS, /* the role's server, by its Date: to the second */
-	BOOT_TIME_NTP
+	BOOT_TIME_NTP,
+	BOOT_TIME_OWN /* restored, and a third clock agrees */
 };
 
 struct boot_clock {
 	struct env *env;
 	int64_t floor_s; /* no time before it is right, in seconds since the epoch */
 	enum boot_time set_by;
-	bool is_lost;        /* the machine had no credible time of its own */
-	bool is_confirmed;   /* by an HTTPS server that the policy vouches for */
-	unsigned int rounds; /* of asking time servers in vain */
+	bool is_lost;          /* the machine had no credible time of its own */
+	bool is_confirmed;     /* by an HTTPS server that the policy vouches for */
+	bool is_claim_refused; /* see boot_claim_clock() */
+	unsigned int rounds;   /* of asking time servers in vain */
+	int64_t own_start_s; /* the machine's own time at CLOCK_MONOTONIC 0; 0: not credible */
+	/* Of the machine's own time: by the server's Date, or else by the start of its CA. */
+	int64_t server_ahead_s;
+	char server_host[FETCH_HOST_SIZE]; /* whose Date that is */
 };
 
 /* Puts the clock above its floor, for certificates. Never fails: says what it could not.
@@ -61,7 +72,8 @@ bool boot_confirm_clock(struct boot_clock *clock, const struct role_text *text);
 
 /* Sets the clock forward by what a server of these URLs says, without a check of its
  * certificate; config is of the client that refused it. Returns by how many seconds, 0:
- * not at all. Blocks up to 10 s for each URL. */
+ * not at all. A claim that is far off and not followed is logged, and sets is_claim_refused.
+ * Blocks up to 10 s for each URL. */
 int64_t boot_claim_clock(struct boot_clock *clock, const struct fetch_config *config,
 	const struct strlist *urls);
 
@@ -69,5 +81,22 @@ int64_t boot_claim_clock(struct boot_clock *clock, const struct fetch_config *co
  * held, else takes it back. */
 void boot_judge_claim(
 	struct boot_clock *clock, int64_t claimed_s, const struct role_text *text);
+
+/* What the clock would say now if nothing had set it in this boot. */
+int64_t boot_own_time(const struct boot_clock *clock) MUST_USE;
+
+/* True when the machine had a credible time of its own, and the server's is minutes or more from it. */
+bool boot_is_clock_disputed(const struct boot_clock *clock) MUST_USE;
+
+/* Sets the clock to boot_own_time(), and notes who vouches for that time. */
+void boot_restore_clock(struct boot_clock *clock, enum boot_time set_by);
+
+/* How far the clock is behind that of an HTTPS server; false if the server does not say. Blocks up to max_ms. */
+bool boot_ask_date(struct fetch *fetch, const char *url, unsigned int max_ms,
+	int64_t *ret_behind_s) MUST_USE;
+
+/* Likewise of the first of these time servers that answers. Blocks for CLOCK_PATIENCE_MS at most. */
+bool boot_ask_time_servers(const struct boot_clock *clock, const struct strlist *servers,
+	int64_t *ret_behind_s) MUST_USE;
 
 #endif

@@ -10,6 +10,7 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "boot/boot_clock_vote.h"
 #include "boot/boot_hold.h"
 #include "crypto/secret.h"
 #include "host/probe/probe.h"
@@ -232,6 +233,9 @@ int boot_enter_behind(
 	char where[200];
 	unsigned int lost;
 
+	if (boot_is_clock_disputed(asked->clock) &&
+		behind_is_there(machine->env, &machine->facts, true))
+		boot_choose_clock(asked);
 	/* Others may have come since it was started first: disks of virtual machines. */
 	if (behind_open(&context, true, &boot, err) < 0)
 		TRY(behind_open(&context, !context.role_text, &boot, err));
@@ -275,6 +279,7 @@ int boot_enter(struct boot_role *asked, enum role_pivot *ret_pivot, struct err *
 	if (probe_target(machine->env, &machine->facts, &why) < 0)
 		log_event(LOG_LEVEL_WARN, "root", "warn", "%s, ignoring", why.text);
 	machine->facts.target.known = true;
+	boot_choose_clock(asked);
 	boot_say_fallback(asked, "as-it-is", &last,
 		"it enters its installed OS as it is; correct the cause and reboot");
 	report_close(asked->report, DRAIN_MS, &lost);

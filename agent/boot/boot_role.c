@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "boot/boot_hold.h"
+#include "fetch/clock_gap.h"
 #include "member/steps/site_guard.h"
 #include "model/plan.h"
 #include "record/record.h"
@@ -31,15 +32,21 @@ uint64_t boot_role_deadline(const struct boot_role *asked)
 	return asked->since_ms + 1000ULL * network->options->rolewait_s;
 }
 
-bool boot_sync_by_all(struct boot_role *asked)
+bool boot_list_time_servers(const struct boot_role *asked, struct strlist *ret)
 {
 	const struct strlist *const lists[] = {&asked->network->options->ntp,
 		&asked->network->machine->facts.lease.ntp, &asked->role.ntp};
-	struct strlist servers CLEANUP(strlist_done) = STRLIST_INIT;
 
 	for (size_t l = 0; l < ARRAY_LEN(lists); l++)
-		strlist_add_all(&servers, lists[l]);
-	return boot_has_network(asked->network) && !servers.failed &&
+		strlist_add_all(ret, lists[l]);
+	return boot_has_network(asked->network) && !ret->failed;
+}
+
+bool boot_sync_by_all(struct boot_role *asked)
+{
+	struct strlist servers CLEANUP(strlist_done) = STRLIST_INIT;
+
+	return boot_list_time_servers(asked, &servers) &&
 	       boot_sync_clock(asked->clock, &servers);
 }
 
@@ -317,6 +324,16 @@ static bool finds_other_network(struct boot_network *network)
 	return network->changes != before;
 }
 
+/* A wrong clock dates the server's certificate, and a signed role's notAfter and serial. Waiting does not correct it. */
+static bool is_refused_by_clock(const struct boot_clock *clock, int code)
+{
+	if (code == -E_TLS)
+		return clock->is_claim_refused;
+	return (code == -E_ROLE_EXPIRED || code == -E_ROLE_SERIAL) &&
+	       boot_is_clock_disputed(clock) &&
+	       clock_gap_is_wide(clock->server_ahead_s, 0);
+}
+
 /* As boot_get_role(), without what goes before and after it. */
 static int ask_until_answered(struct boot_role *asked, struct err *err)
 {
@@ -335,6 +352,10 @@ static int ask_until_answered(struct boot_role *asked, struct err *err)
 		if (err_class(rc) != ERR_CLASS_RETRY &&
 			finds_other_network(asked->network))
 			continue;
+		if (is_refused_by_clock(asked->clock, rc) &&
+			!boot_is_new(asked->network->machine) &&
+			(kept = use_kept_role(asked, &last, err)) >= 0)
+			return kept;
 		if (asked->network->net)
 			net_describe_tried(asked->network->net, &last);
 		pause_ms = boot_pause_ms(env, rc, &backoff);

@@ -43,6 +43,9 @@ struct boot_role {
 /* When a prepared machine goes on without an answer; UINT64_MAX: never. */
 uint64_t boot_role_deadline(const struct boot_role *asked) MUST_USE;
 
+/* Appends the time servers of command line, lease and role. False if there is no network to ask them. */
+bool boot_list_time_servers(const struct boot_role *asked, struct strlist *ret) MUST_USE;
+
 /* Sets the clock by the time servers of command line, lease and role, if there is a network;
  * see boot_sync_clock(). */
 bool boot_sync_by_all(struct boot_role *asked);

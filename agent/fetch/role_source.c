@@ -4,11 +4,13 @@
 #include <errno.h>
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 
 #include <zlib.h>
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "fetch/clock_gap.h"
 #include "formats/compression.h"
 #include "host/credential.h"
 #include "role/role.h"
@@ -283,6 +285,18 @@ static int from_urls(const struct env *env, const struct role_request *request,
 	return err->code;
 }
 
+/* A running OS keeps its own time. In the initramfs, boot_choose_clock() reports the gap. */
+static void warn_of_clocks(const struct role_text *role)
+{
+	const int64_t now = (int64_t)time(NULL);
+	char gap[CLOCK_GAP_TEXT_SIZE];
+
+	if (role->dated && clock_gap_is_wide(now + role->behind_s, now))
+		log_event(LOG_LEVEL_WARN, "clock", "warn",
+			"%s. The machine keeps its time: correct the boot server's clock, or if that one is right, the machine's",
+			clock_gap_describe(now + role->behind_s, now, gap));
+}
+
 int role_source_get(struct env *env, const struct role_request *request,
 	struct role_text *ret, struct err *err)
 {
@@ -298,6 +312,8 @@ int role_source_get(struct env *env, const struct role_request *request,
 			"no role: /" INJECTED_PATH
 			" is not there, no credential '" CREDENTIAL_NAME
 			"' in SMBIOS or fw_cfg, no promenade.role=URL on the kernel command line; give one of them");
+	if (!env->initramfs)
+		warn_of_clocks(&role);
 	if (rc < 0)
 		role_text_done(&role);
 	*ret = role;

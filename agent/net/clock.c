@@ -245,19 +245,7 @@ static bool await_child(
 	       read(fd, ret, sizeof(*ret)) == (ssize_t)sizeof(*ret) && ret->code == 0;
 }
 
-static int step_clock(struct env *env, const struct clock_result *result,
-	struct clock_result *ret, struct err *err)
-{
-	bool stepped = result->skew_ms <= -STEP_MIN_MS || result->skew_ms >= STEP_MIN_MS;
-
-	if (stepped)
-		TRY(set_realtime(env, realtime_ms() + result->skew_ms, err));
-	*ret = *result;
-	ret->stepped = stepped;
-	return 0;
-}
-
-int clock_sync(struct env *env, const struct strlist *servers,
+int clock_ask(struct env *env, const struct strlist *servers,
 	const struct clock_window *window, struct clock_result *ret, struct err *err)
 {
 	size_t count =
@@ -289,10 +277,25 @@ int clock_sync(struct env *env, const struct strlist *servers,
 		(void)kill(children[i], SIGKILL); /* fails for one that has ended */
 		(void)proc_wait(children[i]);
 	}
-	return found ? step_clock(env, &answer.result, ret, err)
-		     : err_set(err, E_NET,
-			       "no NTP server gave a usable time (%.300s); give one by DHCP option 42 or promenade.ntp=",
-			       count ? buf_text(&failures) : "none is configured");
+	if (!found)
+		return err_set(err, E_NET,
+			"no NTP server gave a usable time (%.300s); give one by DHCP option 42 or promenade.ntp=",
+			count ? buf_text(&failures) : "none is configured");
+	*ret = answer.result;
+	return 0;
+}
+
+int clock_sync(struct env *env, const struct strlist *servers,
+	const struct clock_window *window, struct clock_result *ret, struct err *err)
+{
+	struct clock_result result = {.stepped = false};
+
+	TRY(clock_ask(env, servers, window, &result, err));
+	result.stepped = result.skew_ms <= -STEP_MIN_MS || result.skew_ms >= STEP_MIN_MS;
+	if (result.stepped)
+		TRY(set_realtime(env, realtime_ms() + result.skew_ms, err));
+	*ret = result;
+	return 0;
 }
 
 int clock_write_rtc(const struct env *env, struct err *err)

@@ -63,6 +63,11 @@ int clock_sync(struct env *env, const struct strlist *servers,
 	const struct clock_window *window, struct clock_result *ret,
 	struct err *err) MUST_USE;
 
+/* As clock_sync(), but leaves the clock as it is. */
+int clock_ask(struct env *env, const struct strlist *servers,
+	const struct clock_window *window, struct clock_result *ret,
+	struct err *err) MUST_USE;
+
 /* Moves the clock forward (or back, below 0) by so many seconds. Errors: errno of
  * clock_settime. */
 int clock_shift(const struct env *env, int64_t by_s, struct err *err) MUST_USE;

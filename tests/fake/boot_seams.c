@@ -10,6 +10,7 @@
  */
 #include <poll.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -32,31 +33,30 @@ static long speed(void)
 	return text ? strtol(text, NULL, 10) : 1;
 }
 
-/* How far the time of day is from the host's; -1 where it is the host's own. A child has
- * what its parent had when it was forked. */
-static int offset(long long **ret)
+/* How far the time of day is from the host's, or NULL. Like a real clock, it is shared by all processes. */
+static long long *ahead_s;
+
+static void __attribute__((constructor)) share_clock(void)
 {
-	static long long seconds;
-	static int known;
 	const char *text = getenv("BOOT_CLOCK");
 
 	if (!text)
-		return -1;
-	if (!known)
-		seconds = strtoll(text, NULL, 10);
-	known = 1;
-	*ret = &seconds;
-	return 0;
+		return;
+	ahead_s = mmap(NULL, sizeof(*ahead_s), PROT_READ | PROT_WRITE,
+		MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (ahead_s == MAP_FAILED)
+		abort();
+	*ahead_s = strtoll(text, NULL, 10);
 }
 
 int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
 {
 	int rc = __real_clock_gettime(clock, now);
 	const char *uptime = getenv("BOOT_UPTIME");
-	long long ns, *seconds;
+	long long ns;
 
-	if (rc == 0 && clock == CLOCK_REALTIME && offset(&seconds) == 0)
-		now->tv_sec += (time_t)*seconds;
+	if (rc == 0 && clock == CLOCK_REALTIME && ahead_s)
+		now->tv_sec += (time_t)*ahead_s;
 	if (rc < 0 || clock != CLOCK_BOOTTIME)
 		return rc;
 	ns = (now->tv_sec * 1000000000LL + now->tv_nsec) * speed();
@@ -78,13 +78,12 @@ time_t __wrap_time(time_t *ret)
 int __wrap_clock_settime(clockid_t clock, const struct timespec *now)
 {
 	struct timespec host;
-	long long *seconds;
 
-	if (clock != CLOCK_REALTIME || offset(&seconds) < 0)
+	if (clock != CLOCK_REALTIME || !ahead_s)
 		return __real_clock_settime(clock, now);
 	if (__real_clock_gettime(clock, &host) < 0)
 		return -1;
-	*seconds = (long long)now->tv_sec - host.tv_sec;
+	*ahead_s = (long long)now->tv_sec - host.tv_sec;
 	return 0;
 }
 

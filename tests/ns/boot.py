@@ -20,6 +20,7 @@ import tempfile
 import time
 import unittest
 
+import clocks
 import dated
 import kept
 import mounts
@@ -33,7 +34,7 @@ SEED = 20240607
 LOOP = KIND == "loop"
 
 
-class Boots(kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.TestCase):
+class Boots(clocks.Clocks, kept.KeptRoles, mounts.Mounts, odd.OddOs, planted.Planted, unittest.TestCase):
     """Each test has a machine of its own; the servers are everybody's."""
 
     @classmethod
