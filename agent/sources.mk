@@ -147,12 +147,12 @@ SRC_site/change := \
 SRC_site/cloud := \
 	enrollment user_data
 SRC_site/rack := \
-	checkpoint instances rack rack_index rack_store rack_view verdict
+	checkpoint clocks instances rack rack_index rack_store rack_view verdict
 SRC_site/render := \
 	cluster_record expiry render render_credential render_files render_review render_role render_settings \
 	render_write
 SRC_site/seal := \
-	seal seal_follow
+	readmit seal seal_follow
 SRC_site/serve := \
 	certificates machine_list nodes page screen servers site site_arch site_artifacts site_boot \
 	site_complete site_host site_link site_mirrors site_netboot site_registries site_retry site_roles \

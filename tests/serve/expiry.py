@@ -186,3 +186,47 @@ def case_a_worker_comes_back_after_a_year():
             first.secret(".json")
             serve.says("cp: REFUSED a second key")
             assert (LAB / "released/w1").read_text().strip() == released
+
+
+def case_a_clock_that_is_ahead_readmits_nobody():
+    """By the cluster's clock, which is 60 days behind this host's, the worker is only rebooting."""
+    first, worker = pair()
+    write(first, worker)
+    with Serve() as serve:
+        first.is_released(serve)
+        until(lambda: worker.secret(".pem"))
+        released, worker.key = worker.key, x509.new_public_point()
+        first.tells("prepare", "done", "SUCCESS")
+        worker.tells("prepare", "done", "SUCCESS")
+        with ApiServer(nodes=[node(first, "True", 60), node(worker, "Unknown", 60)]):
+            serve.says("w1 .*Away60")
+            worker.secret(".pem")
+            serve.says(r"w1 gets no new credential, .* boot server's clock \(20.*cluster's clock \(20")
+            assert (LAB / "released/w1").read_text().strip() == released
+
+
+def case_clocks_that_are_far_apart():
+    first, worker = pair()
+    write(first, worker)
+
+    def warning_of(machine):
+        path = LAB / "serve/page/rack/rack.json"
+        rows = json.loads(path.read_text())["machines"] if path.exists() else []
+        return next((row.get("warning") or "" for row in rows if row["name"] == machine.name), "")
+
+    with Serve() as serve:
+        own = time.time() - 730 * DAY
+        first.tells("role", "a reset clock is set later in the boot", timestamp=own)
+        worker.tells("clock", "the machine's verdict", "WARN", timestamp=own)
+        worker.tells("time", "a later warning", "WARN", timestamp=own)
+        worker.tells("prepare", "done", "SUCCESS", timestamp=own)
+        serve.says("warning: w1: a later warning")
+        until(lambda: warning_of(worker) == "the machine's verdict")
+        assert "boot server's clock" not in serve.said()
+        for _ in range(2):
+            first.tells("update", "the role asks for no reboot", "SUCCESS", timestamp=own)
+        text = serve.says(r"warning: cp: (the boot server's clock \(20\S+\) is 730 day.s. ahead of the machine's clock .*)")[1]
+        until(lambda: warning_of(first) == text)
+        first.tells("update", "the role asks for no reboot", "SUCCESS", timestamp=time.time())
+        until(lambda: not warning_of(first))
+        assert serve.said().count("warning: cp:") == 1

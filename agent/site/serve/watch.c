@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <time.h>
 
 #include "base/fs.h"
@@ -22,8 +21,10 @@
 #include "site/cloud/enrollment.h"
 #include "site/loop.h"
 #include "site/rack/checkpoint.h"
+#include "site/rack/clocks.h"
 #include "site/rack/rack_view.h"
 #include "site/render/cluster_record.h"
+#include "site/seal/readmit.h"
 #include "site/seal/seal_follow.h"
 #include "site/serve/certificates.h"
 #include "site/serve/machine_list.h"
@@ -31,9 +32,6 @@
 #include "site/serve/page.h"
 #include "site/serve/site_arch.h"
 
-/* kubelet renews its certificate of a year with 36 days left at the latest, so the certificate of a node that the
- * cluster has heard more recently has not expired (client-go, util/certificate/certificate_manager.go). */
-#define LAPSED_S (30 * 86400)
 #define PAGE_MS 1000U
 /* The views cost time for each machine, so a large site checks for changes less often. Without any, it still redraws them now
  * and then, for a resized terminal or a certificate's age. */
@@ -56,7 +54,8 @@ struct watch {
 	struct bmc_tender bmcs;
 	struct enrollment enrollment;
 	struct certificates certificates;
-	struct strlist readmitted; /* "NAME HEARTBEAT" for each call of readmit() */
+	struct strlist readmitted; /* for readmit_worker() */
+	json_t *clock_warnings;    /* for clocks_take() */
 	struct timespec changed,
 		seen; /* of the document: as it was read, and at the last turn */
 	struct loop_position position, checkpoint;
@@ -95,6 +94,7 @@ static void watch_done(struct watch *watch)
 	bmc_tender_done(&watch->bmcs);
 	rack_done(&watch->rack);
 	strlist_done(&watch->readmitted);
+	json_done(&watch->clock_warnings);
 	fd_close(&watch->folders.out_fd);
 }
 
@@ -191,33 +191,6 @@ static void note_address(struct watch *watch, const json_t *request, bool is_pro
 	watch->is_proven = is_proven;
 }
 
-/* A worker without a TPM has a new key at each boot, and asks again when its certificate has expired. As at its first
- * contact, the first key that asks gets the credential: once, and only if the cluster itself says that the node has been
- * away for long enough. */
-static void readmit(struct watch *watch, const struct seal_ask *ask)
-{
-	const struct rack_machine *machine = rack_find(&watch->rack, ask->name);
-	const int64_t heartbeat = machine->node_heartbeat,
-		      away_s = (int64_t)time(NULL) - heartbeat;
-	struct err err = ERR_INIT;
-	char absence[sizeof(ask->name) + 24];
-
-	(void)snprintf(
-		absence, sizeof(absence), "%s %lld", ask->name, (long long)heartbeat);
-	if (heartbeat <= 0 || away_s < LAPSED_S || strcmp(machine->node, "Ready") == 0 ||
-		seal_is_control_plane(&watch->folders, ask->name) ||
-		strlist_has(&watch->readmitted, absence))
-		return;
-	(void)flock(watch->folders.from_fd, LOCK_EX);
-	if (seal_machine(&watch->folders, ask, &err) < 0)
-		screen_say_once(watch->site->screen, "%s: %s", ask->name, err.text);
-	else if (strlist_add(&watch->readmitted, absence) == 0)
-		screen_say(watch->site->screen,
-			"%s: sealed a new credential to its new key, because the cluster has not heard from this node for %lld days",
-			ask->name, (long long)(away_s / 86400));
-	(void)flock(watch->folders.from_fd, LOCK_UN);
-}
-
 static bool needs_proof(const void *site, const char *name)
 {
 	return bmc_proves_key(
@@ -239,7 +212,8 @@ static bool take_secret_request(
 		needs_proof(watch->site, ask.name))
 		bmc_take_ask(&watch->bmcs, &ask);
 	else if (state == SEAL_OTHER_KEY && is_live && watch->keeps_folder)
-		readmit(watch, &ask);
+		readmit_worker(&watch->folders, &ask, &watch->rack, &watch->readmitted,
+			watch->site->screen);
 	if (state == SEAL_COMPARE || state == SEAL_OTHER_KEY)
 		screen_say_once(watch->site->screen,
 			"never type a code that you read here: anybody on the network can write in a machine's name");
@@ -293,6 +267,8 @@ static void track_machine(void *context, const char *line UNUSED, bool is_live)
 	if (json_object_get(request, "code") || json_object_get(request, "adopt"))
 		return;
 	machine = rack_take(&watch->rack, request);
+	if (machine && machine->name[0])
+		clocks_take(watch->clock_warnings, &watch->rack, machine, request);
 	revisions_take(&watch->revisions, watch->site, request, machine);
 	erasure_take_request(&watch->erasure, watch->site, request, machine, is_live);
 	bmc_take_request(&watch->bmcs, request, machine, is_live);
@@ -678,6 +654,7 @@ int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
 		.bmcs = {site, &watch.rack, &watch.folders, .is_active = keeps_folder},
 		.changed = site->changed,
 		.seal_lines = json_array(),
+		.clock_warnings = json_object(),
 		.enrollment = {.site = site, .nodes = &watch.nodes, .rack = &watch.rack},
 		.certificates.is_passive = !keeps_folder,
 		.seals = {&watch.folders, say, note_released, .context = &watch}};
