@@ -144,6 +144,12 @@ static void judge(const struct rack_machine *machine, const struct rack_scene *s
 			.since = machine->since};
 		(void)str_copy(ret->text, sizeof(ret->text), machine->warning);
 		SET_LINE(ret, REPORT_FALLBACK ": %s", ret->text);
+		/* The next attempt has failed before its reboot, as in a drain. */
+		if (machine->update == RACK_HELD &&
+			!str_has_prefix(machine->update_text, machine->warning)) {
+			ret->remedy = machine->update_text;
+			SET_LINE(ret, REPORT_FALLBACK ": %s; %s", ret->text, ret->remedy);
+		}
 		return;
 	}
 	/* The cluster's word counts where the node is down: that machine says no more. */
