@@ -123,8 +123,8 @@ SRC_member/steps := \
 	agent cluster cluster_control_plane install_ready leave_step member_address member_guard pod_files \
 	settings site_guard steps virtual_address
 SRC_member/upgrade := \
-	drain member_version merge next next_os rules settle survey turn update_source upgrade upgrade_check \
-	upgrade_objects upgrade_steps
+	drain drain_retry drain_room member_version merge next next_os rules settle survey turn update_source \
+	upgrade upgrade_check upgrade_objects upgrade_steps
 SRC_member/worker := \
 	join node_csr node_object registration
 SRC_pid1 := \

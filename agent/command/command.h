@@ -27,6 +27,7 @@ struct options {
 	const char *with[OPTION_REPEATS_MAX + 1], *before[OPTION_REPEATS_MAX + 1];
 	const char *target; /* the last argument of `bmc`, or NULL */
 	bool force;
+	bool retry; /* of update */
 	bool json, svg;
 	bool renew;                                            /* --renew */
 	bool write, watch, install, ask, confirm, new_cluster; /* of serve */

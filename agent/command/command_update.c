@@ -126,7 +126,35 @@ static int check_again(struct node *node, struct turn *turn, struct err *err)
 	TRY(get_offer(node, &offer, err));
 	if (strcmp(offer.digest, turn->note.role) != 0)
 		return err_set(err, E_NOT_YET, "the role has changed during the drain");
-	return turn_confirm(turn, &offer.role, err);
+	if (turn_confirm(turn, &offer.role, err) == 0)
+		return 0;
+	/* The next drain needs the lock, so it waits until this cause is gone. */
+	IGNORE_RESULT(drain_forget(&node->env, NULL, NULL));
+	return err->code;
+}
+
+static struct drain_target target_of(
+	const struct turn *turn, const struct role *next, const char *digest)
+{
+	return (struct drain_target){turn->env, turn->client.api, turn->role->name,
+		digest, next->cluster.update.drain_seconds};
+}
+
+static int drain(struct service *service, struct turn *turn, const struct role *next,
+	struct err *err)
+{
+	const struct drain_target target = target_of(turn, next, turn->note.role);
+	const int rc = drain_node(&target, err);
+
+	if (rc < 0)
+		return rc;
+	TRY(check_again(&service->node, turn, err));
+	if (rc != DRAIN_SKIPPED)
+		return 0;
+	TRY(drain_stop_at_shutdown(&target, err));
+	service_tell(service, REPORT_SUCCESS,
+		"no other node can take this node's pods: they are not evicted, and stop during the shutdown");
+	return 0;
 }
 
 /* All that a machine does between getting its turn and its reboot. */
@@ -140,11 +168,8 @@ static int use_turn(struct service *service, struct turn *turn, const struct rol
 	TRY(turn_check_etcd(turn, err));
 	if (node->role.cluster.role != ROLE_NODE_WORKER)
 		TRY(etcd_have_backup(service, BACKUP_AGE_S, err));
-	if (!update->kured && update->drain_seconds) {
-		TRY(drain_node(env, turn->client.api, node->role.name,
-			update->drain_seconds, err));
-		TRY(check_again(node, turn, err));
-	}
+	if (!update->kured && update->drain_seconds)
+		TRY(drain(service, turn, next, err));
 	TRY(turn_write(turn, TURN_REBOOTS, err));
 	service_tell(service, REPORT_SUCCESS,
 		"this machine has the reboot lock: %s %s%s, generation %u",
@@ -181,8 +206,8 @@ static int follow(struct service *service, struct turn *turn, const struct role 
 }
 
 /* offer is NULL before the server has been asked. NEXT_REFUSE becomes the error. */
-static int decide(struct node *node, const struct offer *offer, struct upgrade_next *ret,
-	struct err *err)
+static int decide(struct node *node, const struct turn *turn, const struct offer *offer,
+	struct upgrade_next *ret, struct err *err)
 {
 	const struct role *role = offer ? &offer->role : &node->role;
 	struct survey survey CLEANUP(survey_done) = {
@@ -202,6 +227,13 @@ static int decide(struct node *node, const struct offer *offer, struct upgrade_n
 	if (offer && member_guard_role(&node->env, role, err) < 0)
 		survey.facts.answer = *err;
 	*ret = survey_decide(&node->env, &survey, role);
+	if (offer && ret->action == NEXT_TAKE_LOCK) {
+		const struct drain_target target = target_of(turn, role, offer->digest);
+
+		if (drain_check_retry(&target, err) < 0)
+			survey.facts.failed_drain = *err;
+		*ret = upgrade_next(&survey.records, &survey.facts, role);
+	}
 	*err = ret->why;
 	return ret->action == NEXT_REFUSE ? err->code : 0;
 }
@@ -217,7 +249,7 @@ static int try_update(struct service *service, struct err *err)
 	struct stat st;
 
 	TRY(open_turn(node, &turn, &lock, err));
-	TRY(decide(node, NULL, &next, err));
+	TRY(decide(node, &turn, NULL, &next, err));
 	if (next.action == NEXT_END_LOCK)
 		TRY(turn_end(&turn, next.lock, err));
 	TRY(turn_make_lock(&turn, err));
@@ -225,7 +257,8 @@ static int try_update(struct service *service, struct err *err)
 		return 0;
 	turn_drop_lost(&turn);
 	TRY(get_offer(node, &offer, err));
-	TRY(decide(node, &offer, &next, err));
+	TRY(drain_forget(&node->env, offer.digest, err));
+	TRY(decide(node, &turn, &offer, &next, err));
 	if (next.action == NEXT_AWAIT_KURED)
 		return UPDATE_REBOOTS;
 	/* kured must not reboot a machine that gives its turn back. The file of a package has text. */
@@ -267,8 +300,7 @@ static void tell_once(
 
 /* A machine that waits for others asks more often than its timer, so that the fleet does not
  * stand still between two turns. */
-static int update(
-	struct service *service, const struct options *options UNUSED, struct err *err)
+static int update(struct service *service, const struct options *options, struct err *err)
 {
 	struct backoff backoff = {.first_ms = FIRST_PAUSE_MS, .last_ms = LAST_PAUSE_MS};
 	const struct role_update *own = &service->node.role.cluster.update;
@@ -281,6 +313,8 @@ static int update(
 	if (fs_stat(env->run_fd, TOLD_PATH, true, &told) == 0 && told.st_size)
 		service->news.report = NULL;
 	service_tend_secrets(service);
+	if (options->retry)
+		TRY(drain_forget(env, NULL, err));
 	while ((rc = try_update(service, err)) == UPDATE_WAITS) {
 		(void)err_wrap(err, "the update waits");
 		tell_once(service, REPORT_WARN, err->text);

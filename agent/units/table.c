@@ -125,5 +125,7 @@ const struct unit unit_table[] = {
 	{.name = "cloud-resume.sh"},
 	{.name = "cloud-skip.conf"},
 	{.name = "cloud-verify.sh"},
+	{.name = "promenade-stop-pods.service"}, /* by `promenade update`, in /run */
+	{.name = "stop-pods.sh"},
 	{.name = NULL},
 };

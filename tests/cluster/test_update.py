@@ -23,6 +23,7 @@ NOTE, REBOOTS = "etc/promenade/turn", "reboot the machine yourself"
 MAPS = "/api/v1/namespaces/kube-system/configmaps/"
 LOCK, PODS = MAPS + "promenade-turns", "/api/v1/namespaces/default/pods"
 BUDGETS = "/apis/policy/v1/namespaces/default/poddisruptionbudgets"
+HOOKS = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
 KUBELET_CONFIG = "var/lib/kubelet/config.yaml"
 
 
@@ -53,16 +54,15 @@ class FleetLock(web.Handler):
         self.reply(status)
 
 
-class DenyEviction(web.Handler):
-    """An admission webhook that protects the pod "vm". The server's `asked` has the dryRun of each refusal."""
+class Admission(web.Handler):
+    """An admission webhook. The server's `judge` gets the request, and returns True, False, or None for a crash."""
 
     def do_POST(self):
         review = json.loads(self.read_body())
         request = review.pop("request")
-        review["response"] = {"uid": request["uid"], "allowed": request["name"] != "vm"}
-        if request["name"] == "vm":
-            self.server.asked.append(request["dryRun"])
-        self.reply(200, json.dumps(review).encode())
+        allowed = self.server.judge(request)
+        review["response"] = {"uid": request["uid"], "allowed": allowed}
+        self.reply(503 if allowed is None else 200, json.dumps(review).encode())
 
 
 class UpdateCase(fleet.FleetCase):
@@ -140,6 +140,10 @@ class UpdateCase(fleet.FleetCase):
 
 class Turns(UpdateCase):
     MACHINES = ("cp1", "w1", "w2")
+
+    def setUp(self):
+        """A node is drained only while another one can take its pods."""
+        self.await_room()
 
     def test_1_lock_is_made_by_a_control_plane(self):
         w1 = self.w1
@@ -280,27 +284,206 @@ class Turns(UpdateCase):
             self.fleet.api("DELETE", BUDGETS + "/manager")
             self.assertIn(REBOOTS, self.w1.finish(update))
 
+    def webhook(self, name, judge, operation="CREATE", resource="pods/eviction"):
+        """Returns when the API server calls it. The pod "app" must exist."""
+        certificate = x509.create(self.fleet.folder / name, names=f"IP:{fleet.HUB}")
+        server = self.enterContext(web.Server(Admission, fleet.HUB, pem=certificate.pem))
+        server.judge = judge
+        self.fleet.api("POST", HOOKS, {"metadata": {"name": name}, "webhooks": [{
+            "name": f"{name}.example.com", "admissionReviewVersions": ["v1"], "sideEffects": "NoneOnDryRun",
+            "clientConfig": {"url": server.base,
+                             "caBundle": base64.b64encode((self.fleet.folder / f"{name}.crt").read_bytes()).decode()},
+            "rules": [{"operations": [operation], "apiGroups": [""], "apiVersions": ["v1"], "resources": [resource]}]}]})
+        self.addCleanup(self.fleet.api, "DELETE", f"{HOOKS}/{name}")
+        probe = (("PATCH", "/api/v1/nodes/w1?dryRun=All", {"metadata": {"labels": {"probe": "1"}}}) if resource == "nodes" else
+                 ("POST", PODS + "/app/eviction?dryRun=All", {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "app"}}))
+        until("the webhook is called", lambda: self.fleet.request(*probe) and server.connections)
+
     def test_3_webhook_refuses_an_eviction(self):
         """The webhook gets the real eviction, on which it may move the pod. The other pods wait for that."""
-        hooks = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
-        certificate = x509.create(self.fleet.folder / "hook", names=f"IP:{fleet.HUB}")
-        server = self.enterContext(web.Server(DenyEviction, fleet.HUB, pem=certificate.pem))
-        server.asked = []
+        asked = []
+
+        def judge(request):
+            asked.append((request["name"], request["dryRun"]))
+            return request["name"] != "vm"
         self.cp1.run("update")
         for name in ("app", "vm"):
             self.pod(name)
-        self.fleet.api("POST", hooks, {"metadata": {"name": "vm"}, "webhooks": [{
-            "name": "vm.example.com", "admissionReviewVersions": ["v1"], "sideEffects": "NoneOnDryRun",
-            "clientConfig": {"url": server.base,
-                             "caBundle": base64.b64encode((self.fleet.folder / "hook.crt").read_bytes()).decode()},
-            "rules": [{"operations": ["CREATE"], "apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods/eviction"]}]}]})
-        self.addCleanup(self.fleet.api, "DELETE", hooks + "/vm")
-        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "vm"}}
-        until("the webhook is called", lambda: self.fleet.request("POST", PODS + "/vm/eviction?dryRun=All", eviction)[0] == 400)
+        self.webhook("vm", judge)
         with self.rolled(self.w1, drainSeconds=1):
-            self.assertRegex(self.w1.run("update", status=3), "pods/vm/eviction.*vm.example.com")
-            self.assertIn(False, server.asked)
-            self.assertEqual(self.running(), {"app", "vm"})
+            for _ in range(2):
+                asked.clear()
+                self.assertRegex(self.w1.run("update", status=3),
+                                 "no pod was evicted: pod default/vm is in the way.*pods/vm/eviction.*vm.example.com")
+                self.assertIn(("vm", False), asked)
+                self.assertEqual(self.running(), {"app", "vm"})
+
+    def fails_on(self, name, *words):
+        """Runs a drain that evicts pods and then fails."""
+        said = self.w1.run("update", *words, status=3)
+        self.assertRegex(said, f"not drained after 1 s: pod default/{name} is in the way; the drain is repeated when")
+        self.assertNotIn("drainSeconds", said)
+        self.is_free(self.w1)
+
+    def is_held(self, reason):
+        """Another run of the timer evicts nothing and leaves the lock alone. The page shows the last event."""
+        before = self.running()
+        self.assertRegex(self.w1.run("update", status=3), f"the node is not drained: {reason}")
+        self.assertEqual(self.running(), before)
+        self.is_free(self.w1)
+        last = self.events(self.w1, "")[-1]
+        self.assertEqual((last["name"], last["result"]), ("promenade/update", "FAIL"))
+        self.assertRegex(last["description"], reason)
+
+    def comes_back(self, name, **keys):
+        """As a controller replaces an evicted pod."""
+        self.assertNotIn(name, self.running())
+        self.fleet.request("DELETE", f"{PODS}/{name}?gracePeriodSeconds=0")
+        self.pod(name, **keys)
+
+    def last_replica(self):
+        """Longhorn never lifts the budget of the instance manager that has the last replica of a volume."""
+        self.cp1.run("update")
+        self.pod("manager", labels={"app": "manager", "longhorn.io/component": "instance-manager"})
+        self.pod("app")
+        self.budget("manager", "manager", 1, minAvailable=1)
+
+    def test_3_failed_drain_waits_for_a_change(self):
+        w1 = self.w1
+        self.last_replica()
+        with self.rolled(w1, drainSeconds=1):
+            for change, words in ((list, []), (list, ["--retry"]), (lambda: self.roll(w1, drainSeconds=1), []),
+                                  (lambda: (w1.stop(), w1.start()), [])):
+                change()
+                self.fails_on("manager", *words)
+                self.comes_back("app")
+                lock = self.fleet.api("GET", LOCK)
+                self.is_held("pod default/manager is in the way.*budget manager needs 1")
+                self.assertEqual(self.fleet.api("GET", LOCK), lock)
+            self.fleet.api("DELETE", BUDGETS + "/manager")
+            self.assertIn(REBOOTS, w1.run("update"))
+
+    def test_3_failed_drain_before_a_leave(self):
+        w1 = self.w1
+        self.last_replica()
+        with self.rolled(w1, drainSeconds=1):
+            w1.role["cluster"] = {"action": "none", "leave": {"caCertHash": self.fleet.pin}, "update": {"drainSeconds": 1}}
+            w1.publish()
+            self.fails_on("manager")
+            self.comes_back("app")
+            self.is_held("pod default/manager is in the way")
+
+    def test_3_failed_drain_is_killed(self):
+        self.last_replica()
+        with self.rolled(self.w1, drainSeconds=60):
+            update = self.w1.begin("update")
+            until("the first eviction", lambda: "app" not in self.running())
+            update.kill()
+            self.w1.finish(update, None)
+            self.assertTrue(self.is_cordoned(self.w1))
+            self.comes_back("app")
+            self.is_held("pod default/manager is in the way")
+            self.fleet.api("DELETE", PODS + "/manager?gracePeriodSeconds=0")
+            self.assertIn(REBOOTS, self.w1.run("update"))
+
+    def test_3_failed_drain_has_used_up_the_budget(self):
+        """The evicted replica can run only on this node. Its return lets every dry run pass again."""
+        self.cp1.run("update")
+        for name in ("db0", "db1"):
+            self.pod(name, labels={"app": "db"})
+        self.budget("one", "db", 2, minAvailable=1)
+
+        def allows(count):
+            until("the budget counts", lambda: self.fleet.api("GET", BUDGETS + "/one")["status"]["disruptionsAllowed"] == count)
+        with self.rolled(self.w1, drainSeconds=1):
+            self.fails_on("db1")
+            self.is_held("pod default/db1 is in the way.*budget one")
+            self.comes_back("db0", labels={"app": "db"})
+            allows(1)
+            self.is_held("pod default/db1 is in the way.*it stopped the last drain.*budget one")
+            self.pod("db2", labels={"app": "db"}, node="w2")
+            allows(2)
+            self.assertIn(REBOOTS, self.w1.run("update"))
+
+    def test_3_failed_drain_has_evicted_the_webhook(self):
+        """The webhook for evictions runs in the pod "app", so the API server fails every later eviction."""
+        self.cp1.run("update")
+        for name in ("app", "db"):
+            self.pod(name)
+        self.webhook("policy", lambda _: "app" in self.running() or None)
+        with self.rolled(self.w1, drainSeconds=1):
+            self.fails_on("db")
+            self.comes_back("app")
+            self.is_held("pod default/db is in the way.*failed calling webhook")
+            self.fleet.api("DELETE", PODS + "/app?gracePeriodSeconds=0")
+            self.pod("app", node="w2")
+            self.assertIn(REBOOTS, self.w1.run("update"))
+
+    def test_3_failed_drain_has_a_slow_pod(self):
+        self.cp1.run("update")
+        self.pod("app")
+        self.pod("slow", grace=600)
+        with self.rolled(self.w1, drainSeconds=1):
+            self.fails_on("slow")
+            self.comes_back("app")
+            self.is_held("pod default/slow is in the way.*it has not ended")
+            self.comes_back("slow", grace=600)
+            self.is_held("pod default/slow is in the way.*it replaces the pod")
+            self.fleet.api("DELETE", PODS + "/slow?gracePeriodSeconds=0")
+            self.assertIn(REBOOTS, self.w1.run("update"))
+
+    @contextlib.contextmanager
+    def other_node(self, **spec):
+        self.fleet.api("PATCH", "/api/v1/nodes/w2", {"spec": spec})
+        try:
+            yield
+        finally:
+            self.fleet.api("PATCH", "/api/v1/nodes/w2", {"spec": dict.fromkeys(spec)})
+
+    def await_room(self):
+        def has_room():
+            node = self.fleet.api("GET", "/api/v1/nodes/w2")
+            return not node["spec"].get("taints") and ("Ready", "True") in [
+                (one["type"], one["status"]) for one in node["status"].get("conditions", [])]
+        until("w2 is schedulable", has_room)
+
+    def test_3_only_schedulable_node(self):
+        """The webhook for Node updates runs in the pod "app", whose budget can never be met."""
+        w1 = self.w1
+        self.cp1.run("update")
+        self.pod("app")
+        self.budget("app", "app", 1, minAvailable=1)
+        with self.other_node(taints=[{"key": "node-role.kubernetes.io/control-plane", "effect": "NoSchedule"}]):
+            self.webhook("nodes", lambda _: True if w1.kubelet and "app" in self.running() else None, "UPDATE", "nodes")
+            self.roll(w1, drainSeconds=1)
+            self.assertRegex(w1.run("update"), f"(?s)they are not evicted.*{REBOOTS}")
+            self.assertFalse(self.is_cordoned(w1))
+            w1.boot()
+            self.assertIn("has released the reboot lock", w1.run("settle"))
+            self.is_free(w1)
+            self.assertEqual(self.running(), {"app"})
+
+    def test_3_other_nodes_are_closed(self):
+        """Nothing is evicted, but budgets block."""
+        self.cp1.run("update")
+        for name in ("db0", "db1"):
+            self.pod(name, labels={"app": "db"})
+        self.budget("one", None, 2, minAvailable=1, selector={"matchExpressions": [{"key": "app", "operator": "In", "values": ["db"]}]})
+        with self.rolled(self.w1, drainSeconds=1):
+            for spec in ({"unschedulable": True}, {"taints": [{"key": "example.com/starting", "effect": "NoSchedule"}]}):
+                with self.other_node(**spec):
+                    self.assertRegex(self.w1.run("update", status=3), "pod default/db0 is in the way.*budget one does not allow its 2 pods")
+                    self.is_free(self.w1)
+            self.w2.stop()
+            self.addCleanup(self.await_room)
+            self.addCleanup(self.w2.start)
+            self.fleet.api("PATCH", "/api/v1/nodes/w2/status", {"status": {"conditions": [{"type": "Ready", "status": "False"}]}})
+            self.fleet.api("DELETE", PODS + "/db1?gracePeriodSeconds=0")
+            until("the budget counts", lambda: self.fleet.api("GET", BUDGETS + "/one")["status"]["currentHealthy"] == 1)
+            self.assertRegex(self.w1.run("update", status=3), "all other nodes are cordoned.*pods/db0/eviction.*budget one needs 1")
+            self.fleet.api("DELETE", BUDGETS + "/one")
+            self.assertRegex(self.w1.run("update"), f"(?s)they are not evicted.*{REBOOTS}")
+            self.assertEqual(self.running(), {"db0"})
 
     def test_3_settings_of_another_node(self):
         """kubeadm uploads all that the first control plane's KubeletConfiguration has. These roles name no engine."""
@@ -502,7 +685,7 @@ class Follows(UpdateCase):
 
 
 class Killed(UpdateCase):
-    MACHINES = ("cp1", "w1")
+    MACHINES = ("cp1", "w1", "w2")
 
     def test_at_each_effect(self):
         """Then the role is taken back, or the machine loses its power."""

@@ -15,6 +15,8 @@ from testrig.site import Provision
 from testrig.x509 import openssl
 
 BACKUP = r"backups/cp1-\w+\.db' has \d+ MiB; restored, it has [1-9]\d\d+ keys"
+# At the end of a shutdown, systemd would signal the child too.
+STOPS_SLOWLY = "trap 'sleep 3; grep -q sleeping /proc/$child/status && echo in order >/srv/stopped; exit' TERM; sleep 9999 & child=$!; wait"
 
 
 class Upgrade(unittest.TestCase):
@@ -97,22 +99,34 @@ class Timers(unittest.TestCase):
         return self.fleet.get(f"/api/v1/nodes/{machine.name}").get("spec", {}).get("unschedulable")
 
     def follows(self, machine):
-        until(f"{machine.name} is cordoned", lambda: self.is_cordoned(machine), 300)
+        """The worker is the only schedulable node, and keeps its pod."""
+        keeps_pod = machine.name == "w1"
+        if keeps_pod:
+            self.awaits(machine, "they are not evicted")
+        else:
+            until(f"{machine.name} is cordoned", lambda: self.is_cordoned(machine), 300)
         self.assertEqual(list(self.fleet.api("GET", LOCK)["data"]), [machine.name])
         machine.await_reboot()
+        if keeps_pod:
+            self.assertFalse(self.is_cordoned(machine))
+            self.assertEqual(machine.read("srv/stopped"), "in order\n")
         self.assertIn(f"it reboots for Kubernetes {self.fleet.new.version}", self.told(machine))
         self.netboot(machine)
         self.awaits(machine, f"this machine is on Kubernetes {self.fleet.new.version}")
         machine.await_version(self.fleet.new)
         self.assertNotIn("unschedulable", self.fleet.api("GET", f"/api/v1/nodes/{machine.name}")["spec"])
         self.assertFalse(machine.exists(NOTE))
-        self.assertEqual(self.fleet.request("GET", f"{PODS}/on-{machine.name}")[0], 404)
+        if keeps_pod:
+            until("the container runs again", lambda: [(one["ready"], one["restartCount"]) for one in self.fleet.api(
+                "GET", f"{PODS}/on-w1")["status"]["containerStatuses"]] == [(True, 1)])
+        else:
+            self.assertEqual(self.fleet.request("GET", f"{PODS}/on-{machine.name}")[0], 404)
 
     def start_pod(self, machine, image, **container):
         """It takes five seconds to end, in which the test sees the cordon."""
         name = f"on-{machine.name}"
         until("the pod is taken", lambda: self.fleet.request("POST", PODS, {"metadata": {"name": name}, "spec": {
-            "nodeName": machine.name, "hostNetwork": True,
+            "nodeName": machine.name, "hostNetwork": True, "volumes": [{"name": "srv", "hostPath": {"path": "/srv"}}],
             "containers": [{"name": "a", "image": self.fleet.old.archive(image)["image"], "imagePullPolicy": "Never",
                             "lifecycle": {"preStop": {"sleep": {"seconds": 5}}}, **container}]}})[0] == 201)
         until(f"{name} runs", lambda: self.fleet.api("GET", f"{PODS}/{name}")["status"]["phase"] == "Running")
@@ -128,7 +142,7 @@ class Timers(unittest.TestCase):
         with self.assertRaises(OSError):  # without a client certificate
             urllib.request.urlopen(self.publish(w1), context=ssl.create_default_context(cafile=self.folder / "https.crt"))
         self.start_pod(cp1, "pause")
-        self.start_pod(w1, "busybox", command=["sh", "-c", "trap exit TERM; sleep 9999 & wait"])
+        self.start_pod(w1, "busybox", command=["sh", "-c", STOPS_SLOWLY], volumeMounts=[{"name": "srv", "mountPath": "/srv"}])
         self.drop_programs(cp1)
         for machine in (cp1, w1):
             machine.ask_for(self.fleet.new)

@@ -29,6 +29,8 @@ RULES = [
     ("without onChange, settings only continue a stopped rollout",
      lambda r: r.moment == "offer" and r.state in ("none", "failed") and r.situation.endswith("settings"),
      lambda r: (r.action == "take-lock") == (r.lock == "kept")),
+    ("a failed drain is not repeated", lambda r: "failed-drain" in r.situation and r.lock != "reboots",
+     lambda r: r.action != "take-lock"),
     ("only a working node proves an upgrade", lambda r: r.state != r.next_state == "proven", lambda r: "confirmed" in r.situation),
 ]
 

@@ -40,7 +40,8 @@ static const struct moment {
 		{OLD, NEW, "1.34.2", "1.34.2 denied", (OLD " generation"),
 			(OLD " leave-due"), (NEW " kured"), (OLD " settings"),
 			(OLD " revision"), (OLD " settings on-change"),
-			(OLD " revision on-change")}},
+			(OLD " revision on-change"), (NEW " failed-drain"),
+			(OLD " failed-drain"), (OLD " leave-due failed-drain")}},
 };
 
 static const char *shown(const char *state)
@@ -100,6 +101,8 @@ static void print_row(size_t moment, size_t state, size_t lock, const char *situ
 		(void)str_copy(records.lock.role, sizeof(records.lock.role), "other");
 	if (HAS("denied"))
 		(void)err_set(&facts.answer, E_NOT_YET, "denied");
+	if (HAS("failed-drain"))
+		(void)err_set(&facts.failed_drain, E_TIMEOUT, "not drained");
 	next = upgrade_next(&records, &facts, &role);
 	(void)printf("%s|%s|%s|%s|%s|%s|%s|%s%s%s%s%s%s%s|%s\n", moments[moment].name,
 		shown(states[state]), shown(locks[lock]), situation, actions[next.action],

@@ -379,6 +379,11 @@ static enum upgrade_action at_offer(struct input *in, struct upgrade_next *next)
 		(updates_os && !upgrades &&
 			upgrade_check_os(in->records, facts, in->role, &next->why) < 0))
 		return NEXT_END_LOCK;
+	/* With TURN_REBOOTS that drain has succeeded, and only the reboot is missing. */
+	if (facts->failed_drain.code && of_role != TURN_REBOOTS) {
+		next->lock = in->lock->state;
+		return refuse(next, -facts->failed_drain.code, facts->failed_drain.text);
+	}
 	next->upgrades = upgrades;
 	next->leaves = facts->leave_is_due;
 	next->lock = TURN_REBOOTS;

@@ -41,6 +41,8 @@ struct upgrade_facts {
 	bool renews_etcd;        /* its member is being recovered, or rejoins */
 	bool kured_is_told;      /* its sentinel file exists */
 	unsigned int generation; /* cluster.update.generation of the last good role */
+	struct err
+		failed_drain; /* of drain_check_retry(); its code is 0 if the node may be drained */
 	bool has_answer;
 	struct err answer; /* its code is 0 for yes */
 };

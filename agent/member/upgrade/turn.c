@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "base/log.h"
 #include "crypto/hmac.h"
 #include "formats/json.h"
 #include "kube/api/shared_config.h"
@@ -36,6 +37,22 @@ static const char lock_objects[] =
 	"- apiVersion: " RBAC "/v1\n"
 	"  kind: RoleBinding\n" LOCK_METADATA "  roleRef: {apiGroup: " RBAC
 	", kind: Role, name: " LOCK "}\n"
+	"  subjects: [{apiGroup: " RBAC ", kind: Group, name: \"system:nodes\"}]\n";
+
+/* A drain needs to know where pods can go. kube-proxy's account on every node may list Nodes too. */
+static const char drain_rights[] =
+	"kind: List\n"
+	"items:\n"
+	"- apiVersion: " RBAC "/v1\n"
+	"  kind: ClusterRole\n"
+	"  metadata: {name: promenade-drain}\n"
+	"  rules:\n"
+	"  - {apiGroups: [\"\"], resources: [nodes], verbs: [list]}\n"
+	"  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [list]}\n"
+	"- apiVersion: " RBAC "/v1\n"
+	"  kind: ClusterRoleBinding\n"
+	"  metadata: {name: promenade-drain}\n"
+	"  roleRef: {apiGroup: " RBAC ", kind: ClusterRole, name: promenade-drain}\n"
 	"  subjects: [{apiGroup: " RBAC ", kind: Group, name: \"system:nodes\"}]\n";
 
 static const char *const state_names[] = {TURN_STATE_NAMES, NULL};
@@ -108,18 +125,34 @@ void turn_done(struct turn *turn)
 	client_done(&turn->client);
 }
 
-int turn_make_lock(struct turn *turn, struct err *err)
+static int apply_as_admin(struct turn *turn, const char *text, struct err *err)
 {
 	struct client admin CLEANUP(client_done) = {.api = NULL};
 	json_t *objects CLEANUP(json_done) = NULL;
-	int rc = is_worker(turn) ? 0 : api_get(turn->client.api, LOCK_PATH, NULL, err);
 
-	if (rc != -E_FORBIDDEN && rc != -E_NOT_FOUND)
-		return rc;
 	TRY(client_open(turn->env, CLIENT_ADMIN, turn->client.urls.items,
 		turn->client.urls.count, &admin, err));
-	TRY(yaml_read(lock_objects, strlen(lock_objects), LOCK, &objects, err));
+	TRY(yaml_read(text, strlen(text), LOCK, &objects, err));
 	return api_apply(admin.api, objects, err);
+}
+
+int turn_make_lock(struct turn *turn, struct err *err)
+{
+	struct err why = ERR_INIT;
+	int rc;
+
+	if (is_worker(turn))
+		return 0;
+	if (api_get(turn->client.api, DRAIN_BUDGETS_PATH "?limit=1", NULL, &why) ==
+			-E_FORBIDDEN &&
+		apply_as_admin(turn, drain_rights, &why) < 0)
+		log_event(LOG_LEVEL_WARN, "update", "warn",
+			"nodes cannot tell whether another node can take their pods, and always evict them: %s",
+			why.text);
+	rc = api_get(turn->client.api, LOCK_PATH, NULL, err);
+	return rc == -E_FORBIDDEN || rc == -E_NOT_FOUND
+		       ? apply_as_admin(turn, lock_objects, err)
+		       : rc;
 }
 
 /* Sets the machine's key, or with NULL removes it, unless the lock has changed since it was

@@ -50,8 +50,8 @@ int turn_open(struct turn *turn, struct err *err) MUST_USE;
 /* Wipes and frees. */
 void turn_done(struct turn *turn);
 
-/* On a control plane, makes the cluster's lock and the nodes' right to it where they are missing.
- * Blocks for a few calls. Errors: those of client_open() and api_apply(). */
+/* On a control plane, makes the cluster's lock, and the nodes' rights for the lock and for a drain,
+ * where they are missing. Blocks for a few calls. Errors: those of client_open() and api_apply(). */
 int turn_make_lock(struct turn *turn, struct err *err) MUST_USE;
 
 /* Asks once for the turn, for the role next, whose digests the caller has put into the note. A

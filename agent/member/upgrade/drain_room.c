@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: MIT */
+/* Where a node's pods can go, which budgets cover them, and how they stop if they can go nowhere. */
+#include "member/upgrade/drain_parts.h"
+
+#include <limits.h>
+#include <string.h>
+
+#include "host/probe/probe.h"
+#include "host/systemd.h"
+#include "units/units.h"
+
+#define CONTROL_PLANE_TAINT "node-role.kubernetes.io/"
+/* Kubernetes sets these for a cordon and for a Node's conditions. */
+#define CONDITION_TAINT "node.kubernetes.io/"
+
+#define STOP_UNIT "promenade-stop-pods.service"
+#define STOP_LIST "run/promenade/containers"
+#define DEFAULT_GRACE_S 30
+
+struct room_search {
+	json_t *own; /* this machine's Node */
+	enum drain_room room;
+};
+
+/* A taint that both nodes have does not keep the pods of one from the other. */
+static enum drain_room room_on(const json_t *node, const json_t *own)
+{
+	const json_t *ready =
+		api_json_find(json_find(node, "status.conditions"), "type", "Ready");
+	bool is_closed = json_is_true(json_find(node, "spec.unschedulable")) ||
+			 (ready && strcmp(json_text_at(ready, "status"), "True") != 0);
+	const json_t *taints = json_find(node, "spec.taints");
+
+	for (size_t i = 0; i < json_array_size(taints); i++) {
+		const json_t *taint = json_array_get(taints, i);
+		const char *key = json_text_at(taint, "key");
+
+		if (strcmp(json_text_at(taint, "effect"), "PreferNoSchedule") == 0 ||
+			(!str_has_prefix(key, CONDITION_TAINT) &&
+				api_json_find(json_find(own, "spec.taints"), "key", key)))
+			continue;
+		if (str_has_prefix(key, CONTROL_PLANE_TAINT))
+			return DRAIN_ROOM_NONE;
+		is_closed = true;
+	}
+	return is_closed ? DRAIN_ROOM_CLOSED : DRAIN_ROOM_OPEN;
+}
+
+static int visit_node(void *context, const json_t *node, struct err *err UNUSED)
+{
+	struct room_search *search = context;
+	const enum drain_room room = room_on(node, search->own);
+
+	if (room > search->room && !json_same(json_find(node, "metadata.name"),
+					   json_find(search->own, "metadata.name")))
+		search->room = room;
+	return search->room == DRAIN_ROOM_OPEN;
+}
+
+int drain_find_room(const struct drain_target *target, struct err *err)
+{
+	json_t *own CLEANUP(json_done) = NULL;
+	struct room_search search = {.room = DRAIN_ROOM_NONE};
+	int rc;
+
+	TRY(api_get(target->api, PATH("/api/v1/nodes/%s", target->name), &own, err));
+	search.own = own;
+	rc = api_each(target->api, "/api/v1/nodes", visit_node, &search, err);
+	if (rc == -E_FORBIDDEN)
+		return DRAIN_ROOM_OPEN;
+	return rc < 0 ? rc : (int)search.room;
+}
+
+static int collect_budget(void *budgets, const json_t *budget, struct err *err)
+{
+	return OOM_IF(json_array_append_new(budgets, json_deep_copy(budget)) < 0, err);
+}
+
+json_t *drain_list_budgets(struct api *api)
+{
+	json_t *budgets = json_array();
+
+	if (api_each(api, DRAIN_BUDGETS_PATH, collect_budget, budgets,
+		    &(struct err)ERR_INIT) < 0)
+		json_done(&budgets);
+	return budgets;
+}
+
+/* LabelSelectorRequirement of apimachinery, meta/v1 types.go. */
+static bool meets(const json_t *labels, const json_t *requirement)
+{
+	const json_t *label = json_object_get(labels, json_text_at(requirement, "key"));
+	const json_t *values = json_object_get(requirement, "values");
+	const char *kind = json_text_at(requirement, "operator");
+	bool is_found = label && !json_array_size(values);
+
+	for (size_t i = 0; i < json_array_size(values); i++)
+		is_found |= json_same(label, json_array_get(values, i));
+	return is_found == (strcmp(kind, "In") == 0 || strcmp(kind, "Exists") == 0);
+}
+
+/* An empty selector covers the whole namespace, and a missing one covers nothing. */
+static bool covers(const json_t *budget, const json_t *pod)
+{
+	const json_t *selector = json_find(budget, "spec.selector");
+	const json_t *requirements = json_object_get(selector, "matchExpressions");
+	const json_t *labels = json_find(pod, "metadata.labels");
+	bool is_covered = selector && json_same(json_find(budget, "metadata.namespace"),
+					      json_find(pod, "metadata.namespace"));
+	const char *key;
+	json_t *value;
+
+	json_object_foreach(json_object_get(selector, "matchLabels"), key, value)
+	{
+		is_covered &= json_same(value, json_object_get(labels, key));
+	}
+	for (size_t i = 0; i < json_array_size(requirements); i++)
+		is_covered &= meets(labels, json_array_get(requirements, i));
+	return is_covered;
+}
+
+const json_t *drain_find_budget(const json_t *budgets, const json_t *pod)
+{
+	for (size_t i = 0; i < json_array_size(budgets); i++)
+		if (covers(json_array_get(budgets, i), pod))
+			return json_array_get(budgets, i);
+	return NULL;
+}
+
+json_int_t drain_allowed_by(const json_t *budget)
+{
+	return budget ? json_integer_value(json_find(budget, "status.disruptionsAllowed"))
+		      : INT_MAX;
+}
+
+struct stop_list {
+	struct buf text; /* as stop-pods.sh reads it */
+	json_int_t grace_max_s;
+};
+
+static void add_containers(
+	struct buf *text, const json_t *statuses, int stage, json_int_t grace_s)
+{
+	for (size_t i = 0; i < json_array_size(statuses); i++) {
+		const char *id = strrchr(
+			json_text_at(json_array_get(statuses, i), "containerID"), '/');
+
+		/* The script searches for the ID, so a short one could match other processes. */
+		if (id && strlen(++id) == 64 && strspn(id, "0123456789abcdef") == 64)
+			buf_printf(text, "%d %s %" JSON_INTEGER_FORMAT "\n", stage, id,
+				grace_s);
+	}
+}
+
+/* Workloads stop first, while their sidecars, their storage and the node's daemons still run. */
+static int add_pod(void *context, const json_t *pod, struct err *err)
+{
+	struct stop_list *list = context;
+	const json_t *grace = json_find(pod, "spec.terminationGracePeriodSeconds");
+	json_int_t grace_s = grace ? json_integer_value(grace) : DEFAULT_GRACE_S;
+	const bool serves_others =
+		drain_is_storage(pod) ||
+		api_json_find(
+			json_find(pod, "metadata.ownerReferences"), "kind", "DaemonSet");
+
+	if (json_object_get(json_find(pod, "metadata.annotations"), DRAIN_STATIC_POD))
+		return 0;
+	if (grace_s > list->grace_max_s)
+		grace_s = list->grace_max_s;
+	add_containers(&list->text, json_find(pod, "status.containerStatuses"),
+		serves_others ? 2 : 1, grace_s);
+	add_containers(
+		&list->text, json_find(pod, "status.initContainerStatuses"), 2, grace_s);
+	return OOM_IF(list->text.failed, err);
+}
+
+static void stop_list_done(struct stop_list *list)
+{
+	buf_done(&list->text);
+}
+
+/*
+ * kubelet's graceful node shutdown would not do. It makes the Node NotReady and ends its pods permanently.
+ * Removing the resulting taint and creating new pods both need the admission webhooks that ran in those pods.
+ * Here the pods stay bound to the node, and kubelet restarts their containers after the boot.
+ */
+int drain_stop_at_shutdown(const struct drain_target *target, struct err *err)
+{
+	static const char *const start[] = {"start", STOP_UNIT, NULL};
+	struct stop_list list CLEANUP(stop_list_done) = {BUF_INIT, target->seconds};
+	struct env *env = target->env;
+
+	if (!probe_is_own_kernel(env) || !systemd_runs(env))
+		return 0;
+	TRY(api_each(
+		target->api, PATH(DRAIN_PODS_PATH, target->name), add_pod, &list, err));
+	TRY(env_write_run(env, STOP_LIST, &list.text, 0600, err));
+	TRY(env_write_run(env, "run/promenade/stop-pods",
+		BUF_OF(unit_text("stop-pods.sh")), 0600, err));
+	TRY(env_write_run(env, "run/systemd/system/" STOP_UNIT,
+		BUF_OF(unit_text(STOP_UNIT)), 0644, err));
+	return systemd_call(env, start, err);
+}
