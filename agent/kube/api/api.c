@@ -135,12 +135,24 @@ int api_put(struct api *api, const char *path, const json_t *body, struct err *e
 	return exchange_json(api, &call, body, NULL, err);
 }
 
-/* The token is base64 for URLs (apiserver, pkg/storage/continue.go). */
 int api_delete(struct api *api, const char *path, struct err *err)
 {
 	struct call call = {.method = "DELETE", .path = path};
 
 	return exchange_json(api, &call, NULL, NULL, err);
+}
+
+/* The API server ignores options in the query if the request has a body. */
+int api_delete_object(
+	struct api *api, const char *path, const json_t *live, struct err *err)
+{
+	struct call call = {.method = "DELETE", .path = path, .type = "application/json"};
+	json_t *options CLEANUP(json_done) = json_pack("{s:s, s:s, s:s, s:{s:s}}",
+		"apiVersion", "v1", "kind", "DeleteOptions", "propagationPolicy",
+		"Background", "preconditions", "uid", json_find_text(live, "metadata.uid"));
+	const int rc = options ? exchange_json(api, &call, options, NULL, err) : ERR_OOM(err);
+
+	return rc == -E_NOT_FOUND ? 0 : rc;
 }
 
 static int add_to_item(void *context, const void *bytes, size_t len, struct err *err)
@@ -169,6 +181,7 @@ static int get_large_item(
 	return api_json_parse("read the list", &answer, ret, err);
 }
 
+/* The token is base64 for URLs (apiserver, pkg/storage/continue.go). */
 static int get_page(struct api *api, const char *path, const char *token, json_t **ret,
 	struct err *err)
 {

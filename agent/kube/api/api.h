@@ -75,8 +75,13 @@ int api_post_early(struct api *api, const char *path, const json_t *body, json_t
 int api_put(
 	struct api *api, const char *path, const json_t *body, struct err *err) MUST_USE;
 
-/* Deletes an object. */
+/* Deletes whatever is at path, such as the objects that a selector matches. */
 int api_delete(struct api *api, const char *path, struct err *err) MUST_USE;
+
+/* Deletes an object that was read from path, and its dependents in the background. Its UID is the precondition, so the
+ * result is E_CONFLICT if another object has taken its name. An object that is already gone is no error. */
+int api_delete_object(
+	struct api *api, const char *path, const json_t *live, struct err *err) MUST_USE;
 
 /* Calls visit for each item of a list of any length, until it returns other than 0, which is the
  * result then. The item is borrowed, and has no apiVersion and kind. */

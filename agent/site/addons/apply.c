@@ -17,7 +17,6 @@
 
 #define MANAGER "promenade"
 #define KEEP_FOREIGN "it existed before Promenade applied it"
-#define DELETE_QUERY "?propagationPolicy=Background"
 
 enum stage { DEFINITIONS, DEPENDENCIES, WORKLOADS, WEBHOOKS, STAGE_COUNT };
 
@@ -109,7 +108,7 @@ static int send_object(struct api *api, const char *path, const json_t *object,
 		json_object_get(
 			json_find(live, "metadata.annotations"), "helm.sh/hook") &&
 		find_manager(live, "Apply") >= 0)
-		TRY(api_delete(api, PATH("%s" DELETE_QUERY, path), err));
+		TRY(api_delete_object(api, path, live, err));
 	TRY(api_patch(api, API_PATCH_APPLY,
 		PATH("%s?fieldManager=" MANAGER "&fieldValidation=Strict", path), object,
 		ret, err));
@@ -342,7 +341,7 @@ static int prune(const struct addon_round *round, const char *key, const json_t 
 			key, keep);
 		return 1;
 	}
-	TRY(api_delete(round->api, PATH("%s" DELETE_QUERY, path), err));
+	TRY(api_delete_object(round->api, path, live, err));
 	addon_tell(round, "+pruned %s", key);
 	return 0;
 }
