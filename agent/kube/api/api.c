@@ -147,10 +147,12 @@ int api_delete_object(
 	struct api *api, const char *path, const json_t *live, struct err *err)
 {
 	struct call call = {.method = "DELETE", .path = path, .type = "application/json"};
-	json_t *options CLEANUP(json_done) = json_pack("{s:s, s:s, s:s, s:{s:s}}",
-		"apiVersion", "v1", "kind", "DeleteOptions", "propagationPolicy",
-		"Background", "preconditions", "uid", json_find_text(live, "metadata.uid"));
-	const int rc = options ? exchange_json(api, &call, options, NULL, err) : ERR_OOM(err);
+	json_t *options CLEANUP(json_done) =
+		json_pack("{s:s, s:s, s:s, s:{s:s}}", "apiVersion", "v1", "kind",
+			"DeleteOptions", "propagationPolicy", "Background",
+			"preconditions", "uid", json_find_text(live, "metadata.uid"));
+	const int rc =
+		options ? exchange_json(api, &call, options, NULL, err) : ERR_OOM(err);
 
 	return rc == -E_NOT_FOUND ? 0 : rc;
 }

@@ -2,7 +2,9 @@
 /*
  * The objects that the cluster file asks for (how-to/add-ons.md). They are built once for each version of the file, into site->addons:
  *
- *	items       by "KIND.GROUP NAMESPACE/NAME": {object, source, twin, keep, builtIn, yields}
+ *	items       by "KIND.GROUP NAMESPACE/NAME": {object, source, twin, keep, hook, builtIn, yields}
+ *	owners      a set: the charts of the cluster file, the manifests with a pre-delete hook, and the keys of those hooks
+ *	former      by addon_identity(): the `hook` of the objects of charts that are only in the cache
  *	images      name: its archive, null before it has been fetched, or false if that failed
  *	incomplete  why some objects are missing, so that nothing may be pruned
  *	endpoint    for which the charts were rendered
@@ -10,6 +12,7 @@
  *
  * `twin` is a second rendering of a chart's object, if that differs. `keep` is a reason never to prune the object.
  * With `yields`, a missing manifest may override the object, so it is not updated meanwhile.
+ * `hook` is {source, key}: the chart or manifest whose pre-delete hook protects the object, and for a manifest that hook's key.
  */
 #ifndef PROMENADE_SITE_ADDONS_ADDONS_H
 #define PROMENADE_SITE_ADDONS_ADDONS_H

@@ -313,22 +313,38 @@ static int find_danger(struct api *api, const char *path, const json_t *live,
 	return rc == -E_NOT_FOUND ? 0 : rc;
 }
 
-/* 1: the object stays in the record. */
-static int prune(const struct addon_round *round, const char *key, const json_t *entry,
-	struct err *err)
+/* Reads a recorded object. ret stays NULL if it is gone or replaced, or if the operator has taken it over. */
+static int read_recorded(
+	struct api *api, const json_t *entry, json_t **ret, struct err *err)
 {
-	const char *path = json_text_at(entry, "path"),
-		   *keep = json_string_value(json_object_get(entry, "keep"));
+	const char *path = json_text_at(entry, "path");
 	json_t *live CLEANUP(json_done) = NULL;
 
-	if (json_object_get(round->in_use, json_text_at(entry, "uid")) ||
-		!str_has_prefix(path, "/api"))
+	if (!str_has_prefix(path, "/api"))
 		return 0;
-	if (api_get(round->api, path, &live, err) < 0 && err->code != -E_NOT_FOUND)
+	if (api_get(api, path, &live, err) < 0 && err->code != -E_NOT_FOUND)
 		return err->code;
-	if (!json_equal(json_find(live, "metadata.uid"), json_object_get(entry, "uid")) ||
-		json_find(live, "metadata.annotations.promenade/keep"))
+	if (json_equal(json_find(live, "metadata.uid"), json_object_get(entry, "uid")) &&
+		!json_find(live, "metadata.annotations.promenade/keep"))
+		*ret = json_incref(live);
+	return 0;
+}
+
+/* 1: the object stays in the record. held collects the charts that are kept for their hook. */
+static int prune(const struct addon_round *round, const char *key, const json_t *entry,
+	json_t *held, struct err *err)
+{
+	const char *path = json_text_at(entry, "path"),
+		   *keep = json_string_value(json_object_get(entry, "keep")),
+		   *holder = hooks_holder(round->addons, entry);
+	json_t *live CLEANUP(json_done) = NULL;
+
+	if (!json_object_get(round->in_use, json_text_at(entry, "uid")))
+		TRY(read_recorded(round->api, entry, &live, err));
+	if (!live)
 		return 0;
+	if (holder)
+		return json_object_set(held, holder, json_true()) < 0 ? ERR_OOM(err) : 1;
 	/* An object with nothing but a name has no manager at all. */
 	if (!keep && json_find(live, "metadata.managedFields") &&
 		find_manager(live, "Apply") < 0)
@@ -346,36 +362,53 @@ static int prune(const struct addon_round *round, const char *key, const json_t 
 	return 0;
 }
 
-/* Webhooks go first, because they would block everything else once their pods are gone. */
-void addon_prune_all(struct addon_round *round)
+static void prune_stage(struct addon_round *round, enum stage stage, json_t *held)
 {
 	const char *key;
 	json_t *entry;
 	void *next;
 
-	for (unsigned int stage = STAGE_COUNT; stage-- > 0;) {
-		json_object_foreach_safe(round->record, next, key, entry)
-		{
-			struct err err = ERR_INIT;
-			int rc;
+	json_object_foreach_safe(round->record, next, key, entry)
+	{
+		const bool is_held = hooks_holder(round->addons, entry) != NULL;
+		struct err err = ERR_INIT;
+		int rc;
 
-			if (json_object_get(round->items, key) ||
-				stage_of(PATH("%.*s", (int)strcspn(key, ". "), key)) !=
-					stage)
-				continue;
-			if (round->has_failed) {
-				addon_tell(round,
-					"!%s is not pruned while other objects cannot be applied",
-					key);
-				continue;
-			}
-			(void)json_object_del(
-				entry, "digest"); /* it is applied again if it returns */
-			rc = prune(round, key, entry, &err);
-			if (rc < 0)
-				addon_tell(round, "!%s is not pruned: %s", key, err.text);
-			if (rc == 0)
-				(void)json_object_del(round->record, key);
+		if (json_object_get(round->items, key) ||
+			stage_of(PATH("%.*s", (int)strcspn(key, ". "), key)) != stage)
+			continue;
+		if (round->has_failed && !is_held) {
+			addon_tell(round,
+				"!%s is not pruned while other objects cannot be applied",
+				key);
+			continue;
 		}
+		/* It is applied again if it returns, but a chart that was never removed must not repeat its install hooks. */
+		if (!is_held || !str_has_prefix(key, "Job.batch "))
+			(void)json_object_del(entry, "digest");
+		rc = prune(round, key, entry, held, &err);
+		if (rc < 0)
+			addon_tell(round, "!%s is not pruned: %s", key, err.text);
+		if (rc == 0)
+			(void)json_object_del(round->record, key);
+	}
+}
+
+/* Webhooks go first, because they would block everything else once their pods are gone. */
+void addon_prune_all(struct addon_round *round)
+{
+	json_t *held CLEANUP(json_done) = json_object(), *value;
+	struct err err = ERR_INIT;
+	const char *source;
+
+	if (hooks_confirm(round, &err) < 0)
+		addon_tell(round, "!confirm the removal of a chart: %s", err.text);
+	for (unsigned int stage = STAGE_COUNT; stage-- > 0;)
+		prune_stage(round, stage, held);
+	json_object_foreach(held, source, value)
+	{
+		addon_tell(round,
+			"!%s is no longer in the cluster file, and its objects are kept because of its pre-delete hook: " ADDON_HOOK_ADVICE,
+			source);
 	}
 }

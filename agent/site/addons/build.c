@@ -35,8 +35,23 @@ struct source {
 	const struct cluster_addon *addon;
 	json_t *built; /* the future site->addons */
 	json_t *items; /* of this entry */
+	json_t *hooks; /* the pre-delete hooks of the chart, or of the file that is being read */
+	json_t *mark; /* the latest `hook` for its items, or NULL */
 	bool is_network;
 };
+
+#define SOURCE_INIT(of, entry, into)                                                     \
+	{                                                                                \
+		.site = (of), .addon = (entry), .built = (into), .items = json_object(), \
+		.hooks = json_array()                                                    \
+	}
+
+static void source_done(struct source *source)
+{
+	json_done(&source->items);
+	json_done(&source->hooks);
+	json_done(&source->mark);
+}
 
 bool addons_follow(const struct site *site)
 {
@@ -72,23 +87,6 @@ struct str_path addons_label(const struct cluster_addon *addon)
 			release_name(addon).text);
 	return addon->file ? str_path("%s", addon->file)
 			   : str_path("%.*s", (int)strcspn(addon->url, " ?"), addon->url);
-}
-
-json_t *addon_add_item(json_t *items, json_t *object)
-{
-	const char *version = json_text_at(object, "apiVersion"),
-		   *slash = strchr(version, '/');
-	const char *namespace = json_find_text(object, "metadata.namespace");
-	json_t *item = json_pack("{s:O}", "object", object);
-
-	return json_object_set_new(items,
-		       PATH("%s%s%.*s %s%s%s", json_text_at(object, "kind"),
-			       slash ? "." : "", slash ? (int)(slash - version) : 0,
-			       version, namespace, *namespace ? "/" : "",
-			       json_find_text(object, "metadata.name")),
-		       item) < 0
-		       ? NULL
-		       : item;
 }
 
 /* Finds the images of containers, and mounts that show a pod network. */
@@ -166,6 +164,61 @@ static int normalize(const struct cluster_addon *addon, json_t *object, struct e
 	return encode_string_data(object, err);
 }
 
+/* `helm template` writes hooks into a manifest too, where applying one for a deletion would uninstall the chart. */
+static bool is_skipped(const struct cluster_addon *addon, const char *hook)
+{
+	if (!*hook || strstr(hook, "-install"))
+		return false;
+	return addon->chart || (strcasestr(hook, "-delete") && !strstr(hook, "-upgrade"));
+}
+
+static int add_hook(struct source *source, const json_t *object)
+{
+	json_t *copy = json_deep_copy(object);
+
+	TRY(json_array_append_new(source->hooks, copy));
+	/* A mistake in a hook shows when the operator creates it. */
+	IGNORE_RESULT(normalize(source->addon, copy, NULL));
+	return 0;
+}
+
+static int add_owner(const struct source *source, const char *name)
+{
+	return json_object_set(json_ensure(source->built, "owners"), name, json_true());
+}
+
+static int mark_items(const struct source *source)
+{
+	const char *key;
+	json_t *item;
+
+	json_object_foreach(source->items, key, item)
+	{
+		if (source->mark && !json_object_get(item, "hook"))
+			TRY(json_object_set(item, "hook", source->mark));
+	}
+	return 0;
+}
+
+/* Each file of a directory may be a chart of its own. Files without a hook may be parts of a chart (`--output-dir`), so they
+ * share the mark of a neighbor. */
+static int mark_manifest(struct source *source, const char *label)
+{
+	struct str_path key = {""};
+
+	for (size_t i = 0; i < json_array_size(source->hooks); i++) {
+		key = addon_identity(addon_key(json_array_get(source->hooks, i)).text);
+		TRY(add_owner(source, key.text));
+	}
+	if (!*key.text)
+		return 0;
+	json_done(&source->mark);
+	source->mark = json_pack("{s:s, s:s}", "source", label, "key", key.text);
+	TRY(source->mark ? add_owner(source, label) : -ENOMEM);
+	TRY(json_array_clear(source->hooks));
+	return mark_items(source);
+}
+
 static int add_documents(struct source *source, const json_t *documents,
 	const json_t *twins, struct err *err);
 
@@ -180,7 +233,9 @@ static int add_object(
 		json_object_get(object, "items"))
 		return add_documents(source, json_object_get(object, "items"),
 			json_object_get(twin, "items"), err);
-	if (source->addon->chart && *hook && !strstr(hook, "-install"))
+	if (strcasestr(hook, "pre-delete"))
+		TRY(OOM_IF(add_hook(source, object) < 0, err));
+	if (is_skipped(source->addon, hook))
 		return 0;
 	if (json_find(object, "metadata.generateName") &&
 		!json_find(object, "metadata.name"))
@@ -246,6 +301,7 @@ static int check_directory(const struct site *site, const char *path, struct err
 static int add_files(struct source *source, struct err *err)
 {
 	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+	const char *file = source->addon->file;
 
 	inputs_of_addon(source->site, source->addon, &paths);
 	TRY(OOM_IF(paths.failed, err));
@@ -256,11 +312,17 @@ static int add_files(struct source *source, struct err *err)
 			err, E_FORMAT, "the directory has no .yaml, .yml or .json file");
 	for (size_t i = 0; i < paths.count; i++) {
 		struct buf text CLEANUP(secret_done) = BUF_INIT;
+		const char *name = str_base_name(paths.items[i]);
 
 		if (str_has_suffix(paths.items[i], "/"))
 			continue;
 		TRY(inputs_read(paths.items[i], &text, err));
-		TRY(add_text(source, &text, str_base_name(paths.items[i]), err));
+		TRY(add_text(source, &text, name, err));
+		TRY(OOM_IF(mark_manifest(source,
+				   i ? PATH("%s%s%s", file,
+					       str_has_suffix(file, "/") ? "" : "/", name)
+				     : file) < 0,
+			err));
 	}
 	return 0;
 }
@@ -321,6 +383,7 @@ static int add_url(struct source *source, struct err *err)
 		return OOM_IF(note_missing(source, err->text) < 0, err);
 	TRY(rc);
 	TRY(add_text(source, &text, "the download", err));
+	TRY(OOM_IF(mark_manifest(source, addons_label(addon).text) < 0, err));
 	return site_put(source->site, path.text, &text, err);
 }
 
@@ -341,6 +404,25 @@ static int check_chart(const struct source *source, struct err *err)
 	return inputs_digest(source->site, source->addon, digest, err);
 }
 
+/* The pre-delete hooks are saved for the operator, who runs them after the chart has left the cluster file. */
+static int add_renderings(struct source *source, const json_t *both, struct err *err)
+{
+	const struct cluster_addon *addon = source->addon;
+	const struct str_path path = str_path(RECORD_SITE_ADDONS "/hooks/%s_%s.json",
+		addon->namespace ? addon->namespace : "default",
+		release_name(addon).text);
+	json_t *list CLEANUP(json_done) = NULL;
+
+	TRY(add_documents(source, json_array_get(both, 0), json_array_get(both, 1), err));
+	if (!json_array_size(source->hooks))
+		return 0;
+	source->mark = json_pack("{s:s}", "source", addons_label(addon).text);
+	list = json_pack("{s:s, s:s, s:O}", "apiVersion", "v1", "kind", "List", "items",
+		source->hooks);
+	TRY(OOM_IF(!source->mark || !list, err));
+	return site_put_json(source->site, path.text, list, err);
+}
+
 static int add_chart(struct source *source, const json_t *defaults, struct err *err)
 {
 	struct cluster_addon addon = *source->addon; /* borrows */
@@ -349,12 +431,10 @@ static int add_chart(struct source *source, const json_t *defaults, struct err *
 
 	if (value_word(name.text))
 		return err_set(err, E_ROLE, "give it a 'name' of a-z, 0-9 and hyphens");
-	if (json_find(source->built, PATH("releases.%s", addons_label(&addon).text)))
+	if (json_find(source->built, PATH("owners.%s", addons_label(&addon).text)))
 		return err_set(
 			err, E_ROLE, "it is listed twice; give one entry another 'name'");
-	TRY(OOM_IF(json_put(source->built, PATH("releases.%s", addons_label(&addon).text),
-			   json_true()) < 0,
-		err));
+	TRY(OOM_IF(add_owner(source, addons_label(&addon).text) < 0, err));
 	if (!source->site->fetch)
 		return check_chart(source, err);
 	addon.name = name.text;
@@ -363,8 +443,7 @@ static int add_chart(struct source *source, const json_t *defaults, struct err *
 		&(struct helm_release){
 			&addon, defaults, json_object_get(source->built, "items")},
 		&both, err));
-	return add_documents(
-		source, json_array_get(both, 0), json_array_get(both, 1), err);
+	return add_renderings(source, both, err);
 }
 
 static int merge_items(const struct source *source, bool is_built_in)
@@ -378,11 +457,17 @@ static int merge_items(const struct source *source, bool is_built_in)
 			json_pack("{s:s, s:s, s:{s:s}}", "apiVersion", "v1", "kind",
 				"Namespace", "metadata", "name", namespace);
 
-		TRY(json_object_set_new(
-			addon_add_item(all, object), "yields", json_true()));
+		TRY(json_object_update_new(addon_add_item(all, object),
+			json_pack("{s:b, s:O*}", "yields", true, "hook", source->mark)));
 	}
+	TRY(mark_items(source));
 	json_object_foreach(source->items, key, item)
 	{
+		json_t *hook = json_object_get(json_object_get(all, key), "hook");
+
+		/* An object that overrides part of a chart still belongs to that chart. */
+		if (hook && !json_object_get(item, "hook"))
+			TRY(json_object_set(item, "hook", hook));
 		if (source->is_network || is_built_in)
 			TRY(json_put(item, "keep", json_string(ADDON_KEEP_NETWORK)));
 		TRY(json_put(
@@ -397,8 +482,7 @@ static int merge_items(const struct source *source, bool is_built_in)
 static int add_entry(struct site *site, const struct cluster_addon *addon,
 	const json_t *defaults, json_t *built, struct err *err)
 {
-	json_t *items CLEANUP(json_done) = json_object();
-	struct source source = {site, addon, built, items, false};
+	struct source source CLEANUP(source_done) = SOURCE_INIT(site, addon, built);
 	int rc = 0;
 
 	if (addon->file)
@@ -413,10 +497,40 @@ static int add_entry(struct site *site, const struct cluster_addon *addon,
 	return OOM_IF(merge_items(&source, defaults != NULL) < 0, err);
 }
 
+/* Notes the objects of a cached chart that has a pre-delete hook and is no longer in the cluster file. */
+static int add_former(struct site *site, const char *file, json_t *built, struct err *err)
+{
+	struct str_path words = str_path("%.*s", (int)strcspn(file, "."), file);
+	char *name = words.text, *namespace = strsep(&name, "_");
+	const struct cluster_addon addon = {.chart = name, .namespace = namespace};
+	json_t *own CLEANUP(json_done) = json_object(), *cached CLEANUP(json_done) = NULL,
+		    *item;
+	struct source source CLEANUP(source_done) = SOURCE_INIT(site, &addon, own);
+	const char *key;
+
+	if (!name || json_find(built, PATH("owners.%s", addons_label(&addon).text)))
+		return 0;
+	cached = site_read_json(site, PATH(HELM_RENDERED "/%s", file));
+	/* A rendering with a mistake was refused, and never applied. */
+	if (add_renderings(&source, json_object_get(cached, "renderings"), err) < 0)
+		return err->code == -E_FORMAT ? 0 : err->code;
+	if (!source.mark)
+		return 0;
+	TRY(OOM_IF(merge_items(&source, false) < 0, err));
+	json_object_foreach(json_object_get(own, "items"), key, item)
+	{
+		TRY(OOM_IF(json_object_set(json_ensure(built, "former"),
+				   addon_identity(key).text, source.mark) < 0,
+			err));
+	}
+	return 0;
+}
+
 static int add_entries(
 	struct site *site, const char *endpoint, json_t *built, struct err *err)
 {
 	const struct cluster_document *document = &site->document;
+	struct strlist cached CLEANUP(strlist_done) = STRLIST_INIT;
 
 	if (document->cilium.present || document->calico.present) {
 		const struct cluster_addon chart = pod_network_chart(document);
@@ -430,6 +544,10 @@ static int add_entries(
 	}
 	for (size_t i = 0; i < document->manifest_count; i++)
 		TRY(add_entry(site, &document->manifests[i], NULL, built, err));
+	if (!site->fetch || fs_list(site->fd, HELM_RENDERED, &cached) < 0)
+		return 0;
+	for (size_t i = 0; i < cached.count; i++)
+		TRY(add_former(site, cached.items[i], built, err));
 	return 0;
 }
 

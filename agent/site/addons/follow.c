@@ -23,9 +23,6 @@
 #include "site/serve/nodes.h"
 #include "site/serve/screen.h"
 
-/* The record is in the cluster, so that a recovery restores it together with the objects. */
-#define INVENTORY_NAME "promenade-addons"
-#define INVENTORY "/api/v1/namespaces/kube-system/configmaps/" INVENTORY_NAME
 #define PAUSE_MS 30000U
 #define RETRY_MS 10000U
 /* A round costs more in a large site, so PAUSE_MS is multiplied. A changed file starts a round at once. */
@@ -142,8 +139,11 @@ static int run_round(struct addon_round *round, const struct site *site,
 	TRY(record_read(site->fd, RECORD_SITE_PKI "/etcd/ca.key", &round->salt, err));
 	round->saved = json_deep_copy(round->record);
 	round->is_incomplete = *incomplete;
+	round->addons = site->addons;
+	round->map = before;
 	TRY(check_site(round, site, waits, err));
 	addon_apply_all(round);
+	TRY(OOM_IF(hooks_mark(round) < 0, err));
 	if (!waits && built_in_label_nodes(round->api, site, err) < 0) {
 		addon_tell(round, "!label the Nodes for kube-proxy: %s", err->text);
 		round->has_failed = true;

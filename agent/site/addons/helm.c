@@ -320,8 +320,8 @@ int helm_render(struct site *site, const struct helm_release *release, json_t **
 	struct err *err)
 {
 	const struct cluster_addon *addon = release->addon;
-	const struct str_path path = str_path(
-		RECORD_SITE_ADDONS "/rendered/%s_%s.json", addon->namespace, addon->name);
+	const struct str_path path =
+		str_path(HELM_RENDERED "/%s_%s.json", addon->namespace, addon->name);
 	json_t *cached CLEANUP(json_done) = site_read_json(site, path.text),
 		       *fresh CLEANUP(json_done) = NULL;
 	struct strlist options CLEANUP(strlist_done) = STRLIST_INIT;

@@ -4,9 +4,21 @@
 #define PROMENADE_SITE_ADDONS_PARTS_H
 
 #include "kube/api/api.h"
+#include "record/record.h"
 #include "site/addons/addons.h"
 
 #define ADDON_KEEP_NETWORK "it belongs to a pod network"
+#define ADDON_HOOK_ADVICE "see \"Pre-delete hooks\" in how-to/add-ons.md"
+
+/* The record is in the cluster, so that a recovery restores it together with the objects. */
+#define INVENTORY_NAME "promenade-addons"
+#define INVENTORY "/api/v1/namespaces/kube-system/configmaps/" INVENTORY_NAME
+
+/* "KIND.GROUP NAMESPACE/NAME", without the parts that the object lacks. */
+struct str_path addon_key(const json_t *object) MUST_USE;
+
+/* The key of an item in one spelling: without the namespace `default`, or a namespace that its kind ignores. */
+struct str_path addon_identity(const char *key) MUST_USE;
 
 /* Adds an object to items, in place of one with the same identity, and returns the item. Borrowed; NULL without memory. */
 json_t *addon_add_item(json_t *items, json_t *object) MUST_USE;
@@ -17,6 +29,9 @@ struct helm_release {
 	const json_t *defaults;            /* values that the user's override, or NULL */
 	const json_t *items; /* earlier objects, whose CRDs the chart may look for */
 };
+
+/* Has a file NAMESPACE_NAME.json for each chart that was ever rendered. */
+#define HELM_RENDERED RECORD_SITE_ADDONS "/rendered"
 
 /* Renders the chart twice, into an array of two arrays of documents, or takes that from the site's cache. The caller
  * json_decref()s. Errors: E_CHILD, those of site_artifact() and kube_yaml_read(). */
@@ -58,9 +73,11 @@ int built_in_label_nodes(
 struct addon_round {
 	struct api *api;
 	int output; /* gets a line for each change, which begins with '+', and for each problem, with '!' */
-	struct buf salt; /* of the digests, which must not reveal a Secret */
+	struct buf salt;      /* of the digests, which must not reveal a Secret */
+	const json_t *addons; /* site->addons */
+	const json_t *map;    /* the ConfigMap of the record before this round, or NULL */
 	json_t *items;
-	json_t *record;     /* by the keys of items: {path, uid, digest, keep} */
+	json_t *record;     /* by the keys of items: {path, uid, digest, keep, hook} */
 	json_t *in_use;     /* the UIDs of wanted objects */
 	json_t *saved;      /* the record as the cluster has it */
 	json_t *generated;  /* by chart: whether values were kept or newly generated */
@@ -84,6 +101,15 @@ void addon_prune_all(struct addon_round *round);
 
 /* Writes the record to the cluster, if it has changed. Errors: those of api_apply(). */
 int addon_save_record(struct addon_round *round, struct err *err) MUST_USE;
+
+/* The chart or manifest whose pre-delete hook forbids pruning an unwanted entry of the record, or NULL. */
+const char *hooks_holder(const json_t *addons, const json_t *entry) MUST_USE;
+
+/* Updates `hook` in each entry of the record. Errors: -ENOMEM. */
+int hooks_mark(struct addon_round *round) MUST_USE;
+
+/* Acts on the annotation with which the operator confirms a removal. Errors: those of api_apply(). */
+int hooks_confirm(struct addon_round *round, struct err *err) MUST_USE;
 
 /* Gives the generated fields of an item their live values, and reports that. live may be NULL. Errors: -ENOMEM. */
 int generated_keep(const struct addon_round *round, const char *key, const json_t *item,
