@@ -135,7 +135,7 @@ SRC_boot := \
 SRC_site := \
 	cluster_file loop
 SRC_site/addons := \
-	apply build built_in follow generated helm hooks item pod_network
+	apply build built_in follow forecast generated helm hooks item pod_network
 SRC_site/adopt := \
 	adopt candidates erase terminal
 SRC_site/ask := \

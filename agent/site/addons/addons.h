@@ -5,6 +5,7 @@
  *	items       by "KIND.GROUP NAMESPACE/NAME": {object, source, twin, keep, hook, builtIn, yields}
  *	owners      a set: the charts of the cluster file, the manifests with a pre-delete hook, and the keys of those hooks
  *	former      by addon_identity(): the `hook` of the objects of charts that are only in the cache
+ *	unknown     the entries whose objects are not known without a download or Helm: true for a URL, false for a chart
  *	images      name: its archive, null before it has been fetched, or false if that failed
  *	incomplete  why some objects are missing, so that nothing may be pruned
  *	endpoint    for which the charts were rendered
@@ -29,13 +30,32 @@ const char *addons_pod_network(const struct cluster_document *document) MUST_USE
 /* How messages name an entry of `manifests`. */
 struct str_path addons_label(const struct cluster_addon *addon) MUST_USE;
 
-/* Fills site->addons, unless that has been done for this endpoint. Without site->fetch it only checks local files. Blocks on
- * downloads and on Helm. Errors: E_ROLE, E_FORMAT, E_CHILD, those of the downloads. */
+/* Fills site->addons, unless that has been done for this endpoint. Without site->fetch it only reads local files and the
+ * cache. Blocks on downloads and on Helm. Errors: E_ROLE, E_FORMAT, E_CHILD, those of the downloads. */
 int addons_build(struct site *site, const char *endpoint, struct err *err) MUST_USE;
 
 /* Fetches the add-ons' images, and appends them to a role's archives. A failed download is a warning. Errors: -ENOMEM. */
 int addons_add_archives(struct site *site, const struct architecture *arch,
 	json_t *archives, struct err *err) MUST_USE;
+
+/* All wanted objects, the built-in ones included, by key: {source, keep, hook}. It holds none of their values. The caller
+ * json_decref()s ret, also after a failure. Errors: those of render_params() and blueprint_expand(). */
+int addons_list_objects(const struct site *site, json_t **ret, struct err *err) MUST_USE;
+
+/* What becomes of the objects that a change leaves out, as lines for the operator. Starts zeroed. */
+struct addons_forecast {
+	struct strlist pruned; /* certainly or perhaps */
+	struct strlist kept;
+	bool is_unconfirmed; /* the cluster has not answered, and may keep more */
+};
+
+/* Compares two results of addons_list_objects(). If objects are left out, it reads them from the cluster, and blocks for one
+ * attempt if that is unreachable. Errors: -ENOMEM. */
+int addons_forecast(const struct site *site, json_t *before, json_t *after,
+	struct addons_forecast *ret) MUST_USE;
+
+/* Frees the lines. */
+void addons_forecast_done(struct addons_forecast *forecast);
 
 /* Applies the add-ons in a child process, so that a slow cluster does not hold up the machines. Starts zeroed. */
 struct addons_follower {

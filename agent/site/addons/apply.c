@@ -17,6 +17,13 @@
 
 #define MANAGER "promenade"
 #define KEEP_FOREIGN "it existed before Promenade applied it"
+#define KEEP_CUSTOM "it is a custom resource"
+#define KEEP_ANNOTATION "promenade/keep"
+/* Kubernetes' API groups with a dot in their name, which the group of a CRD must have. */
+#define BUILT_IN_GROUPS                                                                                                        \
+	"admissionregistration.k8s.io apiextensions.k8s.io apiregistration.k8s.io certificates.k8s.io coordination.k8s.io "    \
+	"discovery.k8s.io events.k8s.io flowcontrol.apiserver.k8s.io networking.k8s.io node.k8s.io rbac.authorization.k8s.io " \
+	"resource.k8s.io scheduling.k8s.io storage.k8s.io storagemigration.k8s.io"
 
 enum stage { DEFINITIONS, DEPENDENCIES, WORKLOADS, WEBHOOKS, STAGE_COUNT };
 
@@ -153,6 +160,20 @@ int addon_list_at_risk(const struct addon_round *round, bool is_pruning,
 	return OOM_IF(ret->failed, err);
 }
 
+static const char *why_needed(const json_t *item)
+{
+	const char *name = json_find_text(item, "object.metadata.name");
+
+	if (role_has_word("kubeadm-config kubelet-config cluster-info", name) ||
+		(str_has_prefix(name, "kubeadm:") &&
+			!json_is_true(json_object_get(item, "builtIn"))))
+		return "the cluster needs it";
+	if (json_object_get(item, "twin") &&
+		strcmp(json_find_text(item, "object.kind"), "Secret") == 0)
+		return "it has generated values";
+	return json_string_value(json_object_get(item, "keep"));
+}
+
 static const char *why_keep(
 	const struct addon_round *round, const json_t *item, const json_t *live)
 {
@@ -171,17 +192,7 @@ static const char *why_keep(
 			return json_text_at(entry, "keep");
 		is_ours = true;
 	}
-	if (!is_ours)
-		return KEEP_FOREIGN;
-	if (role_has_word("kubeadm-config kubelet-config cluster-info",
-		    json_find_text(live, "metadata.name")) ||
-		(str_has_prefix(json_find_text(live, "metadata.name"), "kubeadm:") &&
-			!json_is_true(json_object_get(item, "builtIn"))))
-		return "the cluster needs it";
-	if (json_object_get(item, "twin") &&
-		strcmp(json_find_text(item, "object.kind"), "Secret") == 0)
-		return "it has generated values";
-	return json_string_value(json_object_get(item, "keep"));
+	return is_ours ? why_needed(item) : KEEP_FOREIGN;
 }
 
 static int record_item(const struct addon_round *round, const char *key, const char *path,
@@ -278,38 +289,67 @@ void addon_apply_all(struct addon_round *round)
 	}
 }
 
-/* Sets *ret to the reason why deleting the object could destroy more than the object itself. */
-static int find_danger(struct api *api, const char *path, const json_t *live,
+/* Why deleting the object could destroy more than the object itself, or NULL. */
+static const char *find_danger(const json_t *object)
+{
+	const char *version = json_text_at(object, "apiVersion");
+
+	if (role_has_word(
+		    "Namespace CustomResourceDefinition PersistentVolume PersistentVolumeClaim Node",
+		    json_text_at(object, "kind")) ||
+		strcmp(json_find_text(object,
+			       "spec.persistentVolumeClaimRetentionPolicy.whenDeleted"),
+			"Delete") == 0)
+		return "data could be lost with it";
+	if (strcmp(json_text_at(json_find(object, "metadata.annotations"),
+			   "helm.sh/resource-policy"),
+		    "keep") == 0)
+		return "its resource policy is 'keep'";
+	if (strchr(version, '.') &&
+		!role_has_word(BUILT_IN_GROUPS,
+			PATH("%.*s", (int)strcspn(version, "/"), version)))
+		return KEEP_CUSTOM;
+	return NULL;
+}
+
+const char *addon_why_keep_item(const json_t *item)
+{
+	const json_t *object = json_object_get(item, "object");
+	const char *keep = why_needed(item);
+
+	if (keep)
+		return keep;
+	return json_find(object, "metadata.annotations." KEEP_ANNOTATION)
+		       ? "it has the annotation " KEEP_ANNOTATION
+		       : find_danger(object);
+}
+
+static int why_keep_live(struct api *api, const json_t *entry, const json_t *live,
 	const char **ret, struct err *err)
 {
-	const char *kind = json_text_at(live, "kind"),
+	const char *path = json_text_at(entry, "path"),
 		   *version = json_text_at(live, "apiVersion");
 	const struct str_path collection =
 		str_path("%.*s", (int)(str_base_name(path) - path) - 1, path);
 	int rc;
 
-	if (role_has_word(
-		    "Namespace CustomResourceDefinition PersistentVolume PersistentVolumeClaim Node",
-		    kind) ||
-		strcmp(json_find_text(live,
-			       "spec.persistentVolumeClaimRetentionPolicy.whenDeleted"),
-			"Delete") == 0)
-		*ret = "data could be lost with it";
-	else if (strcmp(json_text_at(json_find(live, "metadata.annotations"),
-				"helm.sh/resource-policy"),
-			 "keep") == 0)
-		*ret = "its resource policy is 'keep'";
-	else if (strchr(version, '.') && !strstr(version, ".k8s.io/"))
-		*ret = "it is a custom resource";
+	*ret = json_string_value(json_object_get(entry, "keep"));
+	if (!*ret)
+		*ret = find_danger(live);
+	/* An object with nothing but a name has no manager at all. */
+	if (!*ret && json_find(live, "metadata.managedFields") &&
+		find_manager(live, "Apply") < 0)
+		*ret = "somebody else manages it now";
 	if (*ret || !strchr(version, '.'))
 		return 0;
+	/* A CRD can add a kind to a built-in group. */
 	rc = api_get(api,
 		PATH("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/%s.%.*s",
 			str_base_name(collection.text), (int)strcspn(version, "/"),
 			version),
 		NULL, err);
 	if (rc == 0)
-		*ret = "it is a custom resource";
+		*ret = KEEP_CUSTOM;
 	return rc == -E_NOT_FOUND ? 0 : rc;
 }
 
@@ -325,8 +365,21 @@ static int read_recorded(
 	if (api_get(api, path, &live, err) < 0 && err->code != -E_NOT_FOUND)
 		return err->code;
 	if (json_equal(json_find(live, "metadata.uid"), json_object_get(entry, "uid")) &&
-		!json_find(live, "metadata.annotations.promenade/keep"))
+		!json_find(live, "metadata.annotations." KEEP_ANNOTATION))
 		*ret = json_incref(live);
+	return 0;
+}
+
+int addon_why_keep_entry(
+	struct api *api, const json_t *entry, const char **ret, struct err *err)
+{
+	json_t *live CLEANUP(json_done) = NULL;
+
+	TRY(read_recorded(api, entry, &live, err));
+	if (live)
+		return why_keep_live(api, entry, live, ret, err);
+	*ret = "it has the annotation " KEEP_ANNOTATION
+	       ", or the object that was applied no longer exists";
 	return 0;
 }
 
@@ -334,9 +387,7 @@ static int read_recorded(
 static int prune(const struct addon_round *round, const char *key, const json_t *entry,
 	json_t *held, struct err *err)
 {
-	const char *path = json_text_at(entry, "path"),
-		   *keep = json_string_value(json_object_get(entry, "keep")),
-		   *holder = hooks_holder(round->addons, entry);
+	const char *holder = hooks_holder(round->addons, entry), *keep = NULL;
 	json_t *live CLEANUP(json_done) = NULL;
 
 	if (!json_object_get(round->in_use, json_text_at(entry, "uid")))
@@ -345,19 +396,14 @@ static int prune(const struct addon_round *round, const char *key, const json_t 
 		return 0;
 	if (holder)
 		return json_object_set(held, holder, json_true()) < 0 ? ERR_OOM(err) : 1;
-	/* An object with nothing but a name has no manager at all. */
-	if (!keep && json_find(live, "metadata.managedFields") &&
-		find_manager(live, "Apply") < 0)
-		keep = "somebody else manages it now";
-	if (!keep)
-		TRY(find_danger(round->api, path, live, &keep, err));
+	TRY(why_keep_live(round->api, entry, live, &keep, err));
 	if (keep) {
 		addon_tell(round,
 			"!%s is no longer in the cluster file, and is kept because %s",
 			key, keep);
 		return 1;
 	}
-	TRY(api_delete_object(round->api, path, live, err));
+	TRY(api_delete_object(round->api, json_text_at(entry, "path"), live, err));
 	addon_tell(round, "+pruned %s", key);
 	return 0;
 }

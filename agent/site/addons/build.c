@@ -99,7 +99,8 @@ static int scan(struct source *source, const char *parent, json_t *value)
 
 	if (role_has_word("containers initContainers", parent) && !value_image(image)) {
 		source->is_network |= strstr(image, "tigera/operator") != NULL;
-		if (source->addon->mirror_images)
+		if (source->addon->mirror_images &&
+			(source->site->fetch || source->addon->file))
 			TRY(json_object_set_new(json_ensure(source->built, "images"),
 				image_name_normalize(image, name), json_null()));
 	}
@@ -349,6 +350,12 @@ static int download(
 	return 0;
 }
 
+static int note_unknown(const struct source *source)
+{
+	return json_object_set(json_ensure(source->built, "unknown"),
+		addons_label(source->addon).text, json_boolean(source->addon->url));
+}
+
 static int note_missing(const struct source *source, const char *why)
 {
 	const char *key;
@@ -358,6 +365,7 @@ static int note_missing(const struct source *source, const char *why)
 	{
 		TRY(json_put(item, "yields", json_true()));
 	}
+	TRY(note_unknown(source));
 	return json_put(source->built, "incomplete",
 		json_sprintf(
 			"%s could not be downloaded (%s); save the cluster file to try again",
@@ -376,6 +384,8 @@ static int add_url(struct source *source, struct err *err)
 	path = str_path(RECORD_SITE_ADDONS "/downloads/%s.yaml",
 		*addon->sha256 ? addon->sha256 : digest);
 	rc = fs_read(source->site->fd, path.text, KUBE_YAML_BYTES_MAX, &text, NULL);
+	if (rc < 0 && !source->site->fetch)
+		return OOM_IF(note_unknown(source) < 0, err);
 	for (char *rest = urls; rest && rc < 0;)
 		rc = download(source, strsep(&rest, " "), &text, err);
 	/* A bootstrap fetches a pinned manifest itself, perhaps from a server that only the machines reach. */
@@ -384,7 +394,7 @@ static int add_url(struct source *source, struct err *err)
 	TRY(rc);
 	TRY(add_text(source, &text, "the download", err));
 	TRY(OOM_IF(mark_manifest(source, addons_label(addon).text) < 0, err));
-	return site_put(source->site, path.text, &text, err);
+	return source->site->fetch ? site_put(source->site, path.text, &text, err) : 0;
 }
 
 /* What can be checked without running Helm. */
@@ -420,7 +430,8 @@ static int add_renderings(struct source *source, const json_t *both, struct err 
 	list = json_pack("{s:s, s:s, s:O}", "apiVersion", "v1", "kind", "List", "items",
 		source->hooks);
 	TRY(OOM_IF(!source->mark || !list, err));
-	return site_put_json(source->site, path.text, list, err);
+	return source->site->fetch ? site_put_json(source->site, path.text, list, err)
+				   : 0;
 }
 
 static int add_chart(struct source *source, const json_t *defaults, struct err *err)
@@ -428,6 +439,7 @@ static int add_chart(struct source *source, const json_t *defaults, struct err *
 	struct cluster_addon addon = *source->addon; /* borrows */
 	struct str_path name = release_name(&addon);
 	json_t *both CLEANUP(json_done) = NULL;
+	int rc;
 
 	if (value_word(name.text))
 		return err_set(err, E_ROLE, "give it a 'name' of a-z, 0-9 and hyphens");
@@ -436,14 +448,18 @@ static int add_chart(struct source *source, const json_t *defaults, struct err *
 			err, E_ROLE, "it is listed twice; give one entry another 'name'");
 	TRY(OOM_IF(add_owner(source, addons_label(&addon).text) < 0, err));
 	if (!source->site->fetch)
-		return check_chart(source, err);
+		TRY(check_chart(source, err));
 	addon.name = name.text;
 	addon.namespace = addon.namespace ? addon.namespace : (char *)"default";
-	TRY(helm_render(source->site,
+	rc = helm_render(source->site,
 		&(struct helm_release){
 			&addon, defaults, json_object_get(source->built, "items")},
-		&both, err));
-	return add_renderings(source, both, err);
+		&both, err);
+	if (rc <= 0)
+		return rc < 0 ? rc : add_renderings(source, both, err);
+	/* The last rendering stands in, because the charts below depend on its CRDs. Its mistakes may have been corrected. */
+	IGNORE_RESULT(add_renderings(source, both, err));
+	return OOM_IF(note_unknown(source) < 0, err);
 }
 
 static int merge_items(const struct source *source, bool is_built_in)
@@ -489,7 +505,7 @@ static int add_entry(struct site *site, const struct cluster_addon *addon,
 		rc = add_files(&source, err);
 	else if (addon->chart)
 		rc = add_chart(&source, defaults, err);
-	else if (site->fetch)
+	else
 		rc = add_url(&source, err);
 	if (rc < 0)
 		return err_wrap(err, "%s: %s", defaults ? "addons" : "manifests",

@@ -18,6 +18,7 @@
 #include "record/record.h"
 #include "role/cluster_document.h"
 #include "role/role_tree.h"
+#include "site/render/render.h"
 
 #define VARIANT_LABEL "promenade/kube-proxy"
 
@@ -183,12 +184,14 @@ static int keep_flannel_images(struct api *api, const struct role_images *given,
 	return 0;
 }
 
-static int add_items(const json_t *objects, const char *keep, json_t *items)
+static int add_items(
+	const json_t *objects, const char *source, const char *keep, json_t *items)
 {
 	for (size_t i = 0; i < json_array_size(objects); i++)
 		TRY(json_object_update_new(
 			addon_add_item(items, json_array_get(objects, i)),
-			json_pack("{s:b, s:s*}", "builtIn", true, "keep", keep)));
+			json_pack("{s:b, s:s, s:s*}", "builtIn", true, "source", source,
+				"keep", keep)));
 	return 0;
 }
 
@@ -201,19 +204,23 @@ int built_in_add_items(
 		cluster_document_find(&site->document, site->first.name);
 	struct cluster_params params = site->params;
 
+	if (!api)
+		TRY(render_params(&site->document, &params, err));
 	if (params.kube_proxy)
 		TRY(add_kube_proxy(&site->document, &params, proxy, err));
 	if (params.core_dns)
 		TRY(blueprint_expand(BLUEPRINT_CORE_DNS, &params, &dns, err));
-	if (params.flannel && (site->document.shared.archive_count ||
-				      (first && first->own.cluster.archive_count)))
+	if (api && params.flannel &&
+		(site->document.shared.archive_count ||
+			(first && first->own.cluster.archive_count)))
 		TRY(keep_flannel_images(
 			api, &site->document.shared.images, &params.images, err));
 	if (params.flannel)
 		TRY(blueprint_expand(BLUEPRINT_FLANNEL, &params, &flannel, err));
-	return OOM_IF(add_items(proxy, NULL, items) < 0 ||
-			      add_items(dns, NULL, items) < 0 ||
-			      add_items(flannel, ADDON_KEEP_NETWORK, items) < 0,
+	return OOM_IF(
+		add_items(proxy, "kube-proxy", NULL, items) < 0 ||
+			add_items(dns, "CoreDNS", NULL, items) < 0 ||
+			add_items(flannel, "flannel", ADDON_KEEP_NETWORK, items) < 0,
 		err);
 }
 

@@ -345,6 +345,10 @@ int helm_render(struct site *site, const struct helm_release *release, json_t **
 		*ret = json_incref(before);
 		return 0;
 	}
+	if (!site->fetch) {
+		*ret = json_incref(json_object_get(cached, "renderings"));
+		return 1;
+	}
 	TRY(render(site, release, &options, fresh, err));
 	after = json_object_get(fresh, "renderings");
 	/* A new Kubernetes version or CRD must not restart pods through the checksum of a random value. */

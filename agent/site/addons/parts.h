@@ -33,8 +33,9 @@ struct helm_release {
 /* Has a file NAMESPACE_NAME.json for each chart that was ever rendered. */
 #define HELM_RENDERED RECORD_SITE_ADDONS "/rendered"
 
-/* Renders the chart twice, into an array of two arrays of documents, or takes that from the site's cache. The caller
- * json_decref()s. Errors: E_CHILD, those of site_artifact() and kube_yaml_read(). */
+/* Renders the chart twice, into an array of two arrays of documents, or takes that from the site's cache. Without
+ * site->fetch it returns 1 instead of running Helm, with the last rendering or NULL. The caller json_decref()s.
+ * Errors: E_CHILD, those of site_artifact() and kube_yaml_read(). */
 int helm_render(struct site *site, const struct helm_release *release, json_t **ret,
 	struct err *err) MUST_USE;
 
@@ -61,7 +62,7 @@ int pod_network_check(struct api *api, const struct cluster_document *document,
 int built_in_check(struct api *api, const struct site *site, bool is_strict,
 	struct err *err) MUST_USE;
 
-/* Adds the items of CoreDNS, kube-proxy and flannel. Errors: those of api_get(). */
+/* Adds the items of CoreDNS, kube-proxy and flannel. Without api, only their names are reliable. Errors: those of api_get(). */
 int built_in_add_items(struct api *api, const struct site *site, json_t *items,
 	struct err *err) MUST_USE;
 
@@ -95,6 +96,13 @@ int addon_list_at_risk(const struct addon_round *round, bool is_pruning,
 
 /* Applies the items that have changed, and records them. Failures are reported, and set has_failed. */
 void addon_apply_all(struct addon_round *round);
+
+/* Why an item would never be pruned, as far as its definition shows, or NULL. */
+const char *addon_why_keep_item(const json_t *item) MUST_USE;
+
+/* The same for an entry of the record, by its live object. ret may borrow from entry. Errors: those of api_get(). */
+int addon_why_keep_entry(
+	struct api *api, const json_t *entry, const char **ret, struct err *err) MUST_USE;
 
 /* Deletes or reports the recorded objects that are not among the items. */
 void addon_prune_all(struct addon_round *round);

@@ -24,6 +24,7 @@ struct comparison {
 	json_t *changes; /* key: the set of machines; empty for a key of the whole cluster */
 	json_t *reboots; /* a set of machines */
 	size_t lines;
+	bool changes_addons;
 };
 
 static void comparison_done(struct comparison *comparison)
@@ -109,6 +110,7 @@ static int say(struct comparison *comparison, const char *what, struct effect ef
 		(effect.kind == EFFECT_REBOOT || effect.kind == EFFECT_NEXT_BOOT);
 	const char *name;
 
+	comparison->changes_addons |= effect.kind == EFFECT_ADDON;
 	if (effect.kind == EFFECT_ADDON && !addons_follow(comparison->site))
 		effect = (struct effect){
 			.kind = EFFECT_NONE, .note = "set addons.follow to true"};
@@ -197,10 +199,35 @@ static int compare_manifests(struct comparison *comparison)
 	{
 		if (!json_object_get(after, label))
 			TRY(say(comparison, PATH("manifests: %s is gone", label),
-				(struct effect){.kind = EFFECT_ADDON,
-					.note = "its recorded objects are pruned, except those that hold data"},
-				NULL));
+				(struct effect){.kind = EFFECT_ADDON}, NULL));
 	}
+	return 0;
+}
+
+static int compare_objects(struct comparison *comparison)
+{
+	json_t *before = json_object_get(comparison->before, "objects"),
+	       *after = json_object_get(comparison->after, "objects");
+	struct addons_forecast forecast CLEANUP(addons_forecast_done) = {
+		.is_unconfirmed = false};
+
+	if (!after)
+		return 0;
+	if (!before && comparison->changes_addons)
+		return say(comparison, "cannot tell which objects are pruned",
+			(struct effect){.kind = EFFECT_LIVE,
+				.note = "they were not listed when the cluster file was last served"},
+			NULL);
+	TRY(addons_forecast(comparison->site, before, after, &forecast));
+	for (size_t i = 0; i < forecast.pruned.count; i++)
+		TRY(say(comparison, forecast.pruned.items[i],
+			(struct effect){.kind = EFFECT_LIVE}, NULL));
+	for (size_t i = 0; i < forecast.kept.count; i++)
+		TRY(say(comparison, forecast.kept.items[i],
+			(struct effect){.kind = EFFECT_NONE}, NULL));
+	if (forecast.is_unconfirmed)
+		screen_say(comparison->site->screen,
+			"The cluster does not answer, so this list follows the files alone. An object is also kept if it existed before Promenade applied it, or has been given the annotation promenade/keep.");
 	return 0;
 }
 
@@ -251,6 +278,7 @@ static int compare(struct comparison *comparison)
 				TRY(say(comparison, key, effect, machines));
 		}
 	}
+	TRY(compare_objects(comparison));
 	if (json_object_size(comparison->reboots))
 		screen_say(comparison->site->screen, "These need a reboot: %s. %s",
 			list_names(comparison->reboots).text, how_to_reboot(comparison));
@@ -268,10 +296,17 @@ int change_commit(const struct site *site, struct err *err)
 {
 	struct comparison comparison CLEANUP(comparison_done) = {
 		site, .before = site_read_json(site, RECORD_SITE_SNAPSHOT)};
+	json_t *objects = json_object_get(comparison.before, "objects");
 
 	TRY(change_snapshot(site, &comparison.after, err));
 	if (is_running(site) && json_object_size(comparison.before))
 		TRY(OOM_IF(compare(&comparison) < 0, err));
+	/* While nothing is pruned, the missing objects wait for a later change. */
+	if (objects &&
+		(!addons_follow(site) || json_object_get(site->addons, "incomplete")))
+		TRY(OOM_IF(json_object_update_missing(
+				   json_ensure(comparison.after, "objects"), objects) < 0,
+			err));
 	return site_put_json(site, RECORD_SITE_SNAPSHOT, comparison.after, err);
 }
 

@@ -14,8 +14,8 @@ int change_commit(const struct site *site, struct err *err) MUST_USE;
 /* `promenade plan`: shows the same, and the machines that are behind. Writes nothing. Errors: errno. */
 int change_plan(const struct site *site, struct err *err) MUST_USE;
 
-/* What is compared: {shared, manifests, machines, podNetwork}, with digests for the files. The caller
- * json_decref()s ret, also after a failure. Errors: -ENOMEM. */
+/* What is compared: {shared, manifests, objects, machines, podNetwork}, with digests for the files. `objects` is missing
+ * unless the add-ons follow the file. The caller json_decref()s ret, also after a failure. Errors: those of addons_list_objects(). */
 int change_snapshot(const struct site *site, json_t **ret, struct err *err) MUST_USE;
 
 #endif

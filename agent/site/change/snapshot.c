@@ -147,6 +147,12 @@ int change_snapshot(const struct site *site, json_t **ret, struct err *err)
 			document, json_find(shared, PATH("%s.files", node->key)), err));
 	}
 	TRY(digest_files(document, json_object_get(shared, "registries"), err));
+	if (document->version && addons_follow(site)) {
+		json_t *objects CLEANUP(json_done) = NULL;
+
+		TRY(addons_list_objects(site, &objects, err));
+		TRY(OOM_IF(json_object_set(*ret, "objects", objects) < 0, err));
+	}
 	return OOM_IF(
 		add_addons(site, *ret) < 0 || add_defaults(site, shared) < 0 ||
 			add_rotation(site, RECORD_SITE_ENCRYPTION_KEY, shared,
