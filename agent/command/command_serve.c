@@ -22,6 +22,7 @@
 #include "role/role_value.h"
 #include "site/bmc/bmc.h"
 #include "site/change/change.h"
+#include "site/change/flags.h"
 #include "site/change/lineage.h"
 #include "site/change/other_cluster.h"
 #include "site/cloud/user_data.h"
@@ -72,6 +73,7 @@ static int warn(const struct site *site, bool is_dry, struct err *err)
 	(void)snprintf(
 		subnet, sizeof(subnet), "%s/%u", address, site->link.address.prefix_len);
 	TRY(review_cluster(&site->document, is_dry ? NULL : subnet, &warnings, err));
+	TRY(flags_review(&site->document, &warnings, err));
 	params_check_support(site->document.version, time(NULL), &warnings);
 	for (size_t i = 0; i < warnings.count; i++)
 		screen_say(site->screen, "warning: %s", warnings.items[i]);

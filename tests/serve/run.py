@@ -13,6 +13,7 @@ import configuration
 import downloads
 import every_key
 import expiry
+import flags
 import folder
 import large
 import machines
@@ -27,7 +28,7 @@ import wrong_site
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
          for module in (adoption, architecture, artifacts, bootstrap, cloud, configuration, downloads, every_key, expiry,
-                        folder, large, machines, page, policy_files, process, releases, safekeeping, terminal, wrong_site)
+                        flags, folder, large, machines, page, policy_files, process, releases, safekeeping, terminal, wrong_site)
          for name, function in vars(module).items() if name.startswith("case_")}
 
 
