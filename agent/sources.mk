@@ -143,7 +143,7 @@ SRC_site/ask := \
 SRC_site/bmc := \
 	console control identity ipmi login passwords power proof redfish session tend
 SRC_site/change := \
-	change flag_table flags inputs judge kubeadm lineage other_cluster revisions snapshot
+	change flag_table flags inputs judge kubeadm lineage other_cluster revisions snapshot version
 SRC_site/cloud := \
 	enrollment user_data
 SRC_site/rack := \

@@ -6,7 +6,7 @@ import re
 
 import yaml
 from artifacts import role_of
-from stage import AGENT, DOCUMENT, LAB, NOBODY, WORK, Serve, has, pair, promenade, tree, write
+from stage import AGENT, BARE, DOCUMENT, LAB, NOBODY, WORK, Serve, has, pair, promenade, tree, write
 from testrig import os_tree, upstream, versions, x509
 from testrig.commands import run
 
@@ -152,12 +152,61 @@ def case_changes_that_alter_no_value():
     has(serve(manifests=[{"file": "b.yaml"}, {"file": "a.yaml"}]), "the new order", r"reboot +secrets.encryptionKey \(cp\)")
 
 
-def case_a_version_that_the_nodes_refuse():
+def check_answer(answer, **keys):
+    write(*pair(), **keys)
+    has(promenade("plan", DOCUMENT), answer)
+    has(serve(**keys), answer)
+
+
+def case_a_version_that_the_cluster_cannot_take():
+    """No API server answers here. tests/cluster/test_unapplied.py has one."""
+    def roles():
+        return {path: path.read_bytes() for path in LAB.glob("serve/https/**/roles/*/*")}
     make_older(version="1.33.2")
     serve(version="1.33.2")
-    for version, answer in (("1.32.2", "not applied"), ("1.35.2", "not applied"), ("1.34.2", "reboot")):
-        write(*pair(), version=version)
-        has(promenade("plan", DOCUMENT), f"{answer} +version")
+    before = roles()
+    for version in ("1.32.2", "1.32.3", "1.35.2", "1.36.2"):
+        check_answer("not applied +version", version=version)
+        check_answer("the machines keep Kubernetes 1.33.2", version=version)
+        assert roles() == before
+    has(serve(1, version="1.99.0"), "this agent knows")
+    check_answer("live +version", version="1.33.2")
+    assert roles() == before
+    serve(version="1.33.2", update={})
+    check_answer("To start that, raise update.generation", version="1.32.2", update={}, scheduler={"extraArgs": {"v": 2}})
+    for version, answer in (("1.33.1", "control planes first"), ("1.34.2", "control planes first"), ("1.33.1", "abandons the upgrade, but")):
+        check_answer(f"reboot +version .cp, w1.: .*{answer}", version=version)
+        assert role_of("w1")["cluster"]["version"] == version
+
+
+def case_an_earlier_version_that_reaches_the_roles():
+    """With its own images, with a recovery, and in a site that has never learned its cluster's version."""
+    make_older()
+    serve()
+    check_answer("reboot +version .*the workers go back", version="1.33.2", archives=[{"url": "https://a.example/a.tar", "sha256": "a" * 64}])
+    assert role_of("w1")["cluster"]["version"] == "1.33.2"
+    serve()
+    check_answer("reboot +version .*the workers go back", version="1.33.2", recover={"id": 1, "on": "cp"})
+    assert role_of("cp")["cluster"]["version"] == "1.33.2"
+    serve()
+    (LAB / "cluster-version").unlink()
+    check_answer("reboot +version .*the workers go back", version="1.33.2")
+
+
+def case_changes_that_reach_a_member():
+    """The cluster keeps most of these values, but a netboot changes something."""
+    upstream.start(WORK)
+    make_older(archives=None)
+    for keys, answer in (({"addons": {"coreDNS": False}}, "next boot +addons.coreDNS"), ({"addons": {"flannel": False}}, "next boot +addons.flannel"),
+                         ({"images": {"repository": "mirror.example/b"}}, "next boot +images.repository"),
+                         ({"networking": {"podCIDR": "10.244.0.0/16,fd00::/56"}}, "next boot +networking.podCIDR"),
+                         ({"defaults": {**BARE["defaults"], "node": {"kubelet": {"binary": "/usr/bin/kubelet", "labels": {"topology.kubernetes.io/zone": "b"}}}}},
+                          "next boot +node.kubelet.labels.topology")):
+        serve(archives=None)
+        check_answer(answer, archives=None, **keys)
+    write(*pair(), {"name": "w2", "match": {"serial": "2"}, "node": {"kubeProxy": {"config": {"mode": "nftables"}}}}, addons={"follow": True})
+    promenade("serve", "--write", DOCUMENT)
+    check_answer(r"live +node.kubeProxy.config.mode \(w2\)", addons={"follow": True})
 
 
 def case_kubeconfig():

@@ -6,9 +6,11 @@ import json
 import re
 import shutil
 
+from artifacts import role_of
 from stage import BARE, DOCUMENT, LAB, TOP, WORK, pair, promenade, save
 from testrig import os_tree, upstream
 from testrig.addon_keys import ADDON_KEYS
+from testrig.unapplied_keys import INSTALL_KEYS, UNAPPLIED_KEYS
 
 SCHEMA = json.loads((TOP / "agent/cluster.schema.json").read_text())
 SOURCE = {"url": "https://mirror.example/containerd-static-2.1.0-a.tgz", "sha256": "a" * 64}
@@ -96,12 +98,18 @@ def served():
             {path: path.read_bytes() for top in ("roles/*", "serve/www/**/*", "serve/*.conf") for path in LAB.glob(top) if path.is_file()})
 
 
+def boot_plan(install):
+    """What the netboot of an installed machine with a spare disk would do."""
+    save(json.dumps({"apiVersion": "promenade/v1", "kind": "Role", "name": "w1", "os": {"install": install}}), WORK / "role.yaml")
+    return promenade("plan", "role.yaml", "--facts", TOP / "tests/golden/plan/install-installed/facts")
+
+
 def check_key(file, place, path, value):
     if context := next((keys for start, keys in CONTEXTS.items() if path.startswith(start)), None):
         for key, inner in context.items():
             put(file, place, key, inner)
         serve(file)
-    before = served()
+    before, install = served(), path in INSTALL_KEYS and role_of("w1")["os"]["install"]
     put(file, place, path, value)
     save(json.dumps(file))
     if path in REFUSED:
@@ -117,7 +125,9 @@ def check_key(file, place, path, value):
         assert path in ADDON_KEYS or f"defaults.{path}" in ADDON_KEYS, plan
     elif line[1] in ("live", "next boot"):
         assert (files == before[1]) == (path in UNSERVED or "bmc" in path.split(".")), plan
-    assert line[1] != "not applied" or ": " in line[3], plan
+    if line[1] == "not applied":
+        assert ": " in line[3] and {path, f"defaults.{path}"} & {*UNAPPLIED_KEYS, *INSTALL_KEYS}, plan
+        assert path not in INSTALL_KEYS or boot_plan(install) == boot_plan(role_of("w1")["os"]["install"]), plan
 
 
 def check_all(keys, place, **more):

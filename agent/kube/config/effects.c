@@ -24,7 +24,7 @@ static const struct effect effects[] = {
 		EFFECT_ADDON, false, NULL},
 	{"addons.follow", EFFECT_LIVE, false, NULL},
 	{"version", EFFECT_REBOOT, false,
-		"an upgrade: control planes first, and one minor version at a time"},
+		"control planes first, and one minor version at a time"},
 	{"node network artifacts cni ntp archives registries resolveEndpoint controlPlanes images.pause update.everyMinutes "
 	 "os.cmdline os.pivot os.init os.modules os.install.sshKeys",
 		EFFECT_REBOOT, false, NULL},
@@ -64,6 +64,23 @@ static const struct effect effects[] = {
 		"a worker can become a control plane, but a control plane must leave first"},
 	{"advertiseAddress", EFFECT_NEXT_BOOT, true,
 		"only a sole control plane can move; any other must leave first"},
+	{"os.install.disk.wwn os.install.disk.serial os.install.disk.byPath",
+		EFFECT_NEXT_BOOT, false,
+		"if this is not the disk that has the OS, the machine installs a new OS there, or is held"},
+	{"os.install.userData os.install.growToGiB", EFFECT_NEXT_BOOT, false,
+		"an installed OS gets only the files for cloud-init, which does not repeat its first boot"},
+	/* updateDefaultLabels() in Kubernetes' pkg/kubelet/kubelet_node_status.go */
+	{"node.kubelet.labels.topology.kubernetes.io/zone node.kubelet.labels.topology.kubernetes.io/region "
+	 "node.kubelet.labels.failure-domain.beta.kubernetes.io/zone node.kubelet.labels.failure-domain.beta.kubernetes.io/region "
+	 "node.kubelet.labels.node.kubernetes.io/instance-type node.kubelet.labels.beta.kubernetes.io/instance-type "
+	 "node.kubelet.labels.kubernetes.io/hostname",
+		EFFECT_NEXT_BOOT, false,
+		"kubelet sets this label whenever it starts, but never removes it"},
+	{"images", EFFECT_NEXT_BOOT, false,
+		"the pause image changes then, add-ons that follow the file now, and the control plane at its next upgrade; see 'registries' for mirrors"},
+	{"leases.durationSeconds", EFFECT_NEXT_BOOT, true,
+		"it only decides whether a timer releases abandoned leases; extraArgs can set the leases of existing control planes"},
+	/* Each key of the following rows must be in tests/rig/unapplied_keys.py. */
 	{"os.install", EFFECT_NONE, false,
 		"it applies to new installations, such as on a blank disk; raise os.install.generation only to ERASE an installed one"},
 	{"node.kubelet.labels node.kubelet.taints schedulableControlPlanes", EFFECT_NONE,
@@ -71,8 +88,6 @@ static const struct effect effects[] = {
 		"it applies when a Node registers; use 'kubectl label' or 'kubectl taint' for existing Nodes"},
 	{"node.kubelet.clusterDNS node.kubelet.clusterDomain", EFFECT_NONE, false,
 		"members get this from the cluster; node.kubelet.config can override clusterDNS"},
-	{"images", EFFECT_NONE, false,
-		"the control plane keeps its images until the next upgrade, though add-ons that follow the file change now; see 'registries' for mirrors"},
 	{"probes leases", EFFECT_NONE, true,
 		"it applies to new control planes; extraArgs can set the leases of existing ones"},
 	{"keys", EFFECT_NONE, true, "it applies to keys that are generated from now on"},

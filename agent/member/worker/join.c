@@ -115,6 +115,7 @@ static struct node_object node_of(const struct join *join)
 		.extra_args = &role->node.kubelet.extra_args,
 		.taints = &role->node.kubelet.taints,
 		.cri_socket = kubelet_config_socket(&join->config.local, join->minor),
+		.is_member = join->config.is_member && !join->identity_is_new,
 		.now = join->config.now};
 }
 

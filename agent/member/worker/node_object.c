@@ -255,6 +255,11 @@ static int mark_existing(struct api *api, const struct node_object *node, struct
 		make_annotations(node), "spec", "taints", make_taints(node->taints));
 
 	TRY(OOM_IF(!marks, err));
+	/* They are the operator's now. A node may not taint itself, so a new taint would stop its upgrade. */
+	if (node->is_member) {
+		(void)json_object_del(marks, "spec");
+		(void)json_object_del(json_object_get(marks, "metadata"), "labels");
+	}
 	return node_object_mark(api, node->name, marks, err);
 }
 

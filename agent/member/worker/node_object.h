@@ -22,6 +22,7 @@ struct node_object {
 	const struct role_map *labels, *extra_args;
 	const struct strlist *taints; /* KEY[=VALUE]:EFFECT */
 	const char *cri_socket;       /* kubelet_config_socket() */
+	bool is_member;               /* it has registered before */
 	int64_t now;                  /* seconds since the epoch */
 };
 
@@ -37,7 +38,7 @@ int node_object_check(
 int node_object_check_owner(
 	struct api *api, const struct node_object *node, struct err *err) MUST_USE;
 
-/* Creates the Node, or gives the one that exists the role's labels and taints, and sets
+/* Creates the Node, or gives the one that exists the role's labels and taints unless is_member, and sets
  * Ready=False with reason Provisioning, so that nothing is scheduled until kubelet
  * reports. Errors: E_FORBIDDEN (a label or taint that nodes may not set, and taints of a
  * Node that exists), those of api_post(). */

@@ -9,6 +9,7 @@
 #include "kube/config/effects.h"
 #include "record/record.h"
 #include "role/role_decode.h"
+#include "role/yaml.h"
 #include "site/addons/addons.h"
 #include "site/change/judge.h"
 #include "site/change/revisions.h"
@@ -137,6 +138,9 @@ static int compare_machines(struct comparison *comparison)
 	       *after = json_object_get(comparison->after, "machines"), *machine;
 	json_t *added CLEANUP(json_done) = json_object(),
 		      *gone CLEANUP(json_done) = json_copy(before);
+	const struct tree_node *node =
+		tree_child(comparison->site->document.tree.root, "defaults");
+	json_t *defaults CLEANUP(json_done) = node ? yaml_of_node(node) : NULL;
 	bool has_other_servers = false;
 	const char *name;
 
@@ -158,6 +162,11 @@ static int compare_machines(struct comparison *comparison)
 	{
 		has_other_servers |=
 			is_control_plane(machine) && !json_object_get(machine, "leave");
+		/* Its Node gets the kube-proxy of 'defaults'. */
+		if (!json_object_get(machine, "leave"))
+			TRY(find_changes(comparison->changes, name, "node.kubeProxy",
+				json_find(machine, "node.kubeProxy"),
+				json_find(defaults, "node.kubeProxy")));
 	}
 	if (json_object_size(added))
 		TRY(say(comparison, "new machines",
@@ -239,7 +248,11 @@ static const char *how_to_reboot(const struct comparison *comparison)
 		return update->present
 			       ? "Reboot them yourself, one at a time; from then on they follow 'update'."
 			       : "Reboot them yourself, one at a time, or see 'update.onChange'.";
-	if (update->on_change || json_object_get(comparison->changes, "version") ||
+	if (update->on_change ||
+		(json_object_get(comparison->changes, "version") &&
+			change_judge(comparison->site, comparison->before,
+				comparison->after, "version")
+					.kind == EFFECT_REBOOT) ||
 		json_object_get(comparison->changes, "images.etcd") ||
 		update->generation > json_integer_value(json_find(comparison->before,
 					     "shared.update.generation")))

@@ -39,27 +39,45 @@ int change_check(const struct site *site, struct err *err)
 	return 0;
 }
 
-struct effect change_judge(const struct site *site UNUSED, const json_t *before,
+/* Unless the file has its own archives, the machines get the images of exactly those add-ons that it names. */
+static bool changes_archives(const json_t *after, const char *key)
+{
+	return !json_find(after, "shared.archives") &&
+	       (str_has_prefix(key, "addons.") || str_has_prefix(key, "images."));
+}
+
+static bool has_ipv6_pods(const json_t *snapshot)
+{
+	return strchr(json_find_text(snapshot, "shared.networking.podCIDR"), ':') != NULL;
+}
+
+struct effect change_judge(const struct site *site, const json_t *before,
 	const json_t *after, const char *key)
 {
 	const struct effect *effect = effect_of(key);
-	const unsigned int from = params_minor_of(
-				   json_find_text(before, "shared.version")),
-			   to = params_minor_of(json_find_text(after, "shared.version"));
 
-	if (strcmp(key, "version") == 0 && from && to && (to < from || to > from + 1))
-		return (struct effect){.kind = EFFECT_NONE,
-			.note = to < from
-					? "control planes that have all been upgraded refuse an earlier minor version"
-					: "control planes refuse to skip a minor version, so upgrade one at a time"};
+	if (!effect)
+		return (struct effect){.kind = EFFECT_NEXT_BOOT,
+			.note = "this release does not know that key, so the roles lose it"};
+	if (strcmp(key, "version") == 0 && site->version_change.note)
+		return site->version_change;
 	if (str_has_prefix(key, "recover") && !json_find(after, "shared.recover"))
 		return (struct effect){.kind = EFFECT_LIVE,
 			.note = "no further machine starts a recovery"};
+	if (strcmp(key, "networking.podCIDR") == 0 &&
+		(has_ipv6_pods(before) || has_ipv6_pods(after)))
+		return (struct effect){.kind = EFFECT_NEXT_BOOT,
+			.note = "the cluster keeps its ranges, but workers set up their address families by this value; restore it"};
 	if (role_has_word("addons.flannel addons.cilium addons.calico", key) &&
 		!*json_text_at(after, "podNetwork"))
-		return (struct effect){.kind = EFFECT_NONE,
-			.note = "a pod network is never pruned, and keeps running unmanaged"};
-	return effect ? *effect
-		      : (struct effect){.kind = EFFECT_NONE,
-				.note = "this release does not know that key"};
+		return changes_archives(after, key)
+			       ? (struct effect){.kind = EFFECT_NEXT_BOOT,
+					 .note = "a pod network is never pruned, and keeps running unmanaged, but the machines no longer get its images"}
+			       : (struct effect){.kind = EFFECT_NONE,
+					 .note = "a pod network is never pruned, and keeps running unmanaged"};
+	if (effect->kind == EFFECT_ADDON && !addons_follow(site) &&
+		changes_archives(after, key))
+		return (struct effect){.kind = EFFECT_NEXT_BOOT,
+			.note = "this changes only the images that the machines get; for the add-on itself, set addons.follow to true"};
+	return *effect;
 }

@@ -19,6 +19,7 @@
 #include "kube/pki/kubeconfig.h"
 #include "record/record.h"
 #include "site/change/other_cluster.h"
+#include "site/change/version.h"
 #include "site/render/cluster_record.h"
 
 /* Between two questions: so long, and longer for each machine, whose Node is some 10 KB. */
@@ -130,8 +131,11 @@ static int list_nodes(struct question *question)
 		api_get(client.api, "/api/v1/nodes?limit=1", &first, &err) == 0)
 		(void)dprintf(question->answer, VERSION_MARK " %s\n",
 			json_find_text(first, "metadata.resourceVersion"));
-	return api_each(client.api, "/api/v1/nodes", print_to, &question->answer, &err) <
-	       0;
+	if (api_each(client.api, "/api/v1/nodes", print_to, &question->answer, &err) < 0)
+		return 1;
+	/* The next list tries again. */
+	IGNORE_RESULT(version_record(question->site, client.api, &err));
+	return 0;
 }
 
 static void print_event(void *fd, json_t *event)

@@ -18,6 +18,7 @@
 #include "site/change/inputs.h"
 #include "site/change/lineage.h"
 #include "site/change/other_cluster.h"
+#include "site/change/version.h"
 #include "site/render/cluster_record.h"
 #include "site/render/render.h"
 #include "site/seal/seal.h"
@@ -324,6 +325,7 @@ int site_write(struct site *site, struct err *err)
 	if (site->is_blocked)
 		screen_say(site->screen, "warning: %s", buf_text(&warning));
 	TRY(change_check(site, err));
+	TRY(version_select(site, false, err));
 	TRY(site_write_registries(site, err));
 	/* A mistake of the document shows in its roles, before anything is served anew. */
 	TRY(site_make_roles(site, &files, err));

@@ -17,6 +17,7 @@
 #include "fetch/fetch.h"
 #include "host/env.h"
 #include "kube/assets/params.h"
+#include "kube/config/effects.h"
 #include "net/address.h"
 #include "role/cluster_document.h"
 #include "site/serve/screen.h"
@@ -65,6 +66,7 @@ struct site {
 	/* From the last roles that were made. */
 	json_t *addons; /* see site/addons/addons.h */
 	struct cluster_params params;
+	struct effect version_change; /* see site/change/version.h; no note: as usual */
 	bool has_cluster; /* it is known to exist, even if that could not be recorded */
 	bool has_chosen_images; /* for the parameters that all of those roles share */
 	bool is_blocked;        /* by other_cluster_blocks(), so there are no roles */

@@ -15,6 +15,7 @@
 #include "role/cloud/groups.h"
 #include "site/addons/addons.h"
 #include "site/change/revisions.h"
+#include "site/change/version.h"
 #include "site/cloud/enrollment.h"
 #include "site/rack/rack.h"
 #include "site/render/cluster_record.h"
@@ -452,6 +453,7 @@ int site_check_roles(struct site *site, struct err *err)
 {
 	struct render_files files CLEANUP(render_files_done) = {.count = 0};
 
+	TRY(version_select(site, true, err));
 	return site_make_roles(site, &files, err);
 }
 

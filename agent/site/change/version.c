@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: MIT */
+#include "site/change/version.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "formats/json.h"
+#include "kube/api/shared_config.h"
+#include "record/record.h"
+#include "site/change/change.h"
+#include "site/render/cluster_record.h"
+#include "site/serve/nodes.h"
+#include "site/serve/site_parts.h"
+
+enum verdict {
+	VERDICT_UPGRADE,
+	VERDICT_ABANDONS,
+	VERDICT_MAY_ABANDON,
+	VERDICT_TOO_OLD,
+	VERDICT_TOO_NEW
+};
+
+/* Minor versions. */
+struct minors {
+	unsigned int wanted, served;
+	unsigned int cluster; /* 0 if it is not known */
+	bool is_current;      /* otherwise an upgrade may have finished since */
+};
+
+static enum verdict judge(const struct minors *minors)
+{
+	const unsigned int newest = minors->is_current || minors->cluster > minors->served
+					    ? minors->cluster
+					    : minors->served;
+
+	if (minors->wanted < minors->cluster)
+		return VERDICT_TOO_OLD;
+	if (minors->wanted > newest + 1)
+		return VERDICT_TOO_NEW;
+	if (minors->wanted > minors->served)
+		return VERDICT_UPGRADE;
+	return minors->is_current ? VERDICT_ABANDONS : VERDICT_MAY_ABANDON;
+}
+
+static int ask_cluster(struct api *api, unsigned int *ret, struct err *err)
+{
+	json_t *config CLEANUP(json_done) = NULL;
+
+	if (shared_config_cluster(api, &config, err) < 0)
+		return err->code;
+	*ret = params_minor_of(json_text_at(config, "kubernetesVersion"));
+	return *ret ? 0 : err_set(err, E_FORMAT, "kubeadm-config names no version");
+}
+
+static int write_minor(const struct site *site, unsigned int minor, struct err *err)
+{
+	const struct str_path line = str_path("1.%u\n", minor);
+
+	return site_put(site, RECORD_SITE_VERSION, BUF_OF(line.text), err);
+}
+
+int version_record(const struct site *site, struct api *api, struct err *err)
+{
+	unsigned int minor = 0;
+
+	TRY(ask_cluster(api, &minor, err));
+	return write_minor(site, minor, err);
+}
+
+static void find_cluster(const struct site *site, bool recovers, struct minors *minors)
+{
+	struct client client CLEANUP(client_done) = {.api = NULL};
+	struct err ignored = ERR_INIT;
+	char line[32];
+
+	minors->is_current = nodes_connect(site, &client, &ignored) == 0 &&
+			     ask_cluster(client.api, &minors->cluster, &ignored) == 0;
+	/* A recovery may restore the cluster as it was before an upgrade. */
+	if (!minors->is_current && !recovers &&
+		fs_read_line(site->fd, RECORD_SITE_VERSION, line, sizeof(line)) == 0)
+		minors->cluster = params_minor_of(line);
+}
+
+static bool is_changed(const json_t *before, const json_t *after, const char *path)
+{
+	return !json_same(json_find(before, path), json_find(after, path));
+}
+
+static bool names_kubelet(const json_t *machine)
+{
+	const json_t *artifacts = json_object_get(machine, "artifacts");
+
+	for (size_t i = 0; i < json_array_size(artifacts); i++)
+		if (str_has_suffix(json_text_at(json_array_get(artifacts, i), "path"),
+			    "/kubelet"))
+			return true;
+	return json_find(machine, "node.kubelet.binary") != NULL;
+}
+
+/* Returns 1 if the operator's own kubelet or images have changed too. They would not fit the previous version. */
+static int brings_binaries(const struct site *site, const json_t *before, struct err *err)
+{
+	json_t *after CLEANUP(json_done) = NULL, *machine;
+	const char *name;
+
+	TRY(change_snapshot(site, &after, err));
+	json_object_foreach(json_object_get(after, "machines"), name, machine)
+	{
+		const json_t *old =
+			json_object_get(json_object_get(before, "machines"), name);
+
+		if (old && (is_changed(old, machine, "archives") ||
+				   is_changed(old, machine, "node.kubelet.image") ||
+				   (is_changed(old, machine, "artifacts") &&
+					   names_kubelet(machine))))
+			return 1;
+	}
+	return is_changed(before, after, "shared.archives");
+}
+
+static int keep_served(struct site *site, const char *served, struct err *err)
+{
+	char *copy = strdup(served);
+
+	TRY(OOM_IF(!copy, err));
+	screen_say(site->screen,
+		"warning: the machines keep Kubernetes %s: set 'version' in %s back to that",
+		served, str_base_name(site->path));
+	free(site->document.version);
+	site->document.version = copy;
+	return 0;
+}
+
+static int select_minor(struct site *site, const json_t *before, const char *served,
+	bool is_dry, struct err *err)
+{
+	/* The second effect is for a version that comes with its own binaries, and therefore always reaches the roles. */
+	static const struct effect answers[][2] = {
+		[VERDICT_ABANDONS] = {{.kind = EFFECT_REBOOT,
+			.note = "this abandons the upgrade: only the machines that have taken it go back"}},
+		[VERDICT_MAY_ABANDON] = {{.kind = EFFECT_REBOOT,
+			.note = "this abandons the upgrade, but the API server does not tell whether it has finished; if it has, the workers go back and the control planes refuse"}},
+		[VERDICT_TOO_OLD] =
+			{{.kind = EFFECT_NONE,
+				 .note = "the cluster runs a later minor version, and a finished upgrade cannot be undone"},
+				{.kind = EFFECT_REBOOT,
+					.note = "the workers go back to the earlier minor version, and the control planes refuse it"}},
+		[VERDICT_TOO_NEW] = {
+			{.kind = EFFECT_NONE,
+				.note = "control planes cannot skip a minor version, so finish one upgrade at a time"},
+			{.kind = EFFECT_NEXT_BOOT,
+				.note = "members refuse to skip a minor version, and new machines cannot join"}}};
+	const bool recovers = site->document.shared.recover.id >
+			      json_integer_value(json_find(before, "shared.recover.id"));
+	struct minors minors = {.wanted = params_minor_of(site->document.version),
+		.served = params_minor_of(served)};
+	enum verdict verdict;
+	int is_own = 0;
+
+	/* What was reported as not applied must not start by itself, such as when `serve` restarts. */
+	if (strcmp(json_find_text(before, "shared.version"), site->document.version) == 0)
+		return keep_served(site, served, err);
+	find_cluster(site, recovers, &minors);
+	if (minors.is_current && !is_dry)
+		TRY(write_minor(site, minors.cluster, err));
+	verdict = judge(&minors);
+	if (answers[verdict][0].kind == EFFECT_NONE && json_object_size(before))
+		is_own = brings_binaries(site, before, err);
+	if (is_own < 0)
+		return is_own;
+	site->version_change = answers[verdict][is_own];
+	return site->version_change.kind == EFFECT_NONE ? keep_served(site, served, err)
+							: 0;
+}
+
+int version_select(struct site *site, bool is_dry, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct role role CLEANUP(role_done) = {.name = NULL};
+	json_t *before CLEANUP(json_done) = NULL;
+	const char *wanted = site->document.version;
+	struct cluster_params params;
+
+	site->version_change = (struct effect){.note = NULL};
+	/* Rendering refuses a version that this release does not know. */
+	if (!wanted || params_init(&params, wanted, NULL) < 0)
+		return 0;
+	if (!cluster_record_exists(site->fd))
+		return is_dry ? 0 : write_minor(site, params.minor, err);
+	if (record_read(site->fd, PATH(RECORD_SITE_ROLES "/%s.yaml", site->first.name),
+		    &text, NULL) < 0 ||
+		role_parse_known(&text, &role, NULL, NULL) < 0 || !role.cluster.version)
+		return 0;
+	if (strcmp(wanted, role.cluster.version) == 0)
+		site->version_change = (struct effect){.kind = EFFECT_LIVE,
+			.note = "the machines have kept this version"};
+	if (params.minor == params_minor_of(role.cluster.version))
+		return 0;
+	before = site_read_json(site, RECORD_SITE_SNAPSHOT);
+	return select_minor(site, before, role.cluster.version, is_dry, err);
+}
