@@ -6,7 +6,7 @@ import sys
 import tarfile
 
 CORPORA = pathlib.Path(__file__).resolve().parents[2] / "tests/compat/releases"
-RELEASES = ("264565f", "fe7e4aa")  # oldest first
+RELEASES = ("264565f", "fe7e4aa", "77ea51b0")  # oldest first
 
 
 def released_keys(release: str, kind: str) -> set[str]:
