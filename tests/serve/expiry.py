@@ -2,14 +2,19 @@
 """Certificates that age: the site's own are renewed, and all are shown."""
 import base64
 import json
+import os
 import re
+import shutil
 import ssl
 import time
 
+import yaml
+
 from bootstrap import ApiServer, render, write_for_render
 from browser import Browser
-from stage import DOCUMENT, HOST, LAB, TOP, WORK, Serve, has, pair, promenade, sh, tree, until, write
-from testrig import x509
+from stage import AGENT, DOCUMENT, HOST, LAB, TOP, WORK, Serve, has, pair, promenade, sh, tree, until, write
+from testrig import commands, x509
+from testrig.disk import CLOCK
 
 DAY = 86400
 ADMIN, SERVER, SERVER_CA = LAB / "admin.conf", LAB / "serve/tls/server.pem", LAB / "serve/tls/ca.pem"
@@ -230,3 +235,16 @@ def case_clocks_that_are_far_apart():
         first.tells("update", "the role asks for no reboot", "SUCCESS", timestamp=time.time())
         until(lambda: not warning_of(first))
         assert serve.said().count("warning: cp:") == 1
+
+
+def case_what_a_wrong_clock_has_issued():
+    """After the clock is corrected, a signed role's serial still rises, and a credential lasts only for hours again."""
+    x509.new_key("key")
+    write(*pair())
+    serials, agent = [], shutil.copy(CLOCK, os.path.dirname(AGENT))  # beside the netboot image
+    for days in (0, 730, 0, 0):
+        commands.output(agent, "serve", "--write", "--key", "key", DOCUMENT,
+                        env={**os.environ, "BOOT_CLOCK": str(days * DAY), "ASAN_OPTIONS": "detect_leaks=0"})
+        serials.append(yaml.safe_load((LAB / "roles/w1.yaml").read_text())["serial"])
+        assert x509.days_left(pem_of(LAB / "credentials/w1.pem")) == days + 1
+    assert serials[0] < serials[1] < serials[2] == serials[3], serials

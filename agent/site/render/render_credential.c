@@ -42,6 +42,8 @@ static const char *why_useless(const struct render *render, const struct buf *pe
 		return "has expired";
 	if (info.not_after - render->input->now < left_s)
 		return "ends soon";
+	if (left_s && info.not_after - render->input->now > 2 * left_s + HOUR_S)
+		return "was issued by a clock that was ahead";
 	/* A worker's bundle ends with the CA that issued it. Verifying thousands of them would stall `serve` at each edit. */
 	if (render->input->refresh && render->input->now >= info.not_before &&
 		str_has_suffix(buf_text(pem), buf_text(ca)))

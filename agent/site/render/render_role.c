@@ -154,7 +154,8 @@ static int fill_cluster(const struct render *render,
 }
 
 /* A signed role must have notAfter and a serial (design.md#trust). */
-static int put_times(const struct render *render, int64_t made, json_t *role)
+static int put_times(
+	const struct render *render, int64_t made, uint64_t next_serial, json_t *role)
 {
 	const struct cluster_document *document = render->input->document;
 	bool is_signed = render->input->signing_key != NULL;
@@ -164,7 +165,7 @@ static int put_times(const struct render *render, int64_t made, json_t *role)
 	char text[32];
 
 	if (!serial && is_signed)
-		serial = (uint64_t)made;
+		serial = next_serial;
 	if (serial)
 		TRY(json_object_set_new(
 			role, "serial", json_integer((json_int_t)serial)));
@@ -281,38 +282,44 @@ static int add_signature(struct render *render, const char *path, const struct b
 }
 
 /* When the signed role in text was made; 0 where it is none, or half of its time is over. */
-static int64_t find_time(const struct render_input *input, const struct buf *text)
+static int64_t find_time(
+	const struct render_input *input, const struct buf *text, uint64_t *ret_serial)
 {
 	const int64_t valid_s = (int64_t)input->document->role_days * DAY_S;
 	struct role role CLEANUP(role_done) = {.name = NULL};
 	struct role_mistakes mistakes = {.count = 0};
 	struct err err = ERR_INIT;
 
-	if (role_parse(buf_text(text), text->len, &role, &mistakes, &err) < 0 ||
-		role.not_after < input->now + valid_s / 2 ||
+	if (role_parse(buf_text(text), text->len, &role, &mistakes, &err) < 0)
+		return 0;
+	*ret_serial = role.serial;
+	if (role.not_after < input->now + valid_s / 2 ||
 		role.not_after > input->now + valid_s)
 		return 0;
 	return role.not_after - valid_s;
 }
 
 /* A new serial costs a machine a write, or a reboot. So a role that is refreshed keeps its times while all else is the
- * same. */
+ * same. Machines reject a lower serial, so it keeps rising after this host's clock has been set back. */
 static int write_role(
 	const struct render *render, json_t *role, const char *path, struct buf *ret)
 {
 	const struct render_input *input = render->input;
 	struct buf old CLEANUP(buf_done) = BUF_INIT;
+	const uint64_t now = (uint64_t)input->now;
+	uint64_t serial = 0;
 	int64_t made;
 
 	if (input->refresh && input->signing_key &&
-		render_read(render, path, &old) == 0 && (made = find_time(input, &old))) {
-		TRY(put_times(render, made, role));
+		render_read(render, path, &old) == 0 &&
+		(made = find_time(input, &old, &serial))) {
+		TRY(put_times(render, made, serial, role));
 		TRY(yaml_write(role, ret));
 		if (strcmp(buf_text(ret), buf_text(&old)) == 0)
 			return 0;
 		buf_done(ret);
 	}
-	TRY(put_times(render, input->now, role));
+	TRY(put_times(render, input->now, serial > now ? serial + 1 : now, role));
 	return yaml_write(role, ret);
 }
 
