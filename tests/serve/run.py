@@ -20,6 +20,7 @@ import machines
 import page
 import policy_files
 import process
+import pruning
 import releases
 import runner
 import safekeeping
@@ -28,7 +29,7 @@ import wrong_site
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
          for module in (adoption, architecture, artifacts, bootstrap, cloud, configuration, downloads, every_key, expiry,
-                        flags, folder, large, machines, page, policy_files, process, releases, safekeeping, terminal, wrong_site)
+                        flags, folder, large, machines, page, policy_files, process, pruning, releases, safekeeping, terminal, wrong_site)
          for name, function in vars(module).items() if name.startswith("case_")}
 
 
