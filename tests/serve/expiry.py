@@ -221,6 +221,7 @@ def case_clocks_that_are_far_apart():
 
     with Serve() as serve:
         own = time.time() - 730 * DAY
+        first.tells("prepare", "the previous boot", "SUCCESS", timestamp=time.time())
         first.tells("role", "a reset clock is set later in the boot", timestamp=own)
         worker.tells("clock", "the machine's verdict", "WARN", timestamp=own)
         worker.tells("time", "a later warning", "WARN", timestamp=own)

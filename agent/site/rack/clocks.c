@@ -41,13 +41,22 @@ static void warn(
 	machine->has_new_warning = true;
 }
 
+/* A machine that does not load its kernel from this host counts as prepared until it asks for its role. */
+static bool is_after_boot(const struct rack_machine *machine, const char *name)
+{
+	return machine->state == RACK_PREPARED &&
+	       (strcmp(name, "promenade/prepare") == 0 ||
+		       strcmp(name, "promenade/update") == 0 ||
+		       strcmp(name, "promenade/settle") == 0);
+}
+
 /* Early in a boot the machine has not chosen its time yet. Its verdict is kept, because it says more than this host can
  * know, and the warnings of later steps would replace it. */
 void clocks_take(json_t *warnings, const struct rack *rack, struct rack_machine *machine,
 	const json_t *request)
 {
 	json_t *event CLEANUP(json_done) = NULL;
-	const char *known = json_text_at(warnings, machine->name);
+	const char *known = json_text_at(warnings, machine->name), *name;
 	int64_t host, own;
 	bool is_verdict;
 
@@ -57,9 +66,9 @@ void clocks_take(json_t *warnings, const struct rack *rack, struct rack_machine 
 	event = json_loads(json_text_at(request, "event"), 0, NULL);
 	host = time_at(request, "time");
 	own = time_at(event, "timestamp");
-	is_verdict = machine->has_new_warning &&
-		     strcmp(json_text_at(event, "name"), "promenade/clock") == 0;
-	if (!host || !own || (machine->state != RACK_PREPARED && !is_verdict))
+	name = json_text_at(event, "name");
+	is_verdict = machine->has_new_warning && strcmp(name, "promenade/clock") == 0;
+	if (!host || !own || (!is_after_boot(machine, name) && !is_verdict))
 		return;
 	if (!clock_gap_is_wide(host, own)) {
 		if (strcmp(machine->warning, known) == 0)
