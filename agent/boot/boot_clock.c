@@ -146,12 +146,12 @@ static bool shift(struct boot_clock *clock, int64_t by_s)
 	return false;
 }
 
-void boot_restore_clock(struct boot_clock *clock, enum boot_time set_by)
+void boot_restore_clock(struct boot_clock *clock)
 {
 	const int64_t by_s = boot_own_time(clock) - (int64_t)time(NULL);
 
 	if (llabs(by_s) > BOOT_CLOCK_TRUST_S && shift(clock, by_s))
-		clock->set_by = set_by;
+		clock->set_by = BOOT_TIME_OWN;
 }
 
 static bool is_credible(const struct boot_clock *clock, int64_t behind_s)
@@ -249,8 +249,9 @@ int64_t boot_claim_clock(struct boot_clock *clock, const struct fetch_config *co
 
 		if (!boot_ask_date(fetch, urls->items[i], CLAIM_MS, &behind))
 			continue;
-		if (clock->set_by == BOOT_TIME_NOBODY && behind > BOOT_CLOCK_TRUST_S &&
-			is_credible(clock, behind))
+		if ((clock->set_by == BOOT_TIME_NOBODY ||
+			    clock->set_by == BOOT_TIME_OWN) &&
+			behind > BOOT_CLOCK_TRUST_S && is_credible(clock, behind))
 			return shift(clock, behind) ? behind : 0;
 		refuse_claim(clock, behind);
 	}

@@ -40,7 +40,7 @@ enum boot_time {
 	BOOT_TIME_NOBODY,
 	BOOT_TIME_HTTPS, /* the role's server, by its Date: to the second */
 	BOOT_TIME_NTP,
-	BOOT_TIME_OWN /* restored, and a third clock agrees */
+	BOOT_TIME_OWN /* restored by boot_choose_clock() */
 };
 
 struct boot_clock {
@@ -88,8 +88,8 @@ int64_t boot_own_time(const struct boot_clock *clock) MUST_USE;
 /* True when the machine had a credible time of its own, and the server's is minutes or more from it. */
 bool boot_is_clock_disputed(const struct boot_clock *clock) MUST_USE;
 
-/* Sets the clock to boot_own_time(), and notes who vouches for that time. */
-void boot_restore_clock(struct boot_clock *clock, enum boot_time set_by);
+/* Sets the clock to boot_own_time(). */
+void boot_restore_clock(struct boot_clock *clock);
 
 /* How far the clock is behind that of an HTTPS server; false if the server does not say. Blocks up to max_ms. */
 bool boot_ask_date(struct fetch *fetch, const char *url, unsigned int max_ms,

@@ -31,26 +31,26 @@ enum verdict {
 };
 
 static const struct {
-	enum boot_time
-		set_by; /* BOOT_TIME_NOBODY keeps a control plane from issuing certificates */
+	bool keeps_own;
 	const char *text;
 } verdicts[] = {
-	[VERDICT_NOT_CREDIBLE] = {BOOT_TIME_NOBODY,
+	[VERDICT_NOT_CREDIBLE] = {true,
 		"The machine keeps its time, because it cannot accept the server's: " FIX_SERVER},
-	[VERDICT_CLUSTER_FOR_OWN] = {BOOT_TIME_OWN,
-		"The machine keeps its time, which is also the cluster's: " FIX_SERVER},
-	[VERDICT_CLUSTER_FOR_SERVER] = {BOOT_TIME_HTTPS,
+	[VERDICT_CLUSTER_FOR_OWN] = {true,
+		"The machine keeps its time, which is also the cluster's: " FIX_SERVER
+		". If that one is right, give the machines a time server"},
+	[VERDICT_CLUSTER_FOR_SERVER] = {false,
 		"The machine takes the server's time, which is also the cluster's: " FIX_MACHINE},
-	[VERDICT_NTP_FOR_OWN] = {BOOT_TIME_OWN,
+	[VERDICT_NTP_FOR_OWN] = {true,
 		"The machine keeps its time, which is also the time server's: " FIX_SERVER},
-	[VERDICT_NTP_FOR_SERVER] = {BOOT_TIME_HTTPS,
+	[VERDICT_NTP_FOR_SERVER] = {false,
 		"The machine takes the server's time, which is also the time server's: " FIX_MACHINE},
-	[VERDICT_RAN_LATER] = {BOOT_TIME_HTTPS,
+	[VERDICT_RAN_LATER] = {false,
 		"The machine takes the server's time, because its disk has files that are newer than its own time: " FIX_MACHINE},
-	[VERDICT_MEMBER] = {BOOT_TIME_NOBODY,
+	[VERDICT_MEMBER] = {true,
 		"The machine keeps its time, because it is a member of its cluster at that time: " FIX_SERVER
 		". If that one is right, set the machine's clock, or give it a time server"},
-	[VERDICT_NO_EVIDENCE] = {BOOT_TIME_HTTPS,
+	[VERDICT_NO_EVIDENCE] = {false,
 		"The machine takes the server's time. If that is wrong, " FIX_SERVER
 		" and netboot the machine again; otherwise " FIX_MACHINE},
 };
@@ -161,6 +161,9 @@ static enum verdict find_verdict(struct boot_role *asked)
 	if (llabs(seen.own - now) <= BOOT_CLOCK_TRUST_S)
 		return VERDICT_NOT_CREDIBLE;
 	read_membership(asked, &seen);
+	/* New machines often come with local time, and have no cluster to wait for yet. */
+	if (!seen.member_until && !clock_gap_is_wide(seen.own, now))
+		return VERDICT_NO_EVIDENCE;
 	if (ask_cluster(asked, &behind_s))
 		seen.cluster = now + behind_s;
 	else if (asked->clock->set_by == BOOT_TIME_NTP)
@@ -178,21 +181,19 @@ void boot_choose_clock(struct boot_role *asked)
 	char gap[CLOCK_GAP_TEXT_SIZE], text[ERR_TEXT_MAX];
 	enum verdict verdict;
 	int64_t own, server;
-	bool keeps_own;
 
 	if (!boot_is_clock_disputed(clock))
 		return;
 	verdict = find_verdict(asked);
 	own = boot_own_time(clock);
 	server = own + clock->server_ahead_s;
-	keeps_own = verdicts[verdict].set_by != BOOT_TIME_HTTPS;
-	if (keeps_own) {
-		boot_restore_clock(clock, verdicts[verdict].set_by);
+	if (verdicts[verdict].keeps_own) {
+		boot_restore_clock(clock);
 		facts->clock_synced = clock->set_by != BOOT_TIME_NOBODY;
 		facts->clock_unix = (int64_t)time(NULL);
 	}
 	clock->server_ahead_s = 0;
-	if (!keeps_own && !clock_gap_is_wide(server, own))
+	if (!verdicts[verdict].keeps_own && !clock_gap_is_wide(server, own))
 		return;
 	(void)snprintf(text, sizeof(text), "%s. %s", clock_gap_describe(server, own, gap),
 		verdicts[verdict].text);

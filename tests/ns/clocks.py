@@ -7,7 +7,7 @@ import shutil
 import time
 
 import dated
-from testrig import commands, netboot, os_tree, web, x509
+from testrig import commands, netboot, os_tree, wait, web, x509
 from testrig.commands import run
 from testrig.x509 import DAY
 
@@ -173,16 +173,49 @@ cluster: {{action: join, role: {self.kind}, version: "1.35.4", endpoint: "https:
             self.assertIn("/credential", self.boot_server.paths)
         self.assertIn(f"also the cluster's: {FIX_MACHINE}", boot.console)
 
-    def test_control_plane_renews_only_by_a_confirmed_clock(self):
+    def test_control_plane_renews_by_the_clock_that_it_keeps(self):
         self.make_member("control-plane")
         certificate = self.disk / "etc/kubernetes/pki/apiserver.crt"
         self.boot_server_at(730)
         self.check_os_starts_at(self.start_at(0), 0, FIX_SERVER)
-        self.assertFalse(certificate.exists())
-        self.cluster_at(0)
-        self.boot_server_at(730)
-        self.check_os_starts_at(self.start_at(0), 0, f"also the cluster's: {FIX_SERVER}")
         self.assertEqual(x509.days_left(certificate.read_text()), 365)
+        self.cluster_at(0)
+        self.check_os_starts_at(self.start_at(0), 0, f"also the cluster's: {FIX_SERVER}. If that one is right")
+        self.assertEqual(x509.days_left(certificate.read_text()), 365)
+
+    def test_recovery_needs_no_third_clock(self):
+        self.make_member("control-plane")
+        self.keys += ', recover: {id: 1, "on": node-1}'
+        self.member_role()
+        self.boot_server_at(60)
+        boot = self.start_at(0)
+        self.assertTrue(boot.await_text("step=cluster state=failed", 60), boot.console)
+        boot.cut()
+        self.assertRegex(boot.console, "The machine keeps its time")
+        self.assertRegex(boot.console, "step=cluster state=failed .*neither a snapshot nor")  # this rig's etcd has no data
+
+    def test_new_machine_with_a_clock_in_local_time(self):
+        """It takes the server's time without asking the cluster."""
+        self.make_member()
+        (self.disk / "etc/kubernetes/kubelet.conf").unlink()
+        (self.disk / KUBELET_PEM[1:]).unlink()
+        api = self.cluster_at(0)
+        self.boot_server_at(0)
+        boot = self.start_at(8 / 24)
+        self.assertTrue(boot.await_text("step=cluster state=failed", 60), boot.console)
+        boot.cut()
+        self.assertEqual(set(api.paths), {"/version"})
+
+    def test_member_that_keeps_its_clock_gets_the_role_at_each_attempt(self):
+        """The server's certificate is not valid yet by the time that the first attempt restores."""
+        self.make_member()
+        (self.disk / "etc/promenade/cluster").unlink()  # each attempt now needs the API, which has only a clock
+        self.cluster_at(0)
+        self.boot_server_at(60, valid=(50, 140))
+        boot = self.boot_with_clock("promenade.rolewait=600", speed=10)
+        wait.within(60, lambda: self.boot_server.paths.count("/role.yaml") > 1)
+        boot.cut()
+        self.assertGreater(self.boot_server.paths.count("/role.yaml"), 1, boot.console)
 
     def test_member_keeps_its_clock_through_a_crash_and_a_fallback(self):
         self.make_member()
