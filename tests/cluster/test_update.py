@@ -470,7 +470,7 @@ class Turns(UpdateCase):
             self.pod(name, labels={"app": "db"})
         self.budget("one", None, 2, minAvailable=1, selector={"matchExpressions": [{"key": "app", "operator": "In", "values": ["db"]}]})
         with self.rolled(self.w1, drainSeconds=1):
-            for spec in ({"unschedulable": True}, {"taints": [{"key": "example.com/starting", "effect": "NoSchedule"}]}):
+            for spec in ({"unschedulable": True}, {"taints": [{"key": "node-role.kubernetes.io/infra", "effect": "NoSchedule"}]}):
                 with self.other_node(**spec):
                     self.assertRegex(self.w1.run("update", status=3), "pod default/db0 is in the way.*budget one does not allow its 2 pods")
                     self.is_free(self.w1)

@@ -9,7 +9,7 @@
 #include "host/systemd.h"
 #include "units/units.h"
 
-#define CONTROL_PLANE_TAINT "node-role.kubernetes.io/"
+#define ROLE_TAINT "node-role.kubernetes.io/"
 /* Kubernetes sets these for a cordon and for a Node's conditions. */
 #define CONDITION_TAINT "node.kubernetes.io/"
 
@@ -39,7 +39,8 @@ static enum drain_room room_on(const json_t *node, const json_t *own)
 			(!str_has_prefix(key, CONDITION_TAINT) &&
 				api_json_find(json_find(own, "spec.taints"), "key", key)))
 			continue;
-		if (str_has_prefix(key, CONTROL_PLANE_TAINT))
+		if (strcmp(key, ROLE_TAINT "control-plane") == 0 ||
+			strcmp(key, ROLE_TAINT "master") == 0)
 			return DRAIN_ROOM_NONE;
 		is_closed = true;
 	}
