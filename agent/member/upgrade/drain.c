@@ -222,7 +222,8 @@ static int store_record(struct drain *drain, struct err *err)
 /* Begins the drain if a dry run shows that no budget blocks it. */
 static int try_begin(struct drain *drain, struct err *err)
 {
-	json_t *budgets CLEANUP(json_done) = drain_list_budgets(drain->target->api), *pod;
+	json_t *budgets CLEANUP(json_done) = drain_list_budgets(drain->target->api, err),
+			*pod;
 	size_t i;
 
 	(void)json_object_clear(drain->ranks);
@@ -364,9 +365,9 @@ static int try_skip(struct drain *drain, struct err *err)
 
 	if (room != DRAIN_ROOM_CLOSED)
 		return room < 0 ? room : room == DRAIN_ROOM_NONE ? DRAIN_SKIPPED : 0;
-	budgets = drain_list_budgets(drain->target->api);
+	budgets = drain_list_budgets(drain->target->api, err);
 	if (!budgets)
-		return 0;
+		return err->code == -E_FORBIDDEN ? 0 : err->code;
 	TRY(list_remaining(drain, err));
 	json_array_foreach(drain->pods, i, pod)
 	{

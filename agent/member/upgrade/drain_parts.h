@@ -40,9 +40,9 @@ bool drain_is_terminating(const json_t *pod) MUST_USE;
 int drain_evict(
 	struct api *api, const json_t *pod, bool is_dry_run, struct err *err) MUST_USE;
 
-/* An array of the cluster's PodDisruptionBudgets, or NULL if they cannot be read. Caller
+/* An array of the cluster's PodDisruptionBudgets, or NULL with an error of api_each(). Caller
  * json_decref()s. */
-json_t *drain_list_budgets(struct api *api) MUST_USE;
+json_t *drain_list_budgets(struct api *api, struct err *err) MUST_USE;
 
 /* The budget that covers the pod, or NULL. Borrowed. */
 const json_t *drain_find_budget(const json_t *budgets, const json_t *pod) MUST_USE;

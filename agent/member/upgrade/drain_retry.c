@@ -170,7 +170,7 @@ static int check_blocker(const struct drain_target *target, json_t *record,
 	}
 	if (!found->has_returned || json_is_true(json_object_get(entry, "isRefused")))
 		return 0;
-	budgets = drain_list_budgets(target->api);
+	budgets = drain_list_budgets(target->api, &why);
 	if (budgets && drain_allowed_by(drain_find_budget(budgets, found->blocker)) >
 			       json_integer_value(json_object_get(entry, "allowed")))
 		return 0;

@@ -77,12 +77,11 @@ static int collect_budget(void *budgets, const json_t *budget, struct err *err)
 	return OOM_IF(json_array_append_new(budgets, json_deep_copy(budget)) < 0, err);
 }
 
-json_t *drain_list_budgets(struct api *api)
+json_t *drain_list_budgets(struct api *api, struct err *err)
 {
 	json_t *budgets = json_array();
 
-	if (api_each(api, DRAIN_BUDGETS_PATH, collect_budget, budgets,
-		    &(struct err)ERR_INIT) < 0)
+	if (api_each(api, DRAIN_BUDGETS_PATH, collect_budget, budgets, err) < 0)
 		json_done(&budgets);
 	return budgets;
 }
