@@ -321,7 +321,7 @@ class Turns(UpdateCase):
     def fails_on(self, name, *words):
         """Runs a drain that evicts pods and then fails."""
         said = self.w1.run("update", *words, status=3)
-        self.assertRegex(said, f"not drained after 1 s: pod default/{name} is in the way; the drain is repeated when")
+        self.assertRegex(said, f"not drained after 1 s: pod default/{name} is in the way; .*'promenade update --retry'")
         self.assertNotIn("drainSeconds", said)
         self.is_free(self.w1)
 

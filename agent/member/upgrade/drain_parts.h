@@ -9,7 +9,7 @@
 #define DRAIN_PODS_PATH "/api/v1/pods?fieldSelector=spec.nodeName%%3D%s"
 #define DRAIN_STATIC_POD "kubernetes.io/config.mirror" /* an annotation */
 #define DRAIN_REMEDY                                                                     \
-	"the drain is repeated when that changes, or when you raise update.generation"
+	"the drain is repeated when that changes, or by 'promenade update --retry' on the node"
 
 /* The arguments for "%s/%s". */
 #define DRAIN_POD_NAME(pod)                                                              \

@@ -204,6 +204,6 @@ int drain_check_retry(const struct drain_target *target, struct err *err)
 	if (*json_text_at(record, "blocker") || !found.has_returned)
 		return 0;
 	return err_set(err, E_TIMEOUT,
-		"the node is not drained: its pods were evicted once without a reboot (%s); raise update.generation to try again",
+		"the node is not drained: its pods were evicted once without a reboot (%s); to try again, run 'promenade update --retry' on the node",
 		json_text_at(record, "why"));
 }
