@@ -363,6 +363,8 @@ int update_settle(struct service *service, struct survey *survey, struct err *er
 	if (next.action != NEXT_END_LOCK)
 		return 0; /* an update has come in between */
 	(void)str_copy(turn.note.role, sizeof(turn.note.role), next.lock_role);
+	/* After a boot with a newer agent, the next machine needs the rights that this one creates. */
+	IGNORE_RESULT(turn_make_lock(&turn, err));
 	TRY(turn_end(&turn, next.lock, err));
 	survey->records.lock = turn.note;
 	if (next.why.code)

@@ -24,6 +24,7 @@ MAPS = "/api/v1/namespaces/kube-system/configmaps/"
 LOCK, PODS = MAPS + "promenade-turns", "/api/v1/namespaces/default/pods"
 BUDGETS = "/apis/policy/v1/namespaces/default/poddisruptionbudgets"
 HOOKS = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
+DRAIN_RIGHTS = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/promenade-drain"
 KUBELET_CONFIG = "var/lib/kubelet/config.yaml"
 
 
@@ -623,8 +624,11 @@ class Turns(UpdateCase):
         cp1.ask_for(self.fleet.new)
         cp1.publish()
         self.assertIn(REBOOTS, cp1.run("update"))
+        # An earlier release creates only the lock, and the first worker does not wait for the control plane's timer.
+        self.fleet.api("DELETE", DRAIN_RIGHTS)
         cp1.boot()
         self.assertRegex(cp1.run("settle"), "(?s)has released the reboot lock.*workers may follow")
+        self.assertEqual(self.fleet.request("GET", DRAIN_RIGHTS)[0], 200)
         for machine in (w1, w2):
             machine.ask_for(self.fleet.new, kubelet="crashes")
             machine.role["cluster"]["timeouts"]["ready"] = 3
