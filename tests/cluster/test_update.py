@@ -7,6 +7,7 @@ import concurrent.futures
 import contextlib
 import itertools
 import json
+import pathlib
 import signal
 import subprocess
 import threading
@@ -26,6 +27,26 @@ BUDGETS = "/apis/policy/v1/namespaces/default/poddisruptionbudgets"
 HOOKS = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
 DRAIN_RIGHTS = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/promenade-drain"
 KUBELET_CONFIG = "var/lib/kubelet/config.yaml"
+STOP_PODS = pathlib.Path(__file__).resolve().parents[2] / "agent/units/files/stop-pods.sh"
+# Each container is a process with a cgroup in a fake /proc. The fake crictl stops only the container "known".
+CONTAINERS = r"""
+mount -t tmpfs proc /proc
+cat >crictl <<'END'
+#!/bin/sh
+echo "crictl $*" >>log
+[ "$4" != known ] || { kill -QUIT "$(cat known)"; while [ -d "/proc/$(cat known)" ]; do sleep 0.1; done; }
+END
+printf '#!/bin/sh\n' >sync
+chmod +x crictl sync
+for id in known foreign; do
+    env --default-signal=QUIT sh -c 'for name in TERM QUIT; do trap "echo $0 $name >>log; rm -r /proc/$$; exit" $name; done
+        mkdir /proc/$$; echo "0::/$0.scope" >/proc/$$/cgroup; echo "PPid: 0" >/proc/$$/status; echo $$ >$0
+        for _ in $(seq 200); do sleep 0.1; done' $id &
+    until [ -s $id ]; do sleep 0.1; done
+done
+printf '2 foreign 9\n1 known 30\n' >list
+PATH=$PWD:$PATH sh "$0" list
+"""
 
 
 def enable_resolved(machine):
@@ -463,6 +484,14 @@ class Turns(UpdateCase):
             self.assertIn("has released the reboot lock", w1.run("settle"))
             self.is_free(w1)
             self.assertEqual(self.running(), {"app"})
+
+    def test_3_pods_stop_with_crictl(self):
+        """A runtime reports success for a container that it does not know."""
+        folder = self.fleet.folder / "containers"
+        folder.mkdir()
+        subprocess.run([*namespace.new("mount"), "sh", "-ec", CONTAINERS, STOP_PODS], cwd=folder, check=True, timeout=60)
+        self.assertEqual((folder / "log").read_text().splitlines(),
+                         ["crictl stop --timeout 30 known", "known QUIT", "crictl stop --timeout 9 foreign", "foreign TERM"])
 
     def test_3_other_nodes_are_closed(self):
         """Nothing is evicted, but budgets block."""

@@ -31,8 +31,9 @@ signal() { # ID SECONDS
 for stage in 1 2; do
 	while read -r own id seconds; do
 		[ "$own" = $stage ] || continue
-		# Only the runtime knows an image's STOPSIGNAL, but not every OS has crictl.
-		{ timeout $((seconds + 10)) crictl stop --timeout "$seconds" "$id" || signal "$id" "$seconds"; } </dev/null 2>/dev/null &
+		# Only the runtime knows an image's STOPSIGNAL, but not every OS has crictl. It also succeeds for
+		# an unknown container, as when it reaches containerd on a node whose pods run in Docker.
+		{ timeout $((seconds + 10)) crictl stop --timeout "$seconds" "$id"; signal "$id" "$seconds"; } </dev/null 2>/dev/null &
 	done <"$1"
 	wait
 	# The next stage may serve the volumes.
