@@ -16,6 +16,8 @@
 
 #define ADMIN_NAME "kubernetes-admin"
 #define HOUR_S 3600
+/* More than validity.credentialHours allows. A lower value of that key must not replace existing credentials. */
+#define CREDENTIAL_MAX_S ((int64_t)(8760 + 1) * HOUR_S)
 
 void render_credential_path(
 	const struct cluster_machine *machine, char *path, size_t size)
@@ -42,7 +44,7 @@ static const char *why_useless(const struct render *render, const struct buf *pe
 		return "has expired";
 	if (info.not_after - render->input->now < left_s)
 		return "ends soon";
-	if (left_s && info.not_after - render->input->now > 2 * left_s + HOUR_S)
+	if (left_s && info.not_after - render->input->now > CREDENTIAL_MAX_S)
 		return "was issued by a clock that was ahead";
 	/* A worker's bundle ends with the CA that issued it. Verifying thousands of them would stall `serve` at each edit. */
 	if (render->input->refresh && render->input->now >= info.not_before &&
