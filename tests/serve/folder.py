@@ -98,11 +98,12 @@ def case_policy():
     promenade("serve", "--write", DOCUMENT)
     policy = read_policy()
     assert policy["ca/site.pem"].count("BEGIN CERT") == 2 and policy["policy.conf"].split("\n")[:2] == ["os-cmdline quiet", f"role-server {HOST}"]
-    for name, text, words in (("ca/key.pem", x509.new_key(), "holds a private key"),
-                              ("policy.conf", "require-signature yes\n", "by --key"),
-                              ("policy.conf", "unsigned yes\n", "policy.conf line 1: unknown word")):
+    for name, text, words, status in (("ca/key.pem", x509.new_key(), "is skipped: .* holds a private key", 0),
+                                      ("ca/key.pem", own + x509.new_key(), "holds a private key", 1),
+                                      ("policy.conf", "require-signature yes\n", "by --key", 1),
+                                      ("policy.conf", "unsigned yes\n", "policy.conf line 1: unknown word", 1)):
         (LAB / "policy" / name).write_text(text)
-        has(promenade("serve", "--write", DOCUMENT, status=1), words)
+        has(promenade("serve", "--write", DOCUMENT, status=status), words)
         (LAB / "policy" / name).unlink()
         assert read_policy() == policy
 
