@@ -5,7 +5,7 @@ import json
 import re
 import uuid
 
-from stage import PATIENCE_S, TOP, WORK, pair, write
+from stage import PATIENCE_S, TOP, WORK, pair, sh, write
 from testrig import bmc, commands
 
 PROGRAM = TOP / "build/host/fault/bmc_control"
@@ -81,7 +81,8 @@ def check_quirks(scheme):
                 "refuses-on": (["shutdown"], "was shut down, and needs 'promenade bmc FILE on m")}
     if scheme == "https":
         expected |= {"settings-only": ([], "was not shut down"), "button-only": ([], "was not shut down"), "lacks-on": ([], "neither On"),
-                     "force-on": (["shutdown", "Pxe"], "^on"), "one-selection": (["shutdown", "Pxe"], "^on")}
+                     "force-on": (["shutdown", "Pxe"], "^on"), "one-selection": (["shutdown", "Pxe"], "^on"),
+                     "hides-actions": (["shutdown", "Pxe"], "^on"), "forbids-on-at-first": (["shutdown", "Pxe"], "^on")}
     expected["shutdown-clears"] = (["shutdown", "Pxe"], "^on")
     boards = [lab.add(quirk=quirk) for quirk in expected]
     lab.run("netboot", *boards)
@@ -115,6 +116,23 @@ def check_changed_password(scheme):
     for command, refusals in (("status", 2), ("netboot", 2), ("trust", 2), ("retry", 3), ("status", 3)):
         lab.run(command, board)
         assert board.requests == ["refused"] * refusals and "BMC-LOGIN" in board.said, f"{board.requests}, {board.story}"
+
+
+def case_reset_types_that_depend_on_the_state():
+    lab = Lab("https")
+    board = lab.add(quirk="lists-by-state")
+    for command in ("netboot", "off", "netboot", "netboot"):
+        lab.run(command, board)
+        assert board.history or "run 'off' first" in board.said, board.story
+    assert board.history == ["shutdown", "Pxe"] * 2, board.story
+
+
+def case_the_boot_server_does_not_shut_itself_down():
+    lab = Lab("https")
+    own, other = lab.add(), lab.add()
+    sh(f"mount -t tmpfs none /sys/class; mkdir -p /sys/class/dmi/id; echo {own.uuid} >/sys/class/dmi/id/product_uuid")
+    lab.run("netboot", own, other)
+    assert not own.history and "belongs to this host" in own.said and other.history == ["shutdown", "Pxe"], (own.story, other.story)
 
 
 def case_guid_byte_orders():

@@ -346,6 +346,13 @@ def case_an_interrupted_netboot_powers_the_machine_on():
         until(lambda: one.board.history == ["shutdown", "Pxe"])
 
 
+def case_logins_that_fail_briefly_after_a_shutdown():
+    bmc.start_redfish(WORK, BOARDS)
+    prepare(one := Server("w1", is_on=True, quirk="logins-pause"))
+    control("netboot", "w1")
+    assert one.board.history == ["shutdown", "Pxe"]
+
+
 def case_serve_finishes_a_netboot_that_was_killed():
     bmc.start_redfish(WORK, BOARDS)
     killed, cancelled, old = servers = [Server(name, is_on=True) for name in ("killed", "cancelled", "old")]

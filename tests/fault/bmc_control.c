@@ -11,8 +11,9 @@
 #include "site/cluster_file.h"
 #include "site/serve/screen.h"
 
-/* A pause counts several times, so that a deadline is reached with fewer requests. */
+/* A short pause counts several times, so that a deadline is reached with fewer requests. */
 #define PAUSE_FACTOR 10U
+#define LONG_PAUSE_MS 10000U
 
 static uint64_t skipped_ms;
 
@@ -23,7 +24,7 @@ static uint64_t now_ms(void)
 
 static void skip_ms(unsigned int ms)
 {
-	skipped_ms += (uint64_t)ms * PAUSE_FACTOR;
+	skipped_ms += ms < LONG_PAUSE_MS ? ms * PAUSE_FACTOR : ms;
 }
 
 int main(int argc, char **argv)

@@ -45,7 +45,7 @@ class Board:
         self.uuid, self.quirk, self.is_on, self.system = system_uuid, quirk, is_on, system
         self.device, self.mode, self.history, self.requests, self.readers = "None", "UEFI", [], [], []
         self.fault, self.request_count, self.has_login, self.guid = None, 0, False, None
-        self.shutdown_reads, self.reads_left, self.refusal_gate = 0, None, None
+        self.shutdown_reads, self.reads_left, self.refusal_gate, self.switched_off = 0, None, None, 0
 
     def take_request(self):
         """The kind of this request's fault, or ""."""
@@ -95,7 +95,7 @@ class Board:
 
     def power_off(self, how):
         self.history.append(how)
-        self.is_on, self.reads_left = False, None
+        self.is_on, self.reads_left, self.switched_off = False, None, time.monotonic()
         if self.quirk in ("shutdown-clears", "selects-only-when-on"):
             self.device = "None"
 
@@ -129,6 +129,10 @@ class Redfish(web.Handler):
         system = {"Boot": boot, "UUID": board.uuid.upper(), "PowerState": "On" if is_on else "Off", "Oem": {"counter": 2**70},
                   "Actions": {"#ComputerSystem.Reset": reset}, "@Redfish.Settings": {"SettingsObject": link(f"{SYSTEM}/Next")},
                   **board.system}
+        if board.quirk == "lists-by-state":
+            reset["ResetType@Redfish.AllowableValues"] = ["GracefulShutdown"] if is_on else ["On"]
+        if board.quirk == "hides-actions" and not is_on:
+            del system["Actions"]
         members = {"gpu-board": [f"{SYSTEMS}/GPUs", SYSTEM], "two-systems": [SYSTEM, f"{SYSTEMS}/Host.2"], "foreign-link": ["@127.0.0.1:1/redfish/"]}
         page = {"Members": [link(path) for path in members.get(board.quirk, [SYSTEM])]}
         before = {"Members@odata.nextLink": f"{SYSTEMS}?page=2"}
@@ -158,6 +162,8 @@ class Redfish(web.Handler):
     def reset(self, board, how):
         if board.quirk.startswith("busy-") and board.requests.count("POST") < 3:
             return int(board.quirk[5:]), "InvalidOperationForSystemState"
+        if board.quirk == "forbids-on-at-first" and how == "On" and board.requests.count("POST") < 8:
+            return 403, "GeneralError"
         if how not in RESET_TYPES.get(board.quirk, [how]):
             return 400, "ActionParameterValueNotInList"
         if not board.switch({"On": "on", "ForceOn": "on", "ForceOff": "cut", "GracefulShutdown": "shutdown"}[how]):
@@ -168,6 +174,8 @@ class Redfish(web.Handler):
         login = "wrong" if fault == "unauthorized" and self.headers["Authorization"] else self.headers["Authorization"]
         if status := {"refused": 400, "forbidden": 403, "busy": 503, "error": 500, "dropped": 500}.get(fault):
             return status, "GeneralError"
+        if board.quirk == "logins-pause" and time.monotonic() < board.switched_off + 4:
+            login = "wrong"
         if fault == "ignored" and self.command != "GET":
             return 200, {}
         refusals = {"expired": (403, "PasswordChangeRequired"), "expired-dell": (401, "SWC1908"), "echo": (500, f"\x1b[2J{PASSWORD}"), "redirect": (307, "")}

@@ -13,6 +13,7 @@
 #include "crypto/verify.h"
 #include "formats/json.h"
 #include "formats/json_text.h"
+#include "host/sysfs.h"
 #include "model/install.h"
 #include "record/record.h"
 #include "role/rack/bmc_address.h"
@@ -121,6 +122,14 @@ static enum fit compare(struct identity one, struct identity other)
 static enum fit fit_of(const struct bmc *bmc, struct identity known)
 {
 	return compare((struct identity){bmc->uuid, bmc->serial}, known);
+}
+
+bool bmc_is_this_host(const struct bmc *bmc)
+{
+	char uuid[sizeof(bmc->uuid)];
+
+	sysfs_read(bmc->site->env, uuid, sizeof(uuid), "sys/class/dmi/id/product_uuid");
+	return *bmc->uuid && is_same_uuid(bmc->uuid, uuid);
 }
 
 /* A report ends when `match` names other hardware. Borrowed, or NULL. */

@@ -12,6 +12,7 @@
 #include "formats/json_text.h"
 
 #define REPEAT_PAUSE_MS 2000U
+#define RESTART_PAUSE_MS 10000U /* a second refusal would leave the machine off */
 /* Both are too short to confirm a guess. A wrong password that collides with the accepted one is merely sent twice. */
 #define REFUSED_DIGITS 8
 #define ACCEPTED_DIGITS 3
@@ -75,6 +76,8 @@ bool bmc_record_login(struct bmc *bmc, int rc, const struct err *err)
 	/* The process may be killed during the pause. The save at the end of the job reports a failure. */
 	IGNORE_RESULT(bmc_save(bmc, &(struct err)ERR_INIT));
 	if (may_repeat)
-		bmc->site->env->sleep_ms(REPEAT_PAUSE_MS);
+		bmc->site->env->sleep_ms(bmc_awaits_restart(bmc->state)
+						 ? RESTART_PAUSE_MS
+						 : REPEAT_PAUSE_MS);
 	return may_repeat;
 }

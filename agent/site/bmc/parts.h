@@ -163,6 +163,9 @@ int bmc_check_same_machine(struct bmc *bmc, struct err *err) MUST_USE;
 /* Fails if the BMC of another machine has the same identity, and nothing shows which entry is right. Reads all records. */
 int bmc_check_other_bmcs(struct bmc *bmc, struct err *err) MUST_USE;
 
+/* True if the identity that was read is that of the host on which this process runs. */
+bool bmc_is_this_host(const struct bmc *bmc) MUST_USE;
+
 /* The contents of BMC_REPORTS, from the rack and from the previous contents. The caller owns the result, which is NULL without memory. */
 json_t *bmc_collect_reports(const struct site *site, const struct rack *rack,
 	const json_t *previous) MUST_USE;

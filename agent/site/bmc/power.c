@@ -113,11 +113,13 @@ static int switch_power(struct bmc *bmc, struct power_change *change, struct err
 	const uint64_t end_ms = env->now_ms() + SWITCH_MS;
 	const bool is_on = change->how == BMC_SWITCH_ON;
 	const char *wanted = is_on ? "on" : "off";
+	const bool must_persist = is_on && bmc_awaits_restart(bmc->state);
 	int rc = 0;
 
 	bmc->end_ms = end_ms + BMC_SURVEY_MS;
 	while (!is_in(bmc, wanted)) {
-		if (!change->is_under_way && change->refusals >= (is_on ? TRIES_MAX : 1))
+		if (!must_persist && !change->is_under_way &&
+			change->refusals >= (is_on ? TRIES_MAX : 1))
 			return bmc_fail(bmc, "BMC-ERROR", err, "%s%s",
 				change->refusal.text,
 				change->how == BMC_SWITCH_SHUTDOWN
@@ -168,9 +170,13 @@ static int shut_down_for_netboot(
 	struct err why = ERR_INIT;
 	int rc;
 
-	if (bmc->lacks_power_on)
+	if (bmc_is_this_host(bmc))
+		return bmc_fail(bmc, "BMC-IDENTITY", err,
+			"the BMC belongs to this host, which cannot power itself on again");
+	/* Some BMCs list only what is possible in the current state, so an earlier netboot counts too. */
+	if (bmc->lacks_power_on && !json_object_get(bmc->state, "started"))
 		return bmc_fail(bmc, "BMC-ERROR", err,
-			"the BMC lists neither On nor ForceOn among its reset types");
+			"the BMC lists neither On nor ForceOn among its reset types; to try anyway, run 'off' first");
 	/* iLO refuses during the self-test, which can hang. No OS runs then. */
 	rc = select_network(bmc, BMC_SELECT_ALWAYS, err);
 	if (rc < 0 && !bmc_has_fault(bmc, rc, "BMC-POST"))

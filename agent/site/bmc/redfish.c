@@ -346,7 +346,7 @@ static bool allows_reset(const struct bmc *bmc, const char *type)
 	return !json_array_size(types);
 }
 
-/* A failed reading keeps the previous system, whose links are still needed to power it on. */
+/* A failed or incomplete reading keeps the previous links, which are still needed to power the machine on. */
 static int redfish_read(struct bmc *bmc, const char **ret, struct err *err)
 {
 	json_t *system CLEANUP(json_done) = NULL;
@@ -362,6 +362,9 @@ static int redfish_read(struct bmc *bmc, const char **ret, struct err *err)
 			(void)json_object_del(bmc->state, "path");
 		return err->code;
 	}
+	if (!json_object_size(json_object_get(system, "Actions")))
+		(void)json_object_set(system, "Actions",
+			json_object_get(bmc->redfish->system, "Actions"));
 	json_decref(bmc->redfish->system);
 	bmc->redfish->system = json_incref(system);
 	bmc->lacks_power_on = !allows_reset(bmc, "On") && !allows_reset(bmc, "ForceOn");
