@@ -319,6 +319,36 @@ def case_exchanged_urls_are_noticed():
     assert not first.board.history + second.board.history
 
 
+def case_trusting_a_new_key_does_not_accept_another_machine():
+    redfish = bmc.start_redfish(WORK, BOARDS)
+    first, second = Server("w1", is_on=True), Server("w2", is_on=True)
+    for one in (first, second):
+        one.entry["match"] = {"mac": one.mac}
+    prepare(first, second)
+    with Serve():
+        reports(first), reports(second)
+    control()
+    BOARDS[first.bmc], redfish.context = second.board, web.server_context(x509.create(WORK / "second").pem)
+    has(control("off", "w1", status=1), "BMC-KEY")
+    for action in ("trust", "off"):
+        has(control(action, "w1", status=1), "BMC-IDENTITY: .*it is w2")
+    assert not second.board.history
+    has(control("trust", "w1"), "trusted, although .*it is w2")
+
+
+def case_a_report_outlasts_a_rename_and_an_upgrade():
+    bmc.start_redfish(WORK, BOARDS)
+    one, other = Server("w1", is_on=True), Server("other", is_on=True)
+    prepare(entry := {"name": "w1", "match": {"mac": one.mac}})
+    with Serve():
+        reports(one)
+    prepare({**entry, "name": "renamed", "bmc": other.entry["bmc"]})
+    has(control("off", "renamed", status=1), "itself has reported")
+    (LAB / "bmc/reported.json").unlink()
+    has(control("off", "renamed", status=1), "itself has reported")
+    assert not other.board.history
+
+
 def start_netboot(target, server):
     """Returns while the machine is shutting down, which it does until the caller lets it finish."""
     server.board.shutdown_reads, server.board.history = 10**6, []

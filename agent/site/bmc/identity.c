@@ -132,18 +132,53 @@ bool bmc_is_this_host(const struct bmc *bmc)
 	return *bmc->uuid && is_same_uuid(bmc->uuid, uuid);
 }
 
+static bool is_matched(const json_t *report, const struct cluster_machine *machine)
+{
+	const char *id = NULL;
+	const enum rack_key key = rack_key_of(&machine->match, &id);
+
+	return machine->match.present && id &&
+	       strcmp(json_text_at(report, rack_key_name(key)), id) == 0;
+}
+
 /* A report ends when `match` names other hardware. Borrowed, or NULL. */
 static json_t *find_report(const json_t *reports, const struct cluster_machine *machine)
 {
 	json_t *report = json_object_get(reports, machine->name);
-	const char *id = NULL;
-	const enum rack_key key = rack_key_of(&machine->match, &id);
 
-	return !machine->match.present ||
-			       (id && strcmp(json_text_at(report, rack_key_name(key)),
-					      id) == 0)
-		       ? report
-		       : NULL;
+	return !machine->match.present || is_matched(report, machine) ? report : NULL;
+}
+
+/* Also finds a machine that has been renamed since `serve` last ran. */
+static json_t *find_own_report(json_t *reports, const struct cluster_machine *machine)
+{
+	const char *name;
+	json_t *report;
+
+	json_object_foreach(reports, name, report)
+	{
+		if (is_matched(report, machine))
+			return report;
+	}
+	return find_report(reports, machine);
+}
+
+/* A `serve` of an earlier release has left the reports only on its status page. The children of `serve` do not need those. */
+static json_t *read_reports(const struct bmc *bmc)
+{
+	json_t *reports = site_read_json(bmc->site, BMC_REPORTS), *seen;
+	json_t *view CLEANUP(json_done) =
+		bmc->failure && !json_object_size(reports)
+			? site_read_json(bmc->site, RECORD_SITE_VIEW)
+			: NULL;
+	size_t i;
+
+	json_array_foreach(json_object_get(view, "machines"), i, seen)
+	{
+		if (json_object_get(seen, "heard"))
+			(void)json_object_set(reports, json_text_at(seen, "name"), seen);
+	}
+	return reports;
 }
 
 static struct str_path overruled_key(const char *name, struct identity known)
@@ -205,8 +240,8 @@ static int fail_identity(
 }
 
 /* For evidence that can be outdated or forged. `trust` dismisses it, and it then stays dismissed. */
-static int fail_unless_overruled(
-	struct bmc *bmc, const char *source, struct identity known, struct err *err)
+static int fail_unless_overruled(struct bmc *bmc, const char *source,
+	struct identity known, bool may_overrule, struct err *err)
 {
 	const char *name = bmc->machine->name;
 	int rc;
@@ -214,7 +249,7 @@ static int fail_unless_overruled(
 	if (is_overruled(bmc->state, name, known))
 		return 0;
 	rc = fail_identity(bmc, source, known, err);
-	if (bmc->job != BMC_TRUST)
+	if (bmc->job != BMC_TRUST || !may_overrule)
 		return rc;
 	(void)fprintf(stderr, "warning: %s: trusted, although %s\n", name, err->text);
 	return OOM_IF(json_object_set(json_ensure(bmc->state, "overruled"),
@@ -226,19 +261,20 @@ static int fail_unless_overruled(
 static int check_machines(struct bmc *bmc, struct err *err)
 {
 	const struct cluster_document *document = &bmc->site->document;
-	json_t *reports CLEANUP(json_done) = site_read_json(bmc->site, BMC_REPORTS);
-	struct identity match = identity_in_match(bmc->machine),
-			report = identity_in(find_report(reports, bmc->machine));
+	json_t *reports CLEANUP(json_done) = read_reports(bmc);
+	const struct identity own_report =
+		identity_in(find_own_report(reports, bmc->machine));
+	struct identity match = identity_in_match(bmc->machine), report;
 	const enum fit best = fit_of(bmc, (struct identity){bmc->uuid, bmc->serial});
+	/* When two BMCs exchange addresses, the first sign is a new key. A `trust` for that must not also accept the other machine. */
+	const bool may_overrule =
+		strcmp(json_find_text(bmc->state, "fault.code"), "BMC-KEY") != 0;
 	enum fit own = fit_of(bmc, match);
 
 	if (own == FIT_CONFLICT)
 		return fail_identity(bmc, "'match' has", match, err);
-	if (fit_of(bmc, report) == FIT_CONFLICT)
-		TRY(fail_unless_overruled(
-			bmc, "the machine itself has reported", report, err));
-	if (fit_of(bmc, report) > own)
-		own = fit_of(bmc, report);
+	if (fit_of(bmc, own_report) > own)
+		own = fit_of(bmc, own_report);
 	bmc->is_confirmed = own > FIT_UNKNOWN;
 	for (size_t i = 0; i < document->machine_count && own < best; i++) {
 		const struct cluster_machine *other = &document->machines[i];
@@ -251,9 +287,12 @@ static int check_machines(struct bmc *bmc, struct err *err)
 		if (fit_of(bmc, report) > own)
 			TRY(fail_unless_overruled(bmc,
 				PATH("it is %s that has reported", other->name), report,
-				err));
+				may_overrule, err));
 	}
-	return 0;
+	return fit_of(bmc, own_report) == FIT_CONFLICT
+		       ? fail_unless_overruled(bmc, "the machine itself has reported",
+				 own_report, true, err)
+		       : 0;
 }
 
 int bmc_check_other_bmcs(struct bmc *bmc, struct err *err)
@@ -273,7 +312,7 @@ int bmc_check_other_bmcs(struct bmc *bmc, struct err *err)
 				FIT_CONFLICT)
 			TRY(fail_unless_overruled(bmc,
 				PATH("bmc.url of %s also leads to", other->name),
-				identity_in(state), err));
+				identity_in(state), true, err));
 	}
 	return 0;
 }
