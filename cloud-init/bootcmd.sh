@@ -40,12 +40,12 @@ appended() { # BOOTHOOK
 	report="/var/lib/cloud/scripts/per-boot/user-data: appended text is not cloud-config, or another part has its key"
 	[ ! -e $own/keys ] || rm -f $own/keys vendor2-cloud-config.txt
 	rm -f $link "$report"
-	text=$(sed '1,/^ exit #PROMENADE/d' "$1"; gzip -cdf user-data.txt | sed -E '1,/^--[0-9a-f]{24}--/d')
+	text=$(sed '1,/^#PROMENADE/d' "$1"; gzip -cdf user-data.txt | sed -E '1,/^--[0-9a-f]{24}--/d')
 	first=$(printf '%s\n' "$text" | grep -Evm1 '^(\s*(#|$)|---\s*$)') || return 0
-	printf '%s\n' "$first" | grep -Eq '^\W?\w+\W?:(\s|$)' || { ln -s /bin/false "$report"; return; }
+	printf '%s\n' "$first" | grep -Eq '^\W?\w(\w|-)*\W?:(\s|$)' || { ln -s /bin/false "$report"; return; }
 	(umask 077 && printf '%s\n' "$text" | tee $own/keys >vendor2-cloud-config.txt)
 	ln -s $own/keys $link
-	printf '#!/bin/sh\n! grep -Eo "^\\w+:" %s | sed s/^/^/ | grep -qsf - %s\n' $own/keys "$PWD/cloud-config.txt" >"$report"
+	printf '#!/bin/sh\n! grep -Eo "^[a-z0-9_-]+:" %s | sed s/^/^/ | grep -qsf - %s\n' $own/keys "$PWD/cloud-config.txt" >"$report"
 	chmod +x "$report"
 }
 # FILES

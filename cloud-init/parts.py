@@ -18,13 +18,14 @@ MERGE = "list(append)+dict(no_replace,recurse_list)+str()"
 # A boothook takes no part in the merging of cloud-config. The same text is also a valid cloud-config, because Terraform
 # modules commonly declare a part as text/cloud-config whatever it holds, and cloud-init would drop a plain script there.
 BOOTHOOK = """#cloud-boothook
-#!/usr/bin/env -S sh -c 'sed "1,/^- |/d;s/^ //;/^exit #PROMENADE/q" "$0" | sh -s "$0"'
+#!/usr/bin/env -S sh -c 'sed "1,/^- |/d;/^#PROMENADE/q;s/^ //" "$0" | sh -s "$0"'
 # Promenade makes this VM a Kubernetes node. You can append cloud-config keys.
 bootcmd:
 - |
 """
-# The shell gets nothing after this line. bootcmd.sh hands the rest to cloud-init.
-LAST_LINE = "exit #PROMENADE\n"
+# This line ends the script, for sed and for YAML. bootcmd.sh hands the rest to cloud-init. An `exit` would also skip the
+# bootcmd of later parts, because cloud-init joins them into one script.
+LAST_LINE = "#PROMENADE\n"
 
 
 class Part(NamedTuple):
@@ -39,7 +40,7 @@ def kind_of(text: str) -> str:
 
 
 def boothook(script: str) -> Part:
-    return Part("promenade", "cloud-boothook", BOOTHOOK + textwrap.indent(script + LAST_LINE, " "))
+    return Part("promenade", "cloud-boothook", BOOTHOOK + textwrap.indent(script, " ") + LAST_LINE)
 
 
 def is_plain(text: str) -> bool:

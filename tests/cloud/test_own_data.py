@@ -86,7 +86,7 @@ class OwnData(unittest.TestCase):
         machine = self.machine()
         os_tree.write(machine.folder, {"own.yaml": "#cloud-config\nbootcmd: [date]\n"})
         self.give(machine, WITH=machine.path("own.yaml"), LIMIT=8000)
-        self.append(machine, APPENDED + "bootcmd: [uptime]\n")
+        self.append(machine, "x-first-key: 1\n" + APPENDED + "bootcmd: [uptime]\n")
         machine.boot()
         self.assertRegex(machine.wait(), "(?s)status: error.*another part has its key")
         self.check_appended(machine)
@@ -94,10 +94,10 @@ class OwnData(unittest.TestCase):
     def test_declared_as_cloud_config(self):
         machine = self.machine()
         self.append(machine, APPENDED)
-        self.wrap(machine, "cloud-config")
+        self.wrap(machine, "cloud-config", "#cloud-config\nmerge_how: list(append)+dict(no_replace,recurse_list)\nbootcmd: [touch /later]\n")
         machine.boot()
         self.check_prepared(machine, machine.wait())
-        self.assertEqual(machine.call("sh", "-c", "ls /reset /theirs /ran 2>/dev/null"), "/reset\n/theirs")
+        self.assertEqual(machine.call("sh", "-c", "ls /later /reset /theirs /ran 2>/dev/null"), "/later\n/reset\n/theirs")
 
     def test_the_bootcmd_of_the_image_runs_and_a_missing_runtime_fails(self):
         machine = self.stock()
