@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "record/record.h"
+#include "role/rack/inventory.h"
 #include "role/tree/text.h"
 
 int cluster_file_read(const char *path, struct buf *ret, struct err *err)
@@ -43,4 +45,33 @@ int cluster_file_parse(const char *path, const struct buf *text,
 	return cluster_document_load(
 		&(struct cluster_source){buf_text(text), text->len, read_beside, path},
 		ret, mistakes, err);
+}
+
+struct update {
+	int site_fd;
+	const struct cluster_document *document;
+};
+
+/* The site deletes the credential of a machine that has left the cluster file. */
+static bool loses_credential(const void *context, const char *name)
+{
+	const struct update *update = context;
+
+	return !cluster_document_find(update->document, name) &&
+	       (fs_exists(
+			update->site_fd, PATH(RECORD_SITE_CREDENTIALS "/%s.pem", name)) ||
+		       fs_exists(update->site_fd,
+			       PATH(RECORD_SITE_CREDENTIALS "/%s.json", name)));
+}
+
+int cluster_file_check_inventory(
+	const char *path, struct cluster_document *document, int site_fd, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	if (!document->inventory || site_fd < 0)
+		return 0;
+	TRY(read_beside(path, document->inventory, &text, err));
+	return inventory_check_hidden(&text, &document->tree, loses_credential,
+		&(struct update){site_fd, document}, err);
 }

@@ -13,4 +13,9 @@ int cluster_file_parse(const char *path, const struct buf *text,
 	struct cluster_document *ret, struct role_mistakes *mistakes,
 	struct err *err) MUST_USE;
 
+/* Fails if a stray quote in the inventory would remove a machine from the site directory that is open as site_fd, which may be -1.
+ * Errors: E_ROLE, those of cluster_file_read(). */
+int cluster_file_check_inventory(const char *path, struct cluster_document *document,
+	int site_fd, struct err *err) MUST_USE;
+
 #endif

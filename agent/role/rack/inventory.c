@@ -127,6 +127,7 @@ static bool take_header(struct sheet *sheet)
 static bool find_header(
 	struct sheet *sheet, const char *text, struct csv_quote *ret_quote)
 {
+	text += str_has_prefix(text, "\xef\xbb\xbf") ? 3 : 0;
 	for (const char *separator = ",;\t|"; *separator; separator++) {
 		sheet->csv = (struct csv){.at = text, .separator = *separator, .line = 1};
 		while (sheet->csv.line <= TITLE_LINES_MAX) {
@@ -274,7 +275,7 @@ static bool has_identifier(const struct sheet *sheet, const char *line)
 }
 
 /* Lists the machines whose lines are a part of this row. */
-static void find_hidden(const struct sheet *sheet, char *ret, size_t size)
+static void find_hidden(const struct sheet *sheet, struct strlist *ret)
 {
 	const size_t position = sheet->positions[COLUMN_NAME];
 	const char *own =
@@ -282,14 +283,14 @@ static void find_hidden(const struct sheet *sheet, char *ret, size_t size)
 
 	own += strspn(own, " ");
 	for (const char *line = sheet->start;
-		line < sheet->csv.at && strlen(ret) + 1 < size;
+		sheet->csv.multiline.column && line < sheet->csv.at;
 		line += strcspn(line, "\r\n"), line += strspn(line, "\r\n")) {
 		const struct str_path name = cell_in_line(sheet, line, COLUMN_NAME);
 		const size_t len = strlen(name.text);
 
 		if (len && !strchr(name.text, ' ') && has_identifier(sheet, line) &&
 			(strncmp(own, name.text, len) != 0 || !strchr(" ", own[len])))
-			role_list_add(ret, size, role_show(name.text).text);
+			strlist_add(ret, name.text);
 	}
 }
 
@@ -317,11 +318,13 @@ static size_t find_shift(const struct sheet *sheet)
 static void check_quotes(const struct sheet *sheet)
 {
 	const struct csv *csv = &sheet->csv;
+	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 	char hidden[160] = "";
 	struct csv_quote quote = csv->misplaced;
 
-	if (csv->multiline.column)
-		find_hidden(sheet, hidden, sizeof(hidden));
+	find_hidden(sheet, &names);
+	for (size_t i = 0; i < names.count; i++)
+		role_list_add(hidden, sizeof(hidden), role_show(names.items[i]).text);
 	if (!quote.column && *hidden)
 		quote = csv->multiline;
 	if (!quote.column)
@@ -477,8 +480,7 @@ int inventory_add_machines(const struct buf *text, struct tree *tree,
 	if (strlen(start) != text->len)
 		return refuse(&sheet, E_ROLE,
 			"this is not a text file; save the spreadsheet as CSV");
-	if (!find_header(&sheet, start + (str_has_prefix(start, "\xef\xbb\xbf") ? 3 : 0),
-		    &quote)) {
+	if (!find_header(&sheet, start, &quote)) {
 		if (quote.column)
 			(void)refuse_quote(&sheet, quote);
 		sheet.place.line = 1;
@@ -510,4 +512,33 @@ int inventory_add_machines(const struct buf *text, struct tree *tree,
 	if (rc == -E_TOO_BIG)
 		return refuse(&sheet, E_ROLE, "too many columns");
 	return rc == 0 && (warnings->failed || sheet.kept.failed) ? -ENOMEM : rc;
+}
+
+int inventory_check_hidden(const struct buf *text, struct tree *tree,
+	bool (*is_needed)(const void *context, const char *name), const void *context,
+	struct err *err)
+{
+	struct sheet sheet CLEANUP(sheet_done) = {.tree = tree};
+	struct csv_quote unused = {0, 0};
+
+	if (!find_header(&sheet, buf_text(text), &unused))
+		return 0;
+	do {
+		struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
+
+		find_hidden(&sheet, &names);
+		TRY(OOM_IF(names.failed, err));
+		for (size_t i = 0; i < names.count; i++) {
+			for (char *at = names.items[i]; *at; at++)
+				*at = (char)tolower((unsigned char)*at);
+			if (is_needed(context, names.items[i]))
+				return err_set(err, E_ROLE,
+					"%s, line %u: column %u: a quote encloses the row of %s, which would lose its role and its credential; close the quote, or remove it",
+					tree_child(tree->root, "inventory")->text,
+					sheet.csv.multiline.line,
+					sheet.csv.multiline.column,
+					role_show(names.items[i]).text);
+		}
+	} while (next_row(&sheet) > 0);
+	return 0;
 }

@@ -11,4 +11,9 @@ int inventory_add_machines(const struct buf *text, struct tree *tree,
 	struct tree_node *machines, struct strlist *warnings,
 	struct role_mistakes *mistakes) MUST_USE;
 
+/* Fails if a quote hides the row of a machine for which is_needed() is true. Errors: E_ROLE, -ENOMEM. */
+int inventory_check_hidden(const struct buf *text, struct tree *tree,
+	bool (*is_needed)(const void *context, const char *name), const void *context,
+	struct err *err) MUST_USE;
+
 #endif
