@@ -283,3 +283,23 @@ def case_the_document_loses_the_address():
         has(serve.said(), "warning: .* not at https://10.9.0.9:6443 so far")
     write(bare, worker)
     has(promenade("serve", "--write", DOCUMENT, status=2), "put back 'endpoint'")
+
+
+def case_a_stray_quote_removes_no_machine():
+    """An earlier release has accepted the quote that hides w4."""
+    first, sheet = pair()[0], WORK / "m.csv"
+    rows = 'name,serial,notes\nw1,CZ21,{}\nW2,CZ22,{}\nw3,CZ23,"new\nw4,CZ24,19"\n'
+    second = Machine("w2", 22)
+    save(rows.format("", ""), sheet)
+    write(first, inventory="m.csv")
+    promenade("serve", "--write", DOCUMENT)
+    credential = (LAB / "credentials/w2.pem").read_bytes()
+    with Serve() as serve:
+        has(serve.said(), "warning: m.csv, line 4: .* no role: w4")
+        save(rows.format('"old', '19"'), sheet)
+        serve.says("error: .*m.csv, line 2: column 3: a quote encloses the row of w2")
+        assert second.role()["name"] == "w2"
+    has(promenade("serve", "--write", DOCUMENT, status=2), "encloses the row of w2")
+    assert (LAB / "credentials/w2.pem").read_bytes() == credential
+    write(first, second, inventory="m.csv")
+    promenade("serve", "--write", DOCUMENT)

@@ -19,6 +19,7 @@
 #include "site/change/lineage.h"
 #include "site/change/other_cluster.h"
 #include "site/change/version.h"
+#include "site/cluster_file.h"
 #include "site/render/cluster_record.h"
 #include "site/render/render.h"
 #include "site/seal/seal.h"
@@ -272,6 +273,7 @@ int site_set_document(struct site *site, struct cluster_document *document, bool
 
 	TRY(check_settings(&document->serve, err));
 	TRY(check_netboot(site, document, err));
+	TRY(cluster_file_check_inventory(site->path, document, site->fd, err));
 	if (!is_dry)
 		TRY(site_find_link(site->env, document, &link, err));
 	TRY(OOM_IF(bmc_identify_machines(site, document) < 0, err));
