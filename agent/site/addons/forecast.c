@@ -71,7 +71,7 @@ static void read_record(struct survey *survey)
 	struct err err = ERR_INIT;
 
 	survey->has_asked = true;
-	if (nodes_connect(survey->site, &survey->client, &err) < 0)
+	if (nodes_connect_briefly(survey->site, &survey->client, &err) < 0)
 		return;
 	if (api_get(survey->client.api, INVENTORY, &map, &err) == 0)
 		survey->record = json_loads(json_find_text(map, "data.objects"), 0, NULL);

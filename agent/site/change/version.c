@@ -75,7 +75,7 @@ static void find_cluster(const struct site *site, bool recovers, struct minors *
 	struct err ignored = ERR_INIT;
 	char line[32];
 
-	minors->is_current = nodes_connect(site, &client, &ignored) == 0 &&
+	minors->is_current = nodes_connect_briefly(site, &client, &ignored) == 0 &&
 			     ask_cluster(client.api, &minors->cluster, &ignored) == 0;
 	/* A recovery may restore the cluster as it was before an upgrade. */
 	if (!minors->is_current && !recovers &&
