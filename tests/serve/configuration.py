@@ -6,7 +6,7 @@ import re
 
 import yaml
 from artifacts import role_of
-from stage import AGENT, BARE, DOCUMENT, LAB, NOBODY, WORK, Serve, has, pair, promenade, tree, write
+from stage import AGENT, BARE, DOCUMENT, LAB, NOBODY, WORK, Machine, Serve, has, pair, promenade, tree, write
 from testrig import os_tree, upstream, versions, x509
 from testrig.commands import run
 
@@ -177,6 +177,19 @@ def case_a_version_that_the_cluster_cannot_take():
     for version, answer in (("1.33.1", "control planes first"), ("1.34.2", "control planes first"), ("1.33.1", "abandons the upgrade, but")):
         check_answer(f"reboot +version .cp, w1.: .*{answer}", version=version)
         assert role_of("w1")["cluster"]["version"] == version
+
+
+def case_a_kept_version_outlives_the_first_control_plane():
+    def serve_with(version, **first):
+        write(Machine("a", 11, role="control-plane", advertiseAddress="10.9.0.11", **first), pair()[1],
+              Machine("b", 12, role="control-plane", advertiseAddress="10.9.0.12"), version=version, endpoint="https://10.9.0.50:6443")
+        promenade("serve", "--write", DOCUMENT)
+        (LAB / "cluster-exists").touch()
+        assert role_of("w1")["cluster"]["version"] == "1.34.2"
+    serve_with("1.34.2")
+    serve_with("1.33.2")
+    for _ in range(2):
+        serve_with("1.33.2", leave={})
 
 
 def case_an_earlier_version_that_reaches_the_roles():

@@ -175,13 +175,25 @@ static int select_minor(struct site *site, const json_t *before, const char *ser
 							: 0;
 }
 
-int version_select(struct site *site, bool is_dry, struct err *err)
+/* The version in the role that a machine was last served. It is empty for one that is new or leaves. */
+static struct str_path read_served(const struct site *site, const char *name)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	struct role role CLEANUP(role_done) = {.name = NULL};
+
+	if (record_read(site->fd, PATH(RECORD_SITE_ROLES "/%s.yaml", name), &text, NULL) <
+			0 ||
+		role_parse_known(&text, &role, NULL, NULL) < 0 || !role.cluster.version)
+		return (struct str_path){""};
+	return str_path("%s", role.cluster.version);
+}
+
+int version_select(struct site *site, bool is_dry, struct err *err)
+{
 	json_t *before CLEANUP(json_done) = NULL;
 	const char *wanted = site->document.version;
 	struct cluster_params params;
+	struct str_path served;
 
 	site->version_change = (struct effect){.note = NULL};
 	/* Rendering refuses a version that this release does not know. */
@@ -189,15 +201,19 @@ int version_select(struct site *site, bool is_dry, struct err *err)
 		return 0;
 	if (!cluster_record_exists(site->fd))
 		return is_dry ? 0 : write_minor(site, params.minor, err);
-	if (record_read(site->fd, PATH(RECORD_SITE_ROLES "/%s.yaml", site->first.name),
-		    &text, NULL) < 0 ||
-		role_parse_known(&text, &role, NULL, NULL) < 0 || !role.cluster.version)
+	/* Without control planes of its own, the site's workers may lag behind their cluster. */
+	if (!*site->first.name)
 		return 0;
-	if (strcmp(wanted, role.cluster.version) == 0)
+	served = read_served(site, site->first.name);
+	for (size_t i = 0; !*served.text && i < site->document.machine_count; i++)
+		served = read_served(site, site->document.machines[i].name);
+	if (!*served.text)
+		return 0;
+	if (strcmp(wanted, served.text) == 0)
 		site->version_change = (struct effect){.kind = EFFECT_LIVE,
 			.note = "the machines have kept this version"};
-	if (params.minor == params_minor_of(role.cluster.version))
+	if (params.minor == params_minor_of(served.text))
 		return 0;
 	before = site_read_json(site, RECORD_SITE_SNAPSHOT);
-	return select_minor(site, before, role.cluster.version, is_dry, err);
+	return select_minor(site, before, served.text, is_dry, err);
 }
