@@ -57,6 +57,18 @@ def case_a_changed_file_or_directory():
     check(["ConfigMap a", "ConfigMap b"], manifests=[{"file": "all"}, {"file": "policy.yaml"}, {"file": "c.yaml"}])
 
 
+def case_similar_hooks_of_two_manifests():
+    """The hook of the manifest that remains must not pass for that of the removed one."""
+    marked = {"annotations": {"helm.sh/hook": "pre-delete"}}
+    for field in ("name", "generateName"):
+        os_tree.write(WORK, {f"{name}.yaml": "".join([
+            objects(name), objects(f"tidy-{name}", kind="Job", version="batch/v1", **marked).replace('"name"', f'"{field}"'),
+            objects("hooks", kind="ServiceAccount", **marked)]) for name in "ab"})
+        serve(manifests=[{"file": "a.yaml"}, {"file": "b.yaml"}])
+        said = plan(manifests=[{"file": "b.yaml"}])
+        assert "keeps all objects of a.yaml" in said and "prunes" not in said, said
+
+
 def case_a_changed_url():
     server = upstream.start(WORK)
     os_tree.write(WORK, {"v1.yaml": objects("old", "both"), "v2.yaml": objects("new", "both")})

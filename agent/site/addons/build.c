@@ -208,7 +208,13 @@ static int mark_manifest(struct source *source, const char *label)
 	struct str_path key = {""};
 
 	for (size_t i = 0; i < json_array_size(source->hooks); i++) {
-		key = addon_identity(addon_key(json_array_get(source->hooks, i)).text);
+		const json_t *hook = json_array_get(source->hooks, i);
+
+		/* The workload identifies the chart. Charts may share its ServiceAccount and RBAC. */
+		if (*key.text && !role_has_word("Job Pod", json_text_at(hook, "kind")))
+			continue;
+		key = str_path("%s%s", addon_identity(addon_key(hook).text).text,
+			json_find_text(hook, "metadata.generateName"));
 		TRY(add_owner(source, key.text));
 	}
 	if (!*key.text)
