@@ -250,8 +250,9 @@ static int leave_api(const struct leave *leave, const struct strlist *servers,
 	if (leave->earlier->name) /* begin() tells of a turn that stays */
 		IGNORE_RESULT(turn_read(env, &turn.note, err) < 0 ||
 			      turn_end(&turn, TURN_NONE, err) < 0);
-	rc = api_delete(client.api, path, err);
-	return rc == -E_NOT_FOUND ? 0 : rc == -E_FORBIDDEN ? 1 : rc;
+	rc = node ? api_delete_object(client.api, path, node, err) : 0;
+	/* A conflict means that its Node is gone, and another machine has the name. */
+	return rc == -E_CONFLICT ? 0 : rc == -E_FORBIDDEN ? 1 : rc;
 }
 
 /* A clone must not remove the member and the Node of the original. */
