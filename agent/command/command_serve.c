@@ -277,11 +277,11 @@ int command_bmc(const struct options *options, struct err *err)
 		options->force, err);
 }
 
-static void introduce(const struct site *site)
+/* After site_write(), which selects the version of the roles. */
+static void name_cluster(const struct site *site)
 {
 	const struct cluster_document *document = &site->document;
 	const char *maker = site->first.joins ? "" : site->first.name;
-	char why[128] = "";
 
 	if (!document->version)
 		screen_say(site->screen,
@@ -291,6 +291,13 @@ static void introduce(const struct site *site)
 		screen_say(site->screen, "%s: Kubernetes %s, %zu machine(s)%s%s",
 			site->folder, document->version, document->machine_count,
 			*maker ? "; the cluster is made by " : "", maker);
+}
+
+static void name_link(const struct site *site)
+{
+	const struct cluster_document *document = &site->document;
+	char why[128] = "";
+
 	if (site->link.why)
 		(void)snprintf(why, sizeof(why), " (%s; serve.link names another one)",
 			site->link.why);
@@ -331,9 +338,10 @@ static int write_folder(struct work *work, const struct options *options, struct
 	TRY(command_http_open(&work->env, &trusting, &work->http, err));
 	work->site.fetch = work->http.fetch;
 	work->site.ca_path = options->ca;
-	introduce(&work->site);
+	name_link(&work->site);
 	TRY(servers_find_path(&work->site, !options->write && !options->watch, err));
 	TRY(site_write(&work->site, err));
+	name_cluster(&work->site);
 	if (options->write && work->site.is_blocked)
 		return err_set(err, E_EXISTS,
 			"wrote no roles, because another cluster is at an address of '%s'",

@@ -169,6 +169,7 @@ def case_a_version_that_the_cluster_cannot_take():
         check_answer("not applied +version", version=version)
         check_answer("the machines keep Kubernetes 1.33.2", version=version)
         assert roles() == before
+    has(serve(version="1.36.2"), "lab: Kubernetes 1.33.2, ")
     has(serve(1, version="1.99.0"), "this agent knows")
     check_answer("live +version", version="1.33.2")
     assert roles() == before
