@@ -184,7 +184,7 @@ static int warn_of_cluster(const struct site *site, struct err *err)
 
 	if (lineage_check(site, true, &warning, err) < 0)
 		return err->code;
-	if (site->document.version && !cluster_record_exists(site->fd) &&
+	if (!warning.len && site->document.version && !cluster_record_exists(site->fd) &&
 		!other_cluster_blocks(site, &warning))
 		other_cluster_warn(site, &warning);
 	if (warning.len)

@@ -9,6 +9,7 @@ from testrig import web, x509
 
 WAY_BACK = "a Kubernetes API answers at https://10.9.0.11:6443, .* \"If the site directory is lost\""
 MARKER = "/api/v1/namespaces/kube-system/configmaps/promenade-site"
+OUTDATED = "is older than its cluster"
 MISSING = {"kind": "Status", "reason": "NotFound", "code": 404}
 
 
@@ -16,6 +17,13 @@ class Answers(web.Handler):
     def do_GET(self):
         status, body = self.server.answers.get(self.path, (404, MISSING))
         self.reply(status, json.dumps(body).encode())
+
+    def do_POST(self):
+        """Stores the marker."""
+        self.server.answers[MARKER] = 200, json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        self.reply(200, b"{}")
+
+    do_PUT = do_POST
 
 
 class ApiServer(web.Server):
@@ -56,6 +64,7 @@ def case_the_cluster_answers_after_new_keys_were_generated():
         with ApiServer(answers={"/version": (401, {"kind": "Status", "reason": "Unauthorized"})}):
             serve.says(WAY_BACK)
         until(lambda: first.role() is None and worker.role() is None)
+        has(promenade("serve", "--confirm", DOCUMENT, status=1), "does not have the keys")
         serve.takes(Machine("cp", 11, role="control-plane", advertiseAddress="10.9.0.12"), worker)
         assert first.awaits_role()["cluster"]["action"] == "bootstrap", "the address was a typing mistake"
 
@@ -86,8 +95,75 @@ def case_the_site_of_another_cluster():
     with ApiServer():
         for words in (("plan",), ("serve", "--write")):
             has(promenade(*words, DOCUMENT), WAY_BACK + ".* nothing is applied")
+        has(promenade("serve", "--confirm", DOCUMENT, status=1), "does not have the keys")
         with Serve("--watch", first="watching") as serve:
             serve.says(WAY_BACK)
+
+
+def serve_once(**keys):
+    write(*pair(), **keys)
+    return promenade("serve", "--write", DOCUMENT)
+
+
+def create_site():
+    """The confirmation stands in for the first round of add-ons, before which a site stores no marker."""
+    serve_once()
+    promenade("serve", "--confirm", DOCUMENT)
+
+
+def restore(backup):
+    shutil.rmtree(LAB)
+    shutil.copytree(backup, LAB, symlinks=True)
+
+
+def case_plan_and_confirm_are_about_the_given_file():
+    """The backup is from before the first boot."""
+    draft = WORK / "lab.draft"
+    create_site()
+    shutil.copytree(LAB, "backup", symlinks=True)
+    with ApiServer(LAB / "pki"):
+        serve_once(update={"generation": 2})
+        shutil.copy(DOCUMENT, draft)
+        restore("backup")
+        write(*pair())
+        has(promenade("plan", DOCUMENT), OUTDATED)
+        has(serve_once(), OUTDATED)
+        assert OUTDATED not in promenade("plan", draft)
+        has(promenade("serve", "--confirm", draft, status=3), "is not what was last served")
+        has(serve_once(), OUTDATED)
+
+
+def case_the_backup_lacks_a_key_that_the_file_needs():
+    key, keys = LAB / "pki/backup.key", {"backup": {"url": "https://10.9.0.1/lab/", "encrypt": True}}
+    create_site()
+    shutil.copytree(LAB, "backup", symlinks=True)
+    with ApiServer(LAB / "pki"):
+        serve_once(**keys)
+        in_use = key.read_text()
+        restore("backup")
+        has(serve_once(**keys), "other values for secrets.backupKey")
+        key.write_text(in_use + key.read_text())
+        assert OUTDATED not in serve_once(**keys)
+
+
+def case_changes_that_a_release_without_a_history_has_served():
+    history = LAB / "serve/https/history"
+    create_site()
+    with ApiServer(LAB / "pki") as server:
+        serve_once()
+        shutil.copytree(LAB, "backup", symlinks=True)
+        marker, revisions = server.answers[MARKER], history.read_text()
+        serve_once(update={"generation": 2})
+        server.answers[MARKER] = marker
+        history.write_text(revisions)
+        assert OUTDATED not in serve_once(update={"generation": 2})
+        restore("backup")
+        has(serve_once(), OUTDATED)
+    # Such a release's backup still has to be compared with the cluster's add-ons, unless the edit is about them.
+    for keys, is_unverified in (({"audit": False}, True), ({"audit": False, "addons": {"coreDNS": False}}, False)):
+        history.unlink()
+        serve_once(**keys)
+        assert ("unverified" in history.read_text()) == is_unverified
 
 
 def case_running_machines_get_no_role_from_an_old_site():

@@ -11,7 +11,9 @@
 
 #include "crypto/hmac.h"
 #include "crypto/secret.h"
+#include "crypto/verify.h"
 #include "formats/json.h"
+#include "kube/config/vault.h"
 #include "record/history.h"
 #include "record/record.h"
 #include "role/role_decode.h"
@@ -129,6 +131,16 @@ static json_t *read_served_parts(const struct site *site)
 	return list_parts(snapshot);
 }
 
+/* The parts of the cluster file as it is now. The caller json_decref()s ret. */
+static int read_file_parts(const struct site *site, json_t **ret, struct err *err)
+{
+	json_t *snapshot CLEANUP(json_done) = NULL;
+
+	TRY(change_snapshot(site, &snapshot, err));
+	*ret = list_parts(snapshot);
+	return OOM_IF(!*ret, err);
+}
+
 /* Appends the names of the parts in `one` that `other` lacks or, with is_shared, has with another value. */
 static void list_others(
 	json_t *one, const json_t *other, bool is_shared, struct strlist *ret)
@@ -145,40 +157,81 @@ static void list_others(
 	}
 }
 
+static bool has_edited_addons(json_t *before, const json_t *after)
+{
+	const char *name = NULL;
+	json_t *value = NULL;
+
+	json_object_foreach(before, name, value)
+	{
+		if ((str_has_prefix(name, "manifests") ||
+			    str_has_prefix(name, "addons") ||
+			    str_has_prefix(name, "registries")) &&
+			!json_equal(value, json_object_get(after, name)))
+			return true;
+	}
+	return false;
+}
+
 int lineage_advance(const struct site *site, struct err *err)
 {
 	struct ledger ledger CLEANUP(ledger_done) = {.site = site, .lock = -1};
-	struct strlist edited CLEANUP(strlist_done) = STRLIST_INIT;
-	json_t *before CLEANUP(json_done) = NULL, *after CLEANUP(json_done) = NULL,
-		       *snapshot CLEANUP(json_done) = NULL;
+	json_t *before CLEANUP(json_done) = NULL, *after CLEANUP(json_done) = NULL;
 	struct history *history = &ledger.history;
 
 	if (!site->document.version)
 		return 0;
-	TRY(change_snapshot(site, &snapshot, err));
+	TRY(read_file_parts(site, &after, err));
 	before = read_served_parts(site);
-	after = list_parts(snapshot);
-	TRY(OOM_IF(!before || !after, err));
+	TRY(OOM_IF(!before, err));
 	TRY(ledger_open(&ledger, err));
 	if (history->head && json_equal(before, after))
 		return 0;
-	/* If the file is edited together with the upgrade from a release without a history, the edit explains a difference. */
-	if (!history->head) {
-		list_others(before, after, true, &edited);
-		list_others(before, after, false, &edited);
-		history->is_unverified = !edited.count;
-	}
+	/* If add-ons are edited together with the upgrade from a release without a history, the edit explains a difference. */
+	if (!history->head)
+		history->is_unverified = !has_edited_addons(before, after);
 	strlist_printf(&history->later, "%" PRIu64, next_revision(history));
 	return ledger_save(&ledger, err);
 }
 
-/* The digests are keyed, because the parts can be secret. The caller json_decref()s ret, also after a failure. */
-static int digest_served_parts(const struct site *site, json_t **ret, struct err *err)
+/* Makes the part the digest of the current key. A snapshot has that only after a rotation, but a backup that lacks the first key
+ * gets a different one generated. */
+static int add_current_key(
+	const struct site *site, const char *path, const char *name, json_t *parts)
+{
+	struct strlist keys CLEANUP(vault_keys_done) = STRLIST_INIT;
+	struct buf text CLEANUP(secret_done) = BUF_INIT;
+	const char *rotated = json_text_at(parts, name), *oldest = NULL;
+	char digest[65];
+
+	if (*rotated)
+		return json_object_set_new(
+			parts, name, json_stringn(rotated, strcspn(rotated, " ")));
+	if (record_read(site->fd, path, &text, NULL) < 0 ||
+		vault_read_keys(&text, path, &keys, NULL) < 0)
+		return 0;
+	oldest = keys.items[keys.count - 1];
+	TRY(verify_sha256_of(oldest, strlen(oldest), digest, NULL));
+	return json_object_set_new(parts, name, json_string(digest));
+}
+
+/* The digests are keyed, because the parts can be secret. A plan is about the file that it is given. The caller json_decref()s ret,
+ * also after a failure. */
+static int digest_parts(
+	const struct site *site, bool is_dry, json_t **ret, struct err *err)
 {
 	struct buf key CLEANUP(secret_done) = BUF_INIT;
 
-	*ret = read_served_parts(site);
-	TRY(OOM_IF(!*ret, err));
+	if (is_dry)
+		TRY(read_file_parts(site, ret, err));
+	else
+		*ret = read_served_parts(site);
+	TRY(OOM_IF(!*ret ||
+			   add_current_key(site, RECORD_SITE_ENCRYPTION_KEY,
+				   "secrets.encryptionKey", *ret) < 0 ||
+			   add_current_key(site, RECORD_SITE_BACKUP_KEY,
+				   "secrets.backupKey", *ret) < 0,
+		err));
 	TRY(record_read(site->fd, RECORD_SITE_PKI "/etcd/ca.key", &key, err));
 	for (void *at = json_object_iter(*ret); at;
 		at = json_object_iter_next(*ret, at)) {
@@ -223,16 +276,16 @@ static void marker_done(struct marker *marker)
 	json_done(&marker->own_parts);
 }
 
-static int read_marker(
-	const struct site *site, struct api *api, struct marker *ret, struct err *err)
+static int read_marker(const struct site *site, const struct lineage_query *query,
+	struct marker *ret, struct err *err)
 {
-	if (api_get(api, MAPS "/" MARKER_NAME, &ret->map, err) < 0 &&
+	if (api_get(query->api, MAPS "/" MARKER_NAME, &ret->map, err) < 0 &&
 		err->code != -E_NOT_FOUND)
 		return err->code;
 	IGNORE_RESULT(str_to_u64(json_find_text(ret->map, "data.revision"), INT64_MAX,
 		&ret->revision)); /* any site supersedes a damaged marker */
 	ret->parts = json_loads(json_find_text(ret->map, "data.parts"), 0, NULL);
-	return digest_served_parts(site, &ret->own_parts, err);
+	return digest_parts(site, query->is_dry, &ret->own_parts, err);
 }
 
 /* With the resourceVersion that was read, so that two copies of a site cannot both win. */
@@ -314,6 +367,10 @@ static int note_verdict(const struct site *site, const struct lineage_query *que
 	}
 	if (verdict == VERDICT_CURRENT) {
 		history->base = MAX(history->head, marker->revision);
+		/* A release without a history has served a change. */
+		if (history->head == marker->revision && marker->parts &&
+			!json_equal(marker->parts, marker->own_parts))
+			history->base = next_revision(history);
 		history->is_unverified = false;
 		ret->head = history->base;
 	}
@@ -329,7 +386,7 @@ int lineage_compare(const struct site *site, const struct lineage_query *query,
 	struct history result = {.head = 0};
 
 	if (query->api)
-		TRY(read_marker(site, query->api, &marker, err));
+		TRY(read_marker(site, query, &marker, err));
 	TRY(note_verdict(site, query, &marker, &result, err));
 	if (result.is_outdated) {
 		describe(site, &marker, query->at_risk, ret);
@@ -350,7 +407,9 @@ int lineage_check(const struct site *site, bool is_dry, struct buf *ret, struct 
 	struct lineage_query query = {.is_dry = is_dry};
 	int rc = 0;
 
-	if (!cluster_record_exists(site->fd))
+	/* A backup can be older than that record. `serve` has looked for the cluster by now, but `plan` has not. */
+	if (!cluster_record_exists(site->fd) &&
+		!(is_dry && site->fd >= 0 && fs_exists(site->fd, RECORD_SITE_ADMIN)))
 		return 0;
 	rc = nodes_connect_briefly(site, &client, err);
 	query.api = client.api;
@@ -367,16 +426,30 @@ int lineage_confirm(const struct site *site, struct err *err)
 {
 	struct ledger ledger CLEANUP(ledger_done) = {.site = site, .lock = -1};
 	struct buf warning CLEANUP(buf_done) = BUF_INIT;
+	json_t *served CLEANUP(json_done) = NULL, *given CLEANUP(json_done) = NULL;
 	struct history *history = &ledger.history;
+	int rc = 0;
 
 	if (!cluster_record_exists(site->fd) &&
 		(site->fd < 0 || !fs_exists(site->fd, RECORD_SITE_PKI)))
 		return err_set(err, E_NOT_FOUND,
 			"'%s' has no cluster, so there is nothing to confirm. To create a cluster although another one answers, use --new-cluster",
 			site->folder);
+	/* A running `serve` goes on with the file that it has served, whatever file is named here. */
+	TRY(read_file_parts(site, &given, err));
+	served = read_served_parts(site);
+	if (!json_equal(served, given))
+		return err_set(err, E_CONFLICT,
+			"'%s' is not what was last served, so nothing is confirmed. Let 'promenade serve' take the cluster file first, and confirm if it still warns",
+			site->path);
 	/* The cluster's revision is later than this host's time if either clock was wrong. */
-	if (lineage_check(site, false, &warning, err) < 0)
-		return err->code;
+	rc = lineage_check(site, false, &warning, err);
+	if (rc < 0)
+		return rc;
+	if ((rc == 0 && warning.len) || other_cluster_blocks(site, NULL))
+		return err_set(err, E_TRUST,
+			"'%s' does not have the keys of the cluster, so nothing is confirmed. See \"If the site directory is lost\" in how-to/move-the-boot-server.md",
+			site->folder);
 	TRY(ledger_open(&ledger, err));
 	history->head = MAX(history->head, history->cluster);
 	history->base = next_revision(history);

@@ -23,11 +23,12 @@ struct lineage_query {
 int lineage_compare(const struct site *site, const struct lineage_query *query,
 	struct buf *ret, struct err *err) MUST_USE;
 
-/* Connects and compares, if the site has a cluster. Blocks for a few seconds per API server that is silent. Errors: errno. */
+/* Connects and compares, if the site has a cluster, or with is_dry may have one. Blocks for a few seconds per API server that is silent. Errors: errno. */
 int lineage_check(
 	const struct site *site, bool is_dry, struct buf *ret, struct err *err) MUST_USE;
 
-/* `serve --confirm`: makes the site supersede everything that the cluster and its members have. Errors: errno. */
+/* `serve --confirm`: makes the site supersede everything that the cluster and its members have. Errors: E_NOT_FOUND without a
+ * cluster, E_CONFLICT if the file has not been served, E_TRUST if the cluster is not the site's, errno. */
 int lineage_confirm(const struct site *site, struct err *err) MUST_USE;
 
 #endif
