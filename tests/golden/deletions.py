@@ -66,7 +66,9 @@ HARMLESS = {
         "remove pci=nomsi", "remove node.installAgent", "or remove that key", "remove it from the role",
         "^remove one", "an invisible character; delete it", "of a web page; delete this line",
         "more follows; delete that", "this one closes; delete it", "delete this []",
-        "remove that flag from etcd's static pod", "remove serve.ipxeDrivers", "Docker uses the last value of a key"),
+        "remove that flag from etcd's static pod", "remove serve.ipxeDrivers", "Docker uses the last value of a key",
+        "remove the quote", "close the quote, or remove it", "looks like a total or a heading", "^correct or remove it",
+        "so remove or replace it"),
     "only firmware can do it, and the message asks for a backup first": ("delete the array in the firmware setup",),
     "it takes a race or dozens of members to provoke, and names only the command that test_advice.py follows": (
         "'promenade etcd remove NAME' if that machine is gone", "'promenade etcd remove NAME' for th",

@@ -145,7 +145,7 @@ int data_claims_check_unparsed(
 		if (may_claim(line, len, disk))
 			return err_set(err, E_INSTALL,
 				"%s may be reserved by a line of " RECORD_DISKS
-				" that this release cannot parse ('%.*s'); if the disk is unused, name it by serial, wwn or byPath instead of a rule, or delete that line on the machine",
+				" that this release cannot parse ('%.*s'); if the disk is unused, name it by serial, wwn or byPath instead of a rule, or correct that line on the machine",
 				disk->path, len < 60 ? (int)len : 60, line);
 	}
 	return 0;
