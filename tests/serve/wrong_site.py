@@ -81,6 +81,22 @@ def case_the_keys_are_restored_while_serve_runs():
         assert first.awaits_role()["cluster"]["action"] == "join"
 
 
+def case_a_restored_site_can_recover_a_dead_cluster():
+    """The backup is from before the first boot, and is unpacked over a start without it."""
+    write(*pair())
+    promenade("serve", "--write", DOCUMENT)
+    LAB.rename("backup")
+    with ApiServer(WORK / "backup/pki"):
+        promenade("serve", "--write", DOCUMENT, status=1)
+    shutil.copytree("backup", LAB, dirs_exist_ok=True)
+    (LAB / "serve/https/outdated").touch()
+    serve_once(recover={"id": 1, "on": "cp"})
+    assert "recover" in (LAB / "roles/cp.yaml").read_text()
+    (LAB / "cluster-exists").touch()
+    serve_once()
+    assert not (LAB / "serve/https/outdated").exists(), "the restored history decides"
+
+
 def case_a_web_server_is_no_cluster():
     write(*pair())
     with ApiServer(answers={"/version": (200, {"version": "1"})}) as server:

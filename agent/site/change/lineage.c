@@ -375,8 +375,7 @@ static int note_verdict(const struct site *site, const struct lineage_query *que
 		ret->head = history->base;
 	}
 	ret->is_outdated = history->is_outdated;
-	return query->is_dry || verdict == VERDICT_UNKNOWN ? 0
-							   : ledger_save(&ledger, err);
+	return query->is_dry ? 0 : ledger_save(&ledger, err);
 }
 
 int lineage_compare(const struct site *site, const struct lineage_query *query,

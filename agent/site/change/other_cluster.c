@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "site/change/other_cluster.h"
 
+#include <string.h>
+
 #include "formats/url.h"
 #include "record/record.h"
 #include "site/render/cluster_record.h"
@@ -27,13 +29,23 @@ static bool is_confirmed(const struct site *site)
 
 int other_cluster_probe(const struct site *site, struct err *err)
 {
+	struct buf ca CLEANUP(buf_done) = BUF_INIT, text CLEANUP(buf_done) = BUF_INIT;
 	char server[URL_SERVER_SIZE] = "";
 
 	if (cluster_record_probe(site->env, &site->document, site->fd, server))
 		return 1;
-	return *server ? site_put(site, RECORD_SITE_OTHER_CLUSTER,
-				 BUF_OF(PATH("%s\n", server)), err)
-		       : 0;
+	IGNORE_RESULT(record_read(site->fd, RECORD_SITE_PKI "/ca.crt", &ca,
+		NULL)); /* the site may have none */
+	if (*server) {
+		buf_printf(&text, "%s\n%s", server, buf_text(&ca));
+		return site_put(site, RECORD_SITE_OTHER_CLUSTER, &text, err);
+	}
+	/* A CA that has been restored since may be that cluster's, which may now need a recovery. */
+	if (record_read(site->fd, RECORD_SITE_OTHER_CLUSTER, &text, NULL) == 0 &&
+		strcmp(str_next_line(buf_text(&text)), buf_text(&ca)) != 0)
+		return fs_remove(
+			site->env->sys, site->fd, RECORD_SITE_OTHER_CLUSTER, err);
+	return 0;
 }
 
 /* The address may have been a typing mistake, so it counts only while the cluster file has it. */
