@@ -41,6 +41,7 @@ appended() { # BOOTHOOK
 	[ ! -e $own/keys ] || rm -f $own/keys vendor2-cloud-config.txt
 	rm -f $link "$report"
 	text=$(sed '1,/^#PROMENADE/d' "$1"; gzip -cdf user-data.txt | sed -E '1,/^--[0-9a-f]{24}--/d')
+	[ -n "$text" ] || return 0
 	first=$(printf '%s\n' "$text" | grep -Evm1 '^(\s*(#|$)|---\s*$)') || return 0
 	printf '%s\n' "$first" | grep -Eq '^\W?\w(\w|-)*\W?:(\s|$)' || { ln -s /bin/false "$report"; return; }
 	(umask 077 && printf '%s\n' "$text" | tee $own/keys >vendor2-cloud-config.txt)
