@@ -235,6 +235,8 @@ class Story:
             assert secret()["password"] == first["password"] and json.loads(secret()["values"])["size"] == size, secret()
         self.change("error: manifests: chart data/db: helm: ", values="a: [\n")
         self.file["manifests"].pop()
+        self.change("chart data/db .* kept because of its pre-delete hook")
+        self.cloud.kubectl("-n", "kube-system", "annotate", "configmap", "promenade-addons", "promenade/prune=chart data/db")
         self.change("Secret data/db .* generated values")
 
     def case_a_group_gets_its_own_kube_proxy(self):
