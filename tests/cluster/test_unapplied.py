@@ -130,7 +130,7 @@ class Unapplied(fleet.FleetCase):
             found[f"{machine.name}:/{FLAGS}"] = re.sub(r' --(node-labels|register-with-taints)=[^ "]*', "", machine.read(FLAGS))
         for path in ("/api/v1/configmaps", "/api/v1/services", "/apis/apps/v1/daemonsets", "/apis/apps/v1/deployments"):
             found |= {f"{path} {one['metadata']['namespace']}/{one['metadata']['name']}": one.get("spec") or one.get("data")
-                      for one in self.fleet.api("GET", path)["items"] if one["metadata"]["name"] not in ("round", "promenade-addons")}
+                      for one in self.fleet.api("GET", path)["items"] if one["metadata"]["name"] not in ("round", "promenade-addons", "promenade-site")}
         return found
 
     def assert_unchanged(self):
