@@ -210,11 +210,17 @@ static bool has_backup_key(const struct env *env, const char *id)
 	struct strlist own CLEANUP(vault_keys_done) = STRLIST_INIT,
 			   merged CLEANUP(vault_keys_done) = STRLIST_INIT;
 
-	return !*id || (merge_stored(env, id, SECRETS_BACKUP_KEY, &merged) >= 0 &&
-			       secrets_read_keys(env, SECRETS_BACKUP_KEY, &own,
-				       &(struct err)ERR_INIT) == 0 &&
-			       own.count == merged.count &&
-			       strcmp(own.items[0], merged.items[0]) == 0);
+	if (!*id)
+		return true;
+	if (merge_stored(env, id, SECRETS_BACKUP_KEY, &merged) < 0 ||
+		secrets_read_keys(env, SECRETS_BACKUP_KEY, &own, &(struct err)ERR_INIT) <
+			0 ||
+		own.count != merged.count)
+		return false;
+	for (size_t i = 0; i < own.count; i++)
+		if (strcmp(own.items[i], merged.items[i]) != 0)
+			return false;
+	return true;
 }
 
 static void warn_of_keys(

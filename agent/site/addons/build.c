@@ -85,8 +85,8 @@ struct str_path addons_label(const struct cluster_addon *addon)
 		return str_path("chart %s/%s",
 			addon->namespace ? addon->namespace : "default",
 			release_name(addon).text);
-	return addon->file ? str_path("%s", addon->file)
-			   : str_path("%.*s", (int)strcspn(addon->url, " ?"), addon->url);
+	return addon->url ? str_path("%.*s", (int)strcspn(addon->url, " ?"), addon->url)
+			  : str_path("%s", addon->file ? addon->file : "");
 }
 
 /* Finds the images of containers, and mounts that show a pod network. */

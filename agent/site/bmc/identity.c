@@ -35,10 +35,13 @@ enum fit { FIT_CONFLICT, FIT_UNKNOWN, FIT_SERIAL, FIT_UUID, FIT_BOTH };
 
 struct str_path bmc_swap_uuid(const char *uuid)
 {
-	return strlen(uuid) != 36 ? str_path("%s", uuid)
-				  : str_path("%.2s%.2s%.2s%.2s-%.2s%.2s-%.2s%.2s%s",
-					    uuid + 6, uuid + 4, uuid + 2, uuid, uuid + 11,
-					    uuid + 9, uuid + 16, uuid + 14, uuid + 18);
+	const struct str_path copy = str_path("%s", uuid);
+	const char *id = copy.text;
+
+	if (strlen(id) != 36)
+		return copy;
+	return str_path("%.2s%.2s%.2s%.2s-%.2s%.2s-%.2s%.2s%s", id + 6, id + 4, id + 2,
+		id, id + 11, id + 9, id + 16, id + 14, id + 18);
 }
 
 bool bmc_proves_key(const struct cluster_machine *machine)
