@@ -98,10 +98,11 @@ class KeptRoles:
         self.assertEqual(boot.verdict["motd"], ["prepared 7"])
 
     def test_a_site_from_an_old_backup_rolls_nothing_back(self):
-        def boot_from_site(serial, history):
+        def boot_from_site(serial, history, name="node-1"):
             self.servers.role(serial=serial)
             role = pathlib.Path(self.servers.files, "role.yaml")
-            os_tree.write(self.servers.files, {"history": history, "roles/serial/node.yaml": role.read_text() + PINNED})
+            text = role.read_text().replace("node-1", name) + PINNED
+            os_tree.write(self.servers.files, {"history": history, "roles/serial/node.yaml": text})
             role.unlink()
             boot = self.boot(f"promenade.role={self.servers.base}/roles/serial/node.yaml").finish()
             self.check_prepared(boot)
@@ -109,7 +110,7 @@ class KeptRoles:
             return boot.verdict["motd"]
 
         self.assertEqual(boot_from_site(7, "base=10\nrevision=20\n"), ["prepared 7"])
-        self.assertEqual(boot_from_site(8, "base=10\nrevision=30\n"), ["prepared 7"])
+        self.assertEqual(boot_from_site(8, "base=10\nrevision=30\n", name="former"), ["prepared 7"])
         self.assertEqual(boot_from_site(8, "base=40\n"), ["prepared 8"])
 
     def test_data_disk_decides_nothing(self):
