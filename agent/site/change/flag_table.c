@@ -7,17 +7,17 @@ const struct flag_release flag_releases[] = {
 	{"etcd", 4, 23}, {"etcd", 5, 37}, {"etcd", 6, 18}, {"etcd", 7, 3},
 	{"kube-apiserver", 20, 3}, {"kube-apiserver", 21, 2}, {"kube-apiserver", 22, 4}, {"kube-apiserver", 23, 6}, {"kube-apiserver", 24, 3},
 	{"kube-apiserver", 25, 3}, {"kube-apiserver", 29, 4}, {"kube-apiserver", 30, 3}, {"kube-apiserver", 31, 4}, {"kube-apiserver", 32, 3},
-	{"kube-apiserver", 33, 4}, {"kube-apiserver", 34, 3}, {"kube-apiserver", 38, 0},
+	{"kube-apiserver", 33, 4}, {"kube-apiserver", 34, 3}, {"kube-apiserver", 37, 2}, {"kube-apiserver", 38, 0},
 	{"kube-controller-manager", 20, 3}, {"kube-controller-manager", 21, 2}, {"kube-controller-manager", 22, 4},
 	{"kube-controller-manager", 23, 6}, {"kube-controller-manager", 24, 3}, {"kube-controller-manager", 25, 3},
 	{"kube-controller-manager", 29, 4}, {"kube-controller-manager", 30, 3}, {"kube-controller-manager", 31, 4},
 	{"kube-controller-manager", 32, 3}, {"kube-controller-manager", 33, 4}, {"kube-controller-manager", 34, 3},
-	{"kube-controller-manager", 38, 0},
+	{"kube-controller-manager", 37, 2}, {"kube-controller-manager", 38, 0},
 	{"kube-scheduler", 20, 3}, {"kube-scheduler", 21, 2}, {"kube-scheduler", 22, 4}, {"kube-scheduler", 23, 6}, {"kube-scheduler", 24, 3},
 	{"kube-scheduler", 25, 3}, {"kube-scheduler", 29, 4}, {"kube-scheduler", 30, 3}, {"kube-scheduler", 31, 4}, {"kube-scheduler", 32, 3},
-	{"kube-scheduler", 33, 4}, {"kube-scheduler", 34, 3}, {"kube-scheduler", 38, 0},
+	{"kube-scheduler", 33, 4}, {"kube-scheduler", 34, 3}, {"kube-scheduler", 37, 2}, {"kube-scheduler", 38, 0},
 	{"kubelet", 20, 3}, {"kubelet", 21, 2}, {"kubelet", 22, 4}, {"kubelet", 23, 6}, {"kubelet", 24, 3}, {"kubelet", 25, 3}, {"kubelet", 29, 4},
-	{"kubelet", 30, 3}, {"kubelet", 31, 4}, {"kubelet", 32, 3}, {"kubelet", 33, 4}, {"kubelet", 34, 3}, {"kubelet", 38, 0},
+	{"kubelet", 30, 3}, {"kubelet", 31, 4}, {"kubelet", 32, 3}, {"kubelet", 33, 4}, {"kubelet", 34, 3}, {"kubelet", 37, 2}, {"kubelet", 38, 0},
 	{.program = NULL}};
 
 const struct flag_span flag_spans[] = {
@@ -97,8 +97,8 @@ const struct flag_span flag_spans[] = {
 	{"kube-apiserver", 32, 99, "requestheader-uid-headers service-account-signing-endpoint "},
 	{"kube-apiserver", 33, 99, "emulation-forward-compatible runtime-config-emulation-forward-compatible "},
 	{"kube-apiserver", 34, 99, "coordinated-leadership-lease-duration coordinated-leadership-renew-deadline coordinated-leadership-retry-period "},
-	{"kube-apiserver", 38, 99, "disable-pod-subresources enable-endpoint-load-metrics min-compatibility-version storage-compression-config tls-curve-preferences "
-		"watch-cache-max-events "},
+	{"kube-apiserver", 37, 99, "min-compatibility-version tls-curve-preferences "},
+	{"kube-apiserver", 38, 99, "disable-pod-subresources enable-endpoint-load-metrics storage-compression-config watch-cache-max-events "},
 	{"kube-controller-manager", 20, 21, "horizontal-pod-autoscaler-use-rest-clients "},
 	{"kube-controller-manager", 20, 23, "address deployment-controller-sync-period experimental-logging-sanitization port "},
 	{"kube-controller-manager", 20, 24, "deleting-pods-burst deleting-pods-qps experimental-cluster-signing-duration register-retry-count "},
@@ -106,7 +106,7 @@ const struct flag_span flag_spans[] = {
 		"pod-eviction-timeout skip-headers skip-log-headers stderrthreshold "},
 	{"kube-controller-manager", 20, 30, "cloud-provider-gce-lb-src-cidrs horizontal-pod-autoscaler-downscale-delay horizontal-pod-autoscaler-upscale-delay "
 		"volume-host-allow-local-loopback volume-host-cidr-denylist "},
-	{"kube-controller-manager", 20, 37, "concurrent-service-syncs "},
+	{"kube-controller-manager", 20, 36, "concurrent-service-syncs "},
 	{"kube-controller-manager", 20, 99, "allocate-node-cidrs allow-untagged-cloud attach-detach-reconcile-sync-period authentication-kubeconfig authentication-skip-lookup "
 		"authentication-token-webhook-cache-ttl authentication-tolerate-lookup-failure authorization-always-allow-paths authorization-kubeconfig "
 		"authorization-webhook-cache-authorized-ttl authorization-webhook-cache-unauthorized-ttl bind-address cert-dir cidr-allocator-type "
@@ -141,9 +141,10 @@ const struct flag_span flag_spans[] = {
 	{"kube-controller-manager", 30, 99, "disable-force-detach-on-timeout log-text-info-buffer-size log-text-split-stream "},
 	{"kube-controller-manager", 31, 99, "disable-http2-serving emulated-version "},
 	{"kube-controller-manager", 32, 99, "concurrent-daemonset-syncs requestheader-uid-headers "},
-	{"kube-controller-manager", 38, 99, "cluster-domain concurrent-device-taint-eviction-syncs concurrent-disruption-syncs concurrent-eviction-request-syncs "
-		"concurrent-imperative-eviction-responder-syncs concurrent-resourceclaim-syncs controller-shutdown-timeout leader-elect-recovery-deadline "
-		"min-compatibility-version service-serving-signer-cert service-serving-signer-key service-serving-trust-bundle tls-curve-preferences "},
+	{"kube-controller-manager", 37, 99, "concurrent-device-taint-eviction-syncs concurrent-disruption-syncs concurrent-resourceclaim-syncs controller-shutdown-timeout "
+		"min-compatibility-version tls-curve-preferences "},
+	{"kube-controller-manager", 38, 99, "cluster-domain concurrent-eviction-request-syncs concurrent-imperative-eviction-responder-syncs leader-elect-recovery-deadline "
+		"service-serving-signer-cert service-serving-signer-key service-serving-trust-bundle "},
 	{"kube-scheduler", 20, 21, "algorithm-provider hard-pod-affinity-symmetric-weight scheduler-name "},
 	{"kube-scheduler", 20, 22, "policy-config-file policy-configmap policy-configmap-namespace use-legacy-policy-config "},
 	{"kube-scheduler", 20, 23, "address experimental-logging-sanitization port "},
@@ -164,7 +165,7 @@ const struct flag_span flag_spans[] = {
 	{"kube-scheduler", 30, 99, "log-text-info-buffer-size log-text-split-stream "},
 	{"kube-scheduler", 31, 99, "disable-http2-serving emulated-version "},
 	{"kube-scheduler", 32, 99, "requestheader-uid-headers "},
-	{"kube-scheduler", 38, 99, "min-compatibility-version tls-curve-preferences "},
+	{"kube-scheduler", 37, 99, "min-compatibility-version tls-curve-preferences "},
 	{"kubelet", 20, 20, "enable-cadvisor-json-endpoints "},
 	{"kubelet", 20, 21, "chaos-chance redirect-container-streaming "},
 	{"kubelet", 20, 22, "experimental-bootstrap-kubeconfig seccomp-profile-root "},
@@ -178,7 +179,7 @@ const struct flag_span flag_spans[] = {
 	{"kubelet", 20, 29, "azure-container-registry-config "},
 	{"kubelet", 20, 30, "iptables-drop-bit iptables-masquerade-bit keep-terminated-pod-volumes "},
 	{"kubelet", 20, 33, "cloud-config register-schedulable "},
-	{"kubelet", 20, 37, "application-metrics-count-limit boot-id-file container-hints containerd containerd-namespace enable-load-reader event-storage-age-limit "
+	{"kubelet", 20, 36, "application-metrics-count-limit boot-id-file container-hints containerd containerd-namespace enable-load-reader event-storage-age-limit "
 		"event-storage-event-limit global-housekeeping-interval log-cadvisor-usage machine-id-file pod-infra-container-image "
 		"storage-driver-buffer-duration storage-driver-db storage-driver-host storage-driver-password storage-driver-secure storage-driver-table "
 		"storage-driver-user "},
