@@ -133,7 +133,8 @@ SRC_boot := \
 	boot boot_client boot_clock boot_clock_vote boot_fallback boot_hold boot_install boot_machine \
 	boot_network boot_options boot_progress boot_role boot_slots boot_watch
 SRC_site := \
-	cluster_file loop
+	cluster_api cluster_file inputs loop other_cluster rack_key screen site site_arch site_first site_host \
+	site_link
 SRC_site/addons := \
 	apply build built_in follow forecast generated helm hooks item pod_network
 SRC_site/adopt := \
@@ -143,22 +144,25 @@ SRC_site/ask := \
 SRC_site/bmc := \
 	console control identity ipmi login passwords power proof redfish session tend
 SRC_site/change := \
-	change flag_table flags inputs judge kubeadm lineage other_cluster revisions snapshot version
+	change flag_table flags judge kubeadm lineage revisions snapshot version
 SRC_site/cloud := \
-	enrollment user_data
+	enrollment
+SRC_site/publish := \
+	arch_learner page site_boot site_complete site_document site_mirrors site_netboot site_roles site_trust \
+	site_versions site_write user_data
 SRC_site/rack := \
-	checkpoint clocks instances rack rack_index rack_store rack_view verdict
+	checkpoint clocks instances nodes rack rack_index rack_store rack_view readmit verdict
 SRC_site/render := \
 	cluster_record expiry render render_credential render_files render_review render_role render_settings \
 	render_write
 SRC_site/seal := \
-	readmit seal seal_follow
+	seal seal_follow
 SRC_site/serve := \
-	certificates machine_list nodes page screen servers site site_arch site_artifacts site_boot \
-	site_complete site_host site_link site_mirrors site_netboot site_registries site_retry site_roles \
-	site_runtime site_trust site_versions watch
+	certificates machine_list servers watch
 SRC_command/os := \
 	command_report_os settle_os
+SRC_site/store := \
+	site_artifacts site_lacking site_registries site_retry site_runtime
 SRC_command := \
 	command_certificates command_check command_convert command_etcd command_first_boot command_leases \
 	command_network command_new command_node command_parts command_promote command_render \
@@ -170,6 +174,7 @@ FOLDERS := \
 	kube/assets kube/config kube/etcd kube/images kube/pki steps steps/containers steps/edit steps/install steps/kernel \
 	steps/network steps/root steps/swap member/bootstrap member/cloud member/config member/control member/data member/etcd \
 	member/identity member/kubelet member/running member/steps member/upgrade member/worker pid1 boot site \
-	site/addons site/adopt site/ask site/bmc site/change site/cloud site/rack site/render site/seal site/serve command/os command
+	site/addons site/adopt site/ask site/bmc site/change site/cloud site/publish site/rack site/render site/seal site/serve \
+	site/store command/os command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.
 OPERATOR := site/% command/command_convert.o command/command_new.o command/command_render.o command/command_seal.o command/command_serve.o

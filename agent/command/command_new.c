@@ -19,7 +19,7 @@
 #include "kube/assets/versions.h"
 #include "kube/pki/ssh_key.h"
 #include "role/role_value.h"
-#include "site/serve/site_parts.h"
+#include "site/site.h"
 #include "templates.h"
 
 #define KEYS_MAX 16U

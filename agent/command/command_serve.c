@@ -24,12 +24,14 @@
 #include "site/change/change.h"
 #include "site/change/flags.h"
 #include "site/change/lineage.h"
-#include "site/change/other_cluster.h"
-#include "site/cloud/user_data.h"
 #include "site/cluster_file.h"
+#include "site/other_cluster.h"
+#include "site/publish/page.h"
+#include "site/publish/publish.h"
+#include "site/publish/user_data.h"
 #include "site/render/cluster_record.h"
 #include "site/render/render.h"
-#include "site/serve/page.h"
+#include "site/serve/certificates.h"
 #include "site/serve/watch.h"
 
 #define USER_HOURS 8U
@@ -333,6 +335,7 @@ static int write_folder(struct work *work, const struct options *options, struct
 {
 	struct buf warning CLEANUP(buf_done) = BUF_INIT;
 	struct options trusting = *options;
+	struct expiry expiries[EXPIRY_FILES];
 
 	trusting.system_cas = true;
 	TRY(command_http_open(&work->env, &trusting, &work->http, err));
@@ -341,6 +344,8 @@ static int write_folder(struct work *work, const struct options *options, struct
 	name_link(&work->site);
 	TRY(servers_find_path(&work->site, !options->write && !options->watch, err));
 	TRY(site_write(&work->site, err));
+	expiry_read_all(work->site.fd, (int64_t)time(NULL), expiries);
+	certificates_say(&work->site, expiries, NULL);
 	name_cluster(&work->site);
 	if (options->write && work->site.is_blocked)
 		return err_set(err, E_EXISTS,

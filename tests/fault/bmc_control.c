@@ -9,7 +9,7 @@
 #include "base/wait.h"
 #include "site/bmc/bmc.h"
 #include "site/cluster_file.h"
-#include "site/serve/screen.h"
+#include "site/screen.h"
 
 /* A short pause counts several times, so that a deadline is reached with fewer requests. */
 #define PAUSE_FACTOR 10U

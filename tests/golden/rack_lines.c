@@ -15,7 +15,7 @@
 
 #include "base/fs.h"
 #include "formats/json.h"
-#include "site/serve/nodes.h"
+#include "site/rack/nodes.h"
 #include "site/rack/rack_view.h"
 
 static void print(const struct rack_machine *machine, const char *version, int64_t now)

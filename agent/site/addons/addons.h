@@ -19,7 +19,7 @@
 #define PROMENADE_SITE_ADDONS_ADDONS_H
 
 #include "base/architecture.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* True if changes are applied to the running cluster. */
 bool addons_follow(const struct site *site) MUST_USE;

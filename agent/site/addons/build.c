@@ -22,10 +22,10 @@
 #include "role/role_value.h"
 #include "role/tree/kube_yaml.h"
 #include "site/addons/addons.h"
-#include "site/change/inputs.h"
+#include "site/inputs.h"
 #include "site/render/render.h"
-#include "site/serve/screen.h"
-#include "site/serve/site_parts.h"
+#include "site/screen.h"
+#include "site/store/store.h"
 
 #define ARCHIVES_MAX 64U /* of cluster.archives */
 #define DOWNLOAD_MS 120000U

@@ -20,8 +20,8 @@
 #include "record/record.h"
 #include "site/addons/addons.h"
 #include "site/change/lineage.h"
-#include "site/serve/nodes.h"
-#include "site/serve/screen.h"
+#include "site/cluster_api.h"
+#include "site/screen.h"
 
 #define PAUSE_MS 30000U
 #define RETRY_MS 10000U

@@ -7,7 +7,7 @@
 #include "formats/json.h"
 #include "kube/api/client.h"
 #include "kube/config/registry.h"
-#include "site/serve/nodes.h"
+#include "site/cluster_api.h"
 
 struct survey {
 	const struct site *site;

@@ -24,10 +24,10 @@
 #include "record/record.h"
 #include "role/config/configuration.h"
 #include "role/tree/kube_yaml.h"
-#include "site/change/inputs.h"
-#include "site/serve/screen.h"
-#include "site/serve/site.h"
-#include "site/serve/site_parts.h"
+#include "site/inputs.h"
+#include "site/screen.h"
+#include "site/site.h"
+#include "site/store/store.h"
 
 #define WORK RECORD_SITE_ADDONS "/work"
 #define TIMEOUT_S 600U

@@ -11,7 +11,7 @@
 #include "role/rack/append.h"
 #include "role/role_decode.h"
 #include "site/cluster_file.h"
-#include "site/serve/site_parts.h"
+#include "site/site_first.h"
 
 /* The hash covers the machine's identity and the disk's present contents, so it is void after the first installation. */
 static int add_disk(const struct site *site, const json_t *candidate,

@@ -7,7 +7,7 @@
 #define PROMENADE_SITE_ADOPT_ADOPT_H
 
 #include "site/rack/rack.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* What the operator sees of a machine that is in no file, or NULL if it has not reported its hardware. The caller json_decref()s it. */
 json_t *adopt_describe(const struct site *site, const struct rack *rack,

@@ -14,9 +14,8 @@
 #include "record/record.h"
 #include "role/role_value.h"
 #include "site/rack/rack.h"
-#include "site/serve/screen.h"
-#include "site/serve/site.h"
-#include "site/serve/site_parts.h"
+#include "site/screen.h"
+#include "site/site.h"
 
 #define DISKS_MAX 64U
 

@@ -4,7 +4,7 @@
 #define PROMENADE_SITE_ADOPT_ERASE_H
 
 #include "site/rack/rack.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* Both map a machine's name to the descriptions of its disks, by hash. */
 struct erasure {

@@ -4,7 +4,7 @@
 #define PROMENADE_SITE_ASK_ASK_H
 
 #include "site/ask/pxe.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 #define ASK_OFFERS_MAX 8U
 

@@ -10,7 +10,7 @@
 
 #include "site/rack/rack.h"
 #include "site/seal/seal.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* Fills in each missing `match`, and bmc.approved, from the records. A machine whose BMC has not answered gets a UUID that no
  * machine has. Returns 1 if anything has changed. Errors: -ENOMEM. */

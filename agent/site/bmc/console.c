@@ -19,7 +19,7 @@
 #include "base/fs.h"
 #include "base/proc.h"
 #include "formats/json.h"
-#include "site/serve/site_parts.h"
+#include "site/site.h"
 
 #define PROOF_MS 75000U /* the agent repeats its line at least every 30 s */
 #define QUIET_MS 1000

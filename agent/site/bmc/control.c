@@ -13,7 +13,7 @@
 #include "role/role_tree.h"
 #include "site/bmc/bmc.h"
 #include "site/rack/verdict.h"
-#include "site/serve/screen.h"
+#include "site/screen.h"
 
 #define SIGNAL_WAIT_NS 20000000L
 

@@ -19,7 +19,7 @@
 #include "role/rack/bmc_address.h"
 #include "role/role_value.h"
 #include "site/bmc/bmc.h"
-#include "site/serve/site_parts.h"
+#include "site/site.h"
 
 #define BY_MATCH                                                                         \
 	(-1) /* in place of the time since which a machine has had its identity */

@@ -9,7 +9,7 @@
 #include "base/proc.h"
 #include "formats/json.h"
 #include "site/bmc/bmc.h"
-#include "site/serve/site_parts.h"
+#include "site/site.h"
 
 #define COMMAND_MS 30000U
 #define PASSWORD_BYTES_MAX 20U

@@ -13,7 +13,7 @@
 #include "base/fs.h"
 #include "crypto/secret.h"
 #include "role/tree/text.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 #define SPACES " \t"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"

@@ -18,7 +18,7 @@
 #include "record/record.h"
 #include "role/rack/bmc_address.h"
 #include "role/role_decode.h"
-#include "site/serve/site_parts.h"
+#include "site/site.h"
 
 int bmc_fail(struct bmc *bmc, const char *code, struct err *err, const char *fmt, ...)
 {

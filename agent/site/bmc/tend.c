@@ -24,11 +24,11 @@
 #include "role/role_decode.h"
 #include "role/role_value.h"
 #include "site/bmc/bmc.h"
+#include "site/publish/publish.h"
 #include "site/rack/rack.h"
+#include "site/screen.h"
 #include "site/seal/seal.h"
-#include "site/serve/screen.h"
-#include "site/serve/site.h"
-#include "site/serve/site_parts.h"
+#include "site/site.h"
 
 #define SURVEY_MS 60000U
 #define READ_AGAIN_MS 10000U

@@ -14,8 +14,8 @@
 #include "site/change/judge.h"
 #include "site/change/revisions.h"
 #include "site/render/cluster_record.h"
-#include "site/serve/screen.h"
-#include "site/serve/site_parts.h"
+#include "site/screen.h"
+#include "site/site.h"
 
 #define NAMES_SHOWN 12U
 

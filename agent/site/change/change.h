@@ -3,7 +3,7 @@
 #ifndef PROMENADE_SITE_CHANGE_CHANGE_H
 #define PROMENADE_SITE_CHANGE_CHANGE_H
 
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* Refuses a change that would break the running cluster. Errors: E_ROLE. */
 int change_check(const struct site *site, struct err *err) MUST_USE;

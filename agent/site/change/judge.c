@@ -11,7 +11,7 @@
 #include "site/addons/addons.h"
 #include "site/change/change.h"
 #include "site/render/cluster_record.h"
-#include "site/serve/site_parts.h"
+#include "site/site.h"
 
 int change_check(const struct site *site, struct err *err)
 {

@@ -4,7 +4,7 @@
 #define PROMENADE_SITE_CHANGE_JUDGE_H
 
 #include "kube/config/effects.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* The effect of a key that differs between two results of change_snapshot(). */
 struct effect change_judge(const struct site *site, const json_t *before,

@@ -18,10 +18,10 @@
 #include "record/record.h"
 #include "role/role_decode.h"
 #include "site/change/change.h"
-#include "site/change/other_cluster.h"
+#include "site/cluster_api.h"
+#include "site/other_cluster.h"
 #include "site/render/cluster_record.h"
-#include "site/serve/nodes.h"
-#include "site/serve/site_parts.h"
+#include "site/site.h"
 
 #define MAPS "/api/v1/namespaces/kube-system/configmaps"
 #define MARKER_NAME "promenade-site"

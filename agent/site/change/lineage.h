@@ -4,7 +4,7 @@
 #define PROMENADE_SITE_CHANGE_LINEAGE_H
 
 #include "kube/api/api.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* Adds a revision if the cluster file differs from the one that was last served. Call it before the roles are published.
  * Errors: errno. */

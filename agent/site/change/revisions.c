@@ -12,7 +12,7 @@
 #include "record/record.h"
 #include "report/events.h"
 #include "role/role_decode.h"
-#include "site/serve/site_parts.h"
+#include "site/site.h"
 
 #define HISTORY_MAX 8U
 #define ADDRESSES_MAX 8192U

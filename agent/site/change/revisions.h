@@ -6,7 +6,7 @@
 
 #include "site/rack/rack.h"
 #include "site/render/render.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* Starts zeroed. */
 struct revisions {

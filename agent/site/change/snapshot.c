@@ -17,7 +17,7 @@
 #include "role/role_tree.h"
 #include "role/yaml.h"
 #include "site/addons/addons.h"
-#include "site/change/inputs.h"
+#include "site/inputs.h"
 #include "site/render/render.h"
 
 static int digest_files(

@@ -7,12 +7,11 @@
 #include <string.h>
 
 #include "formats/json.h"
-#include "kube/api/shared_config.h"
 #include "record/record.h"
 #include "site/change/change.h"
+#include "site/cluster_api.h"
 #include "site/render/cluster_record.h"
-#include "site/serve/nodes.h"
-#include "site/serve/site_parts.h"
+#include "site/site.h"
 
 enum verdict {
 	VERDICT_UPGRADE,
@@ -44,39 +43,15 @@ static enum verdict judge(const struct minors *minors)
 	return minors->is_current ? VERDICT_ABANDONS : VERDICT_MAY_ABANDON;
 }
 
-static int ask_cluster(struct api *api, unsigned int *ret, struct err *err)
-{
-	json_t *config CLEANUP(json_done) = NULL;
-
-	if (shared_config_cluster(api, &config, err) < 0)
-		return err->code;
-	*ret = params_minor_of(json_text_at(config, "kubernetesVersion"));
-	return *ret ? 0 : err_set(err, E_FORMAT, "kubeadm-config names no version");
-}
-
-static int write_minor(const struct site *site, unsigned int minor, struct err *err)
-{
-	const struct str_path line = str_path("1.%u\n", minor);
-
-	return site_put(site, RECORD_SITE_VERSION, BUF_OF(line.text), err);
-}
-
-int version_record(const struct site *site, struct api *api, struct err *err)
-{
-	unsigned int minor = 0;
-
-	TRY(ask_cluster(api, &minor, err));
-	return write_minor(site, minor, err);
-}
-
 static void find_cluster(const struct site *site, bool recovers, struct minors *minors)
 {
 	struct client client CLEANUP(client_done) = {.api = NULL};
 	struct err ignored = ERR_INIT;
 	char line[32];
 
-	minors->is_current = nodes_connect_briefly(site, &client, &ignored) == 0 &&
-			     ask_cluster(client.api, &minors->cluster, &ignored) == 0;
+	minors->is_current =
+		nodes_connect_briefly(site, &client, &ignored) == 0 &&
+		version_ask_cluster(client.api, &minors->cluster, &ignored) == 0;
 	/* A recovery may restore the cluster as it was before an upgrade. */
 	if (!minors->is_current && !recovers &&
 		fs_read_line(site->fd, RECORD_SITE_VERSION, line, sizeof(line)) == 0)
@@ -164,7 +139,7 @@ static int select_minor(struct site *site, const json_t *before, const char *ser
 		return keep_served(site, served, err);
 	find_cluster(site, recovers, &minors);
 	if (minors.is_current && !is_dry)
-		TRY(write_minor(site, minors.cluster, err));
+		TRY(version_write_minor(site, minors.cluster, err));
 	verdict = judge(&minors);
 	if (answers[verdict][0].kind == EFFECT_NONE && json_object_size(before))
 		is_own = brings_binaries(site, before, err);
@@ -200,7 +175,7 @@ int version_select(struct site *site, bool is_dry, struct err *err)
 	if (!wanted || params_init(&params, wanted, NULL) < 0)
 		return 0;
 	if (!cluster_record_exists(site->fd))
-		return is_dry ? 0 : write_minor(site, params.minor, err);
+		return is_dry ? 0 : version_write_minor(site, params.minor, err);
 	/* Without control planes of its own, the site's workers may lag behind their cluster. */
 	if (!*site->first.name)
 		return 0;

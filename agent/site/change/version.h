@@ -10,13 +10,10 @@
 #define PROMENADE_SITE_CHANGE_VERSION_H
 
 #include "kube/api/api.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* Sets site->document.version to the version for the roles, and site->version_change. Blocks on the API server if the
  * minor version has changed. With is_dry it writes nothing. Errors: errno. */
 int version_select(struct site *site, bool is_dry, struct err *err) MUST_USE;
-
-/* Records the cluster's version. Errors: E_FORMAT, errno, those of api_get(). */
-int version_record(const struct site *site, struct api *api, struct err *err) MUST_USE;
 
 #endif

@@ -15,7 +15,8 @@
 #include "record/record.h"
 #include "role/cloud/groups.h"
 #include "role/role_value.h"
-#include "site/serve/site_parts.h"
+#include "site/render/render.h"
+#include "site/site.h"
 
 #define NAME "%63[a-z0-9.-]"
 /* An instance has this long to fetch its credential and create its Node before the name can be given to another key. */

@@ -3,7 +3,7 @@
 #ifndef PROMENADE_SITE_CLOUD_ENROLLMENT_H
 #define PROMENADE_SITE_CLOUD_ENROLLMENT_H
 
-#include "site/serve/nodes.h"
+#include "site/rack/nodes.h"
 
 /* The caller sets the first three members, which are borrowed. */
 struct enrollment {

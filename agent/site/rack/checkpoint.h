@@ -5,7 +5,7 @@
 
 #include "site/loop.h"
 #include "site/rack/rack.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* Fills a zeroed rack from the site's checkpoint, if there is a usable one, and sets where to continue reading the log.
  * rack_set_document() must follow. Returns the object `pending` of checkpoint_save(), which the caller owns, or NULL. */

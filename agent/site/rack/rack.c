@@ -26,17 +26,6 @@ struct sender {
 	double firmware_s; /* when its firmware has first asked in this boot, or 0 */
 };
 
-enum rack_key rack_key_of(const struct role_match *match, const char **ret_value)
-{
-	*ret_value = match->uuid ? match->uuid : match->mac ? match->mac : match->serial;
-	return match->uuid ? RACK_UUID : match->mac ? RACK_MAC : RACK_SERIAL;
-}
-
-const char *rack_key_name(enum rack_key key)
-{
-	return key == RACK_UUID ? "uuid" : key == RACK_MAC ? "mac" : "serial";
-}
-
 /* The file of a role or of a boot script is named after a UUID, or after a MAC address with hyphens. */
 static void read_file_name(struct sender *sender)
 {

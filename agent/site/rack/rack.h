@@ -13,10 +13,8 @@
 #include "base/str.h"
 #include "formats/timeline.h"
 #include "role/cluster_document.h"
+#include "site/rack_key.h"
 #include "site/render/expiry.h"
-
-/* In the order in which a machine asks for its role by them. */
-enum rack_key { RACK_UUID, RACK_MAC, RACK_SERIAL, RACK_KEYS };
 
 enum rack_state { RACK_UNSEEN, RACK_WORKING, RACK_WAITING, RACK_HELD, RACK_PREPARED };
 
@@ -100,13 +98,6 @@ struct rack {
 		expiries[EXPIRY_FILES]; /* of the site directory; set by the caller */
 	struct rack_asker askers[1024]; /* the oldest gives way */
 };
-
-/* The first key that match has; *ret_value is its value. */
-enum rack_key rack_key_of(
-	const struct role_match *match, const char **ret_value) MUST_USE;
-
-/* "uuid", "mac" or "serial". */
-const char *rack_key_name(enum rack_key key) MUST_USE;
 
 /* Makes the rack that of this document. What is known of a machine stays where its match does. Errors: -ENOMEM. */
 int rack_set_document(

@@ -5,6 +5,8 @@
 #include <sys/param.h>
 #include <time.h>
 
+#include "site/publish/publish.h"
+
 /* A worker's credential lasts an hour at least, and is renewed when half of that is over. */
 #define REFRESH_S (20 * 60)
 #define LOOK_MS 3000U

@@ -4,7 +4,7 @@
 #define PROMENADE_SITE_SERVE_CERTIFICATES_H
 
 #include "site/rack/rack.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* Zeroed it is ready. */
 struct certificates {

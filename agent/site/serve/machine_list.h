@@ -4,7 +4,7 @@
 #define PROMENADE_SITE_SERVE_MACHINE_LIST_H
 
 #include "site/rack/verdict.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* Shows a line for each machine on the site's screen. */
 void machine_list_show(

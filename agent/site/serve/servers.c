@@ -19,8 +19,9 @@
 
 #include "base/fs.h"
 #include "base/proc.h"
+#include "formats/holes.h"
 #include "record/record.h"
-#include "site/serve/site_parts.h"
+#include "site/site.h"
 #include "templates.h"
 
 #define START_MS 30000U

@@ -8,7 +8,7 @@
 #include "base/compiler.h"
 #include "base/err.h"
 #include "site/ask/ask.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* Zeroed, none runs. */
 struct servers {

@@ -7,7 +7,7 @@
 #include "base/compiler.h"
 #include "base/err.h"
 #include "site/serve/servers.h"
-#include "site/serve/site.h"
+#include "site/site.h"
 
 /* Reads the document at site->path into the site, and says its mistakes. */
 typedef int watch_reader(struct site *site, struct err *err);

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: MIT */
+/* The order in which the site directory is brought up to date. */
+#include "base/fs.h"
+#include "record/format.h"
+#include "site/change/change.h"
+#include "site/change/lineage.h"
+#include "site/change/version.h"
+#include "site/other_cluster.h"
+#include "site/publish/page.h"
+#include "site/publish/parts.h"
+#include "site/render/cluster_record.h"
+#include "site/site_first.h"
+
+/* Before this process writes its first roles, and before it generates CAs; otherwise nodes.c looks, without blocking. */
+static int find_cluster(struct site *site, struct err *err)
+{
+	int rc = 1;
+
+	site->has_probed = true;
+	if (!site->document.version)
+		return 0;
+	if (!cluster_record_exists(site->fd) &&
+		!(site_is_released(site, site->first.name) &&
+			record_site_was_ready(site->fd)))
+		rc = other_cluster_probe(site, err);
+	return rc > 0 ? site_put_cluster_record(site, err) : rc;
+}
+
+int site_write(struct site *site, struct err *err)
+{
+	struct render_files files CLEANUP(render_files_done) = {.count = 0};
+	struct buf warning CLEANUP(buf_done) = BUF_INIT;
+	/* The log has the machines' keys, from which their codes follow. */
+	int log CLEANUP(fd_close) =
+		fs_open_append(site->env->sys, site->fd, RECORD_SITE_LOG, 0600, err);
+
+	if (log < 0)
+		return log;
+	TRY(record_stamp(site->env->sys, site->fd, RECORD_SITE_FORMAT, err));
+	if (!site->has_probed || !fs_exists(site->fd, RECORD_SITE_PKI))
+		TRY(find_cluster(site, err));
+	site->is_blocked = other_cluster_blocks(site, &warning);
+	if (site->is_blocked)
+		screen_say(site->screen, "warning: %s", buf_text(&warning));
+	TRY(change_check(site, err));
+	TRY(version_select(site, false, err));
+	TRY(site_write_registries(site, err));
+	/* A mistake of the document shows in its roles, before anything is served anew. */
+	TRY(site_make_roles(site, &files, err));
+	TRY(page_write(site, err));
+	TRY(site_write_boot(site, err));
+	TRY(lineage_advance(site, err));
+	TRY(site_put_roles(site, &files, err));
+	return change_commit(site, err);
+}
