@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: MIT
 """`promenade new`, and machines that are adopted in the terminal and on the page."""
+import fcntl
 import json
 import os
 import pathlib
 import re
+import signal
 
 import yaml
 from browser import Browser
@@ -206,3 +208,39 @@ def case_an_idle_server_writes_only_the_time():
         until(lambda: json.loads(view.read_text())["now"] > now + 2)
         assert written() - before < view.stat().st_size
         assert int(re.search(r"^promenade_updated\w+ (\d+)", view.with_name("metrics").read_text(), re.M)[1]) > now
+
+
+def case_an_edit_that_would_change_another_value_is_refused():
+    """Any line after this block scalar would add a line break to it."""
+    write(serve={"runtime": False})
+    text = yaml.safe_dump(json.loads(DOCUMENT.read_text())).replace("machines: []\n", "") + (
+        "machines:\n- name: cp\n  match: {serial: CZ11}\n  node:\n    files:\n    - path: /etc/token\n      content: |\n        exact")
+    save(text)
+    with Serve() as serve:
+        appear(30)
+        serve.says("new machine 1")
+        serve.type("adopt 1 w1")
+        serve.says("nothing was adopted: 'machines' cannot be extended as it is written")
+        save(text + "\n")
+        serve.says("its roles are served")
+        serve.type("adopt 1 w1\nyes")
+        serve.says("added w1")
+
+
+def case_a_file_that_is_saved_during_an_adoption_is_kept():
+    """A lease on the inventory stops `serve` after it has read the cluster file, and before it writes that."""
+    signal.signal(signal.SIGIO, signal.SIG_IGN)
+    (WORK / "rack.csv").write_text("name,serial\ncp,CZ11\n")
+    write(inventory="rack.csv")
+    with Serve() as serve:
+        appear(30)
+        serve.says("new machine 1")
+        serve.type("adopt 1 w1")
+        serve.says("Type 'yes'")
+        with open(WORK / "rack.csv") as inventory:
+            fcntl.fcntl(inventory, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            serve.type("yes")
+            until(lambda: fcntl.fcntl(inventory, fcntl.F_GETLEASE) != fcntl.F_WRLCK)
+            write(Machine("w2", 22), inventory="rack.csv")
+        serve.says("nothing was adopted: .* was saved in the meantime")
+        assert [machine["name"] for machine in adopted()] == ["w2"]
