@@ -136,7 +136,7 @@ SRC_site := \
 	cluster_api cluster_file inputs loop other_cluster rack_key screen site site_arch site_first site_host \
 	site_link
 SRC_site/addons := \
-	apply build built_in follow forecast generated helm hooks item pod_network
+	apply build built_in follow forecast generated helm hooks images item pod_network
 SRC_site/adopt := \
 	adopt candidates erase terminal
 SRC_site/ask := \
@@ -148,8 +148,8 @@ SRC_site/change := \
 SRC_site/cloud := \
 	enrollment
 SRC_site/publish := \
-	arch_learner page site_boot site_complete site_document site_mirrors site_netboot site_roles site_trust \
-	site_versions site_write user_data
+	arch_learner page publisher site_boot site_complete site_document site_mirrors site_netboot site_roles \
+	site_trust site_versions site_write user_data
 SRC_site/rack := \
 	checkpoint clocks instances nodes rack rack_index rack_store rack_view readmit verdict
 SRC_site/render := \
@@ -158,11 +158,11 @@ SRC_site/render := \
 SRC_site/seal := \
 	seal seal_follow
 SRC_site/serve := \
-	certificates machine_list servers watch
+	certificates commands machine_list servers watch
 SRC_command/os := \
 	command_report_os settle_os
 SRC_site/store := \
-	site_artifacts site_lacking site_registries site_retry site_runtime
+	jobs site_artifacts site_fetch site_lacking site_registries site_retry site_runtime
 SRC_command := \
 	command_certificates command_check command_convert command_etcd command_first_boot command_leases \
 	command_network command_new command_node command_parts command_promote command_render \

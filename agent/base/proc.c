@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -19,6 +20,7 @@
 
 /* How often a program is looked at where its end cannot be polled for. */
 #define LOOK_MS 10
+#define CHILD_READ_MAX (8U << 20)
 
 struct pipes {
 	int input[2]; /* nothing is written: the program reads the end */
@@ -121,7 +123,8 @@ static int program_main(void *context)
 	const struct program *program = context;
 	int code;
 
-	(void)setpgid(0, 0);
+	if (!program->spec->shares_group)
+		(void)setpgid(0, 0);
 	proc_reset_signals();
 	(void)umask(022);
 	execute(program);
@@ -159,6 +162,66 @@ static bool has_ended(pid_t pid)
 
 	return waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
 	       info.si_pid == pid;
+}
+
+int proc_child_start(const struct sys_ops *sys, struct proc_child *child,
+	int (*run)(void *context), void *context)
+{
+	int rc;
+
+	*child = (struct proc_child){.output = memfd_create("child", MFD_CLOEXEC)};
+	rc = child->output < 0 ? -errno : proc_fork(sys, run, context);
+	if (rc < 0) {
+		fd_close(&child->output);
+		return rc;
+	}
+	child->pid = rc;
+	(void)setpgid(child->pid, child->pid);
+	return 0;
+}
+
+/* Until it is reaped, the child's pid stands for its group and for nothing else. */
+static void end_child(struct proc_child *child)
+{
+	(void)kill(-child->pid, SIGKILL);
+	(void)kill(child->pid, SIGKILL);
+	child->status = proc_wait(child->pid);
+	child->has_ended = true;
+}
+
+bool proc_child_has_ended(struct proc_child *child)
+{
+	if (child->pid && !child->has_ended && has_ended(child->pid))
+		end_child(child);
+	return child->has_ended;
+}
+
+int proc_child_read(struct proc_child *child, struct buf *ret)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	char chunk[16384];
+	const char *last;
+	ssize_t got = 1;
+
+	while (got > 0 && text.len < CHILD_READ_MAX) {
+		got = pread(child->output, chunk, sizeof(chunk),
+			child->taken + (off_t)text.len);
+		TRY(got < 0 ? -errno : buf_add(&text, chunk, (size_t)got));
+	}
+	last = memrchr(buf_text(&text), '\n', text.len);
+	if (!last)
+		return 0;
+	child->taken += last + 1 - text.bytes;
+	return buf_add(ret, text.bytes, (size_t)(last + 1 - text.bytes));
+}
+
+void proc_child_done(struct proc_child *child)
+{
+	if (child->pid && !child->has_ended)
+		end_child(child);
+	if (child->pid)
+		fd_close(&child->output);
+	*child = (struct proc_child){.pid = 0};
 }
 
 /* Collects the output until the program ends: a process that it left behind may hold the

@@ -26,11 +26,34 @@ pid_t proc_fork(
  * killed it; PROC_FAILED when there is no such child. */
 int proc_wait(pid_t pid);
 
+/* A child that works beside a main loop, and reports in lines of text. Zeroed, there is none. */
+struct proc_child {
+	pid_t pid;
+	int output;  /* a file in memory, to which the child writes */
+	off_t taken; /* how much of that has been read */
+	int status;  /* as from proc_wait(), once has_ended is set */
+	bool has_ended;
+};
+
+/* As proc_fork(). The child gets a process group of its own, and finds output set. Errors: -errno. */
+int proc_child_start(const struct sys_ops *sys, struct proc_child *child,
+	int (*run)(void *context), void *context) MUST_USE;
+
+/* Reaps the child if it has ended, and kills what it has left behind. Does not block. */
+bool proc_child_has_ended(struct proc_child *child) MUST_USE;
+
+/* Appends the complete lines that have not been read yet, at most 8 MiB of them. Errors: -errno. */
+int proc_child_read(struct proc_child *child, struct buf *ret) MUST_USE;
+
+/* Kills the child and its group unless it has ended, and zeroes the struct. */
+void proc_child_done(struct proc_child *child);
+
 struct proc_spec {
 	const char *const *argv; /* argv[0] is the path executed; NULL-terminated */
 	const char *const *envp; /* NULL: an empty environment with PATH only */
 	const char *chroot;      /* NULL or a directory to chroot into first */
 	unsigned int timeout_ms; /* 0: no limit; at the limit the child is killed */
+	bool shares_group; /* the caller is a proc_child, whose group the program stays in */
 };
 
 struct proc_result {

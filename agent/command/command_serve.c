@@ -45,6 +45,8 @@ struct work {
 	struct command_http http;
 	struct key *signing_key;
 	struct site site;
+	struct inputs inputs;
+	struct publisher publisher;
 	struct servers servers;
 	int lock;
 };
@@ -56,6 +58,8 @@ struct work {
 
 static void work_done(struct work *work)
 {
+	publisher_done(&work->publisher);
+	inputs_done(&work->inputs);
 	servers_done(&work->servers);
 	fd_close(&work->lock);
 	site_done(&work->site);
@@ -90,8 +94,7 @@ static int read_document_as(
 	struct role_mistakes mistakes = {.count = 0};
 	int rc;
 
-	(void)site_find_change(site, &site->changed);
-	rc = cluster_file_parse(name, NULL, &document, &mistakes, err);
+	rc = cluster_file_follow(name, site->inputs, &document, &mistakes, err);
 	/* Where there are CAs there may be a cluster, which must still be served. */
 	if (rc == 0 && (is_dry || site->fd < 0 || !fs_exists(site->fd, RECORD_SITE_PKI)))
 		rc = review_cluster_ranges(&document, &mistakes, err);
@@ -101,6 +104,7 @@ static int read_document_as(
 		return err->code;
 	}
 	TRY(site_set_document(site, &document, is_dry, err));
+	inputs_follow_document(site);
 	return warn(site, is_dry, err);
 }
 
@@ -279,22 +283,6 @@ int command_bmc(const struct options *options, struct err *err)
 		options->force, err);
 }
 
-/* After site_write(), which selects the version of the roles. */
-static void name_cluster(const struct site *site)
-{
-	const struct cluster_document *document = &site->document;
-	const char *maker = site->first.joins ? "" : site->first.name;
-
-	if (!document->version)
-		screen_say(site->screen,
-			"%s: %zu machine(s), and no cluster: that needs 'version'",
-			site->folder, document->machine_count);
-	else
-		screen_say(site->screen, "%s: Kubernetes %s, %zu machine(s)%s%s",
-			site->folder, document->version, document->machine_count,
-			*maker ? "; the cluster is made by " : "", maker);
-}
-
 static void name_link(const struct site *site)
 {
 	const struct cluster_document *document = &site->document;
@@ -343,10 +331,9 @@ static int write_folder(struct work *work, const struct options *options, struct
 	work->site.ca_path = options->ca;
 	name_link(&work->site);
 	TRY(servers_find_path(&work->site, !options->write && !options->watch, err));
-	TRY(site_write(&work->site, err));
+	TRY(publisher_start(&work->publisher, options->write || options->install, err));
 	expiry_read_all(work->site.fd, (int64_t)time(NULL), expiries);
 	certificates_say(&work->site, expiries, NULL);
-	name_cluster(&work->site);
 	if (options->write && work->site.is_blocked)
 		return err_set(err, E_EXISTS,
 			"wrote no roles, because another cluster is at an address of '%s'",
@@ -379,20 +366,17 @@ static int install(struct work *work, const struct options *options, struct err 
 	return 0;
 }
 
-static void name_page(const struct site *site)
-{
-	screen_say(site->screen,
-		"the page is %s/rack/, for the user '" PAGE_USER
-		"' with the password in '%s/" RECORD_SITE_PASSWORD "'",
-		site->https, site->folder);
-}
-
 static int serve(struct work *work, const struct options *options, struct err *err)
 {
 	struct site *site = &work->site;
 	int is_served;
 
+	site->inputs = &work->inputs;
+	work->publisher =
+		(struct publisher){.site = site, .read_document = read_document};
+	work->screen.skips_repeats = true; /* the publisher may read the file again */
 	TRY(open_site(work, options, false, err));
+	work->screen.skips_repeats = false;
 	if (!options->write && !options->watch && geteuid() != 0)
 		return err_set(err, E_USAGE,
 			"%s root: run this by sudo, or with --write for the files alone",
@@ -431,20 +415,17 @@ static int serve(struct work *work, const struct options *options, struct err *e
 			screen_say(site->screen,
 				"the page gets its data while this runs: promenade serve --watch %s",
 				site->path);
-		name_page(site);
+		page_announce(site, PAGE_LEAD);
 		return 0;
 	}
-	if (is_served) {
+	if (is_served)
 		screen_say(site->screen,
 			"another process serves '%s'; this one shows its machines, and takes codes",
 			site->path);
-		name_page(site);
-		return watch_run(site, NULL, false, read_document, err);
-	}
 	site->must_restart = false;
-	name_page(site);
-	return watch_run(
-		site, options->watch ? NULL : &work->servers, true, read_document, err);
+	work->publisher.runs_servers = !is_served && !options->watch;
+	return watch_run(&work->publisher,
+		is_served || options->watch ? NULL : &work->servers, err);
 }
 
 /* The document only helps to find the link. On another host than the server it may fit none. */

@@ -98,6 +98,7 @@ METRICS = """# Metrics
 
 * `state` is `held`, `silent`, `waiting`, `unseen` (never seen), `working` or `ready`.
 * `code` is an [error code or a status page code](errors.md).
+* `cause` is `mistake`, `chart` or `download`. The [status page](page.md#the-cluster-file) has the message.
 * `machine` is empty for a certificate in the site directory, and `ca` is `true` or `false`.
 
 ## Set up Prometheus
@@ -128,6 +129,7 @@ To test the CA, the password and the address:
 | Expression | Meaning |
 |---|---|
 | `promenade_held == 1` | A machine needs attention. |
+| `promenade_cluster_file_refused == 1` | The saved cluster file, or a part of it, is not in effect. |
 | `promenade_certificate_warnings > 0` | A [certificate](certificates.md) or CA expires soon. |
 | `time() - promenade_updated_timestamp_seconds > 600` | The metrics are stale. Your own nginx serves them even after `serve` stops. |
 

@@ -24,4 +24,13 @@ int version_write_minor(
 /* Records the cluster's version. Errors: E_FORMAT, errno, those of api_get(). */
 int version_record(const struct site *site, struct api *api, struct err *err) MUST_USE;
 
+/* What a client has found out for the comparison of the site with its cluster (site/change/lineage.h). */
+struct lineage_query {
+	struct api *api; /* NULL: the cluster does not answer, so the last result holds */
+	/* The objects that a round of add-ons would prune or change, or NULL if that is not known. */
+	const struct strlist *at_risk;
+	int failure; /* without api: why, as an error code */
+	bool is_dry; /* nothing is written, to the site or to the cluster */
+};
+
 #endif

@@ -22,29 +22,50 @@ int cluster_file_read(const char *path, struct buf *ret, struct err *err)
 	return OOM_IF(text_decode_utf16(ret) < 0, err);
 }
 
+struct origin {
+	const char *path;
+	struct inputs *inputs;
+};
+
 static int read_beside(
 	const void *context, const char *name, struct buf *ret, struct err *err)
 {
-	const char *path = context;
+	const struct origin *origin = context;
+	const struct str_path path = str_path("%.*s%s",
+		*name == '/' ? 0 : (int)(str_base_name(origin->path) - origin->path),
+		origin->path, name);
 
-	return cluster_file_read(
-		PATH("%.*s%s", *name == '/' ? 0 : (int)(str_base_name(path) - path), path,
-			name),
-		ret, err);
+	inputs_follow(origin->inputs, path.text);
+	return cluster_file_read(path.text, ret, err);
 }
 
-int cluster_file_parse(const char *path, const struct buf *text,
+static int parse(const struct origin *origin, const struct buf *text,
 	struct cluster_document *ret, struct role_mistakes *mistakes, struct err *err)
 {
 	struct buf own CLEANUP(buf_done) = BUF_INIT;
 
 	if (!text) {
-		TRY(cluster_file_read(path, &own, err));
+		inputs_follow(origin->inputs, origin->path);
+		TRY(cluster_file_read(origin->path, &own, err));
 		text = &own;
 	}
 	return cluster_document_load(
-		&(struct cluster_source){buf_text(text), text->len, read_beside, path},
+		&(struct cluster_source){buf_text(text), text->len, read_beside, origin},
 		ret, mistakes, err);
+}
+
+int cluster_file_parse(const char *path, const struct buf *text,
+	struct cluster_document *ret, struct role_mistakes *mistakes, struct err *err)
+{
+	return parse(&(struct origin){path, NULL}, text, ret, mistakes, err);
+}
+
+int cluster_file_follow(const char *path, struct inputs *inputs,
+	struct cluster_document *ret, struct role_mistakes *mistakes, struct err *err)
+{
+	if (inputs)
+		inputs_done(inputs);
+	return parse(&(struct origin){path, inputs}, NULL, ret, mistakes, err);
 }
 
 struct update {
@@ -71,7 +92,7 @@ int cluster_file_check_inventory(
 
 	if (!document->inventory || site_fd < 0)
 		return 0;
-	TRY(read_beside(path, document->inventory, &text, err));
+	TRY(read_beside(&(struct origin){path, NULL}, document->inventory, &text, err));
 	return inventory_check_hidden(&text, &document->tree, loses_credential,
 		&(struct update){site_fd, document}, err);
 }

@@ -3,18 +3,30 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #include "base/fs.h"
 #include "crypto/verify.h"
 #include "record/record.h"
 #include "role/role_decode.h"
 #include "role/tree/kube_yaml.h"
-#include "site/site.h"
+#include "site/site_arch.h"
 
 #define CHART_DEPTH_MAX 12U
 #define PATHS_MAX 20000U
+/* How long the writer of an open file may pause. Some editors keep a text file open for good. */
+#define TEXT_STALL_S 10
+#define BINARY_STALL_S 600
+
+struct input {
+	char *path;
+	uint64_t stamp;
+	bool is_binary; /* an OS image, a kernel or an initramfs */
+};
 
 int inputs_read(const char *path, struct buf *ret, struct err *err)
 {
@@ -84,18 +96,120 @@ void inputs_of_addon(
 		add_beside(site, addon->values_files.items[i], ret);
 }
 
-void inputs_list(const struct site *site, struct strlist *ret)
+/* FNV-1a, by words. */
+static uint64_t mix(uint64_t hash, uint64_t value)
+{
+	return (hash ^ value) * 0x100000001b3U;
+}
+
+/* The inode shows a link that leads to another file now, even to an older one. 0 for a missing file. */
+static uint64_t stamp_of(const char *path)
+{
+	struct stat status;
+
+	if (stat(path, &status) < 0)
+		return 0;
+	return mix(mix(mix(mix(1, status.st_ino), (uint64_t)status.st_size),
+			   (uint64_t)status.st_ctime),
+		(uint64_t)status.st_ctim.tv_nsec);
+}
+
+/* True if the file is open for writing, which keeps the kernel from granting a read lease, and was modified within so many seconds.
+ * SIGURG, which is ignored, reports a writer that comes before the descriptor is closed. */
+static bool is_being_written(const char *path, time_t seconds)
+{
+	int fd CLEANUP(fd_close) =
+		open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+	struct stat status;
+
+	return fd >= 0 && fstat(fd, &status) == 0 &&
+	       time(NULL) - status.st_ctime < seconds &&
+	       fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) < 0 &&
+	       errno == EAGAIN;
+}
+
+int inputs_check_complete(const char *path, struct err *err)
+{
+	return is_being_written(path, BINARY_STALL_S)
+		       ? err_set(err, E_CONFLICT, "another program is still writing '%s'",
+				 path)
+		       : 0;
+}
+
+/* A binary that is incomplete counts as missing, so that closing it is a change. */
+static void follow(struct inputs *inputs, const char *path, bool is_binary)
+{
+	struct input *items =
+		inputs ? reallocarray(inputs->items, inputs->count + 1, sizeof(*items))
+		       : NULL;
+
+	if (!items)
+		return;
+	inputs->items = items;
+	items[inputs->count] = (struct input){strdup(path),
+		is_binary && is_being_written(path, BINARY_STALL_S) ? 0 : stamp_of(path),
+		is_binary};
+	inputs->count += items[inputs->count].path != NULL;
+}
+
+void inputs_follow(struct inputs *inputs, const char *path)
+{
+	follow(inputs, path, false);
+}
+
+static void follow_binary(const struct site *site, const char *given)
+{
+	char renamed[PATH_MAX], path[PATH_MAX];
+
+	for (size_t i = 0; given && !strstr(given, "://") && i < ARCH_COUNT; i++) {
+		if (site_arch_rename(site, &architectures[i], given, renamed, NULL) < 0)
+			continue;
+		site_path_beside(site, renamed, path);
+		follow(site->inputs, path, true);
+	}
+}
+
+void inputs_follow_document(const struct site *site)
 {
 	const struct cluster_document *document = &site->document;
+	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
 
-	if (document->inventory)
-		add_beside(site, document->inventory, ret);
-	for (size_t i = 0; i < document->file_names.count; i++)
-		add_beside(site, document->file_names.items[i], ret);
 	for (size_t i = 0; i < document->manifest_count; i++)
-		inputs_of_addon(site, &document->manifests[i], ret);
-	inputs_of_addon(site, &document->cilium, ret);
-	inputs_of_addon(site, &document->calico, ret);
+		inputs_of_addon(site, &document->manifests[i], &paths);
+	inputs_of_addon(site, &document->cilium, &paths);
+	inputs_of_addon(site, &document->calico, &paths);
+	for (size_t i = 0; i < paths.count; i++)
+		inputs_follow(site->inputs, paths.items[i]);
+	follow_binary(site, document->serve.image);
+	follow_binary(site, document->serve.kernel);
+	follow_binary(site, document->serve.initramfs);
+}
+
+enum inputs_state inputs_look(struct inputs *inputs)
+{
+	const uint64_t before = inputs->last_look;
+
+	inputs->last_look = 0;
+	for (size_t i = 0; i < inputs->count; i++) {
+		const struct input *input = &inputs->items[i];
+		const uint64_t stamp = stamp_of(input->path);
+
+		if (stamp != input->stamp &&
+			!is_being_written(input->path,
+				input->is_binary ? BINARY_STALL_S : TEXT_STALL_S))
+			inputs->last_look = mix(mix(inputs->last_look, i + 1), stamp);
+	}
+	if (!inputs->last_look)
+		return INPUTS_SAME;
+	return inputs->last_look == before ? INPUTS_CHANGED : INPUTS_CHANGING;
+}
+
+void inputs_done(struct inputs *inputs)
+{
+	for (size_t i = 0; i < inputs->count; i++)
+		free(inputs->items[i].path);
+	free(inputs->items);
+	*inputs = (struct inputs){.count = 0};
 }
 
 int inputs_digest(const struct site *site, const struct cluster_addon *addon,

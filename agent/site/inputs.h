@@ -15,8 +15,30 @@ bool inputs_is_local_chart(const struct cluster_addon *addon) MUST_USE;
 void inputs_of_addon(
 	const struct site *site, const struct cluster_addon *addon, struct strlist *ret);
 
-/* Appends the paths of everything that the cluster file names. */
-void inputs_list(const struct site *site, struct strlist *ret);
+/* The files on which the last reading of the cluster file depended, whether it succeeded or not. Starts zeroed. */
+struct inputs {
+	struct input *items;
+	size_t count;
+	uint64_t last_look; /* how they differed at the last inputs_look() */
+};
+
+/* Notes the state of a file that is about to be read, and may be missing. inputs may be NULL. */
+void inputs_follow(struct inputs *inputs, const char *path);
+
+/* Notes, in site->inputs, the files that the document names and that parsing it has not read. */
+void inputs_follow_document(const struct site *site);
+
+/* INPUTS_CHANGING until they are the same at two calls in a row, because an editor may be writing one. */
+enum inputs_state { INPUTS_SAME, INPUTS_CHANGING, INPUTS_CHANGED };
+
+/* Compares the files with their noted states. One that is still being written counts as unchanged. */
+enum inputs_state inputs_look(struct inputs *inputs) MUST_USE;
+
+/* Fails with E_CONFLICT while a program is writing that OS image, kernel or initramfs. */
+int inputs_check_complete(const char *path, struct err *err) MUST_USE;
+
+/* Forgets all files. */
+void inputs_done(struct inputs *inputs);
 
 /* A digest of the names and contents of an add-on's files. Errors: as inputs_read(). */
 int inputs_digest(const struct site *site, const struct cluster_addon *addon,

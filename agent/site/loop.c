@@ -131,6 +131,14 @@ static bool is_in_background(int fd)
 	return group > 0 && group != getpgrp();
 }
 
+static int pause_ms(const struct loop *loop)
+{
+	for (const struct loop_part *part = loop->parts; part < loop->end; part++)
+		if (part->is_busy && part->is_busy(loop->context))
+			return TICK_MIN_MS;
+	return LOOK_MS;
+}
+
 /* A rotated file is read to its end before the new one is opened. */
 static int run(struct loop *loop, bool is_file)
 {
@@ -163,7 +171,7 @@ static int run(struct loop *loop, bool is_file)
 			tick(loop);
 		if (fds[0].fd >= 0 && is_in_background(fds[0].fd))
 			fds[0].fd = -1;
-		has_typed = poll(fds, 2, got > 0 || loop->rc ? 0 : LOOK_MS) > 0 &&
+		has_typed = poll(fds, 2, got > 0 || loop->rc ? 0 : pause_ms(loop)) > 0 &&
 			    fds[0].revents;
 		if (is_file && fds[1].revents &&
 			read(loop->changes, (char[256]){0}, 256) < 0)

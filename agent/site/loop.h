@@ -24,6 +24,8 @@ struct loop_part {
 	void (*caught_up)(void *context);
 	/* Two to five times a second once the old lines are read, even during a flood. Any result but 0 ends the loop. */
 	int (*tick)(void *context, struct err *err);
+	/* While this is true, the ticks come five times a second. */
+	bool (*is_busy)(void *context);
 };
 
 /* The end of the last line that the parts have received. The loop starts at offset. */

@@ -79,6 +79,10 @@ void screen_say(struct screen *screen, const char *fmt, ...)
 	va_start(args, fmt);
 	(void)str_show_args(text, sizeof(text), fmt, args);
 	va_end(args);
+	if (screen->skips_repeats && json_object_get(screen->repeats, text))
+		return;
+	if (screen->skips_repeats)
+		IGNORE_RESULT(json_index_put(&screen->repeats, text, 0));
 	print(screen, text);
 }
 
@@ -157,4 +161,5 @@ void screen_done(struct screen *screen)
 {
 	strlist_done(&screen->block);
 	json_done(&screen->said);
+	json_done(&screen->repeats);
 }

@@ -15,6 +15,9 @@ struct screen {
 	struct strlist block; /* as it was shown last */
 	size_t rows;          /* between the first line of the block and the cursor */
 	json_t *said;         /* by screen_say_once() */
+	/* Set by code that runs several times for one purpose. screen_say() then skips the texts in `repeats`, and adds the others. */
+	bool skips_repeats;
+	json_t *repeats;
 };
 
 /* Prints a message of one line, as str_show() makes it. */

@@ -13,7 +13,6 @@
 #include "formats/json.h"
 #include "record/format.h"
 #include "role/role_decode.h"
-#include "site/inputs.h"
 #include "site/render/render.h"
 #include "site/seal/seal.h"
 
@@ -219,24 +218,7 @@ void site_done(struct site *site)
 	cluster_document_done(&site->document);
 	strlist_done(&site->digests);
 	json_done(&site->addons);
+	json_done(&site->os_images);
 	json_done(&site->architectures);
 	fd_close(&site->fd);
-}
-
-bool site_find_change(const struct site *site, struct timespec *ret)
-{
-	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
-	struct stat status;
-
-	if (stat(site->path, &status) < 0)
-		return false;
-	*ret = status.st_ctim;
-	inputs_list(site, &paths);
-	for (size_t i = 0; i < paths.count; i++)
-		if (stat(paths.items[i], &status) == 0 &&
-			(status.st_ctime != ret->tv_sec
-					? status.st_ctime > ret->tv_sec
-					: status.st_ctim.tv_nsec > ret->tv_nsec))
-			*ret = status.st_ctim;
-	return true;
 }

@@ -39,6 +39,19 @@ struct site_first {
 	bool joins; /* the cluster exists, or this one has taken the place of its maker */
 };
 
+/* Why the site must be published again although its cluster file is the same. Only site/publish/publisher.c acts on them. */
+enum site_reason {
+	SITE_REASON_START = 1 << 0,       /* this process has published nothing yet */
+	SITE_REASON_CLUSTER = 1 << 1,     /* its API server has answered */
+	SITE_REASON_ADDRESS = 1 << 2,     /* of the first machine */
+	SITE_REASON_CREDENTIALS = 1 << 3, /* they are due for renewal */
+	SITE_REASON_CERTIFICATE = 1 << 4, /* the boot server's is due for renewal */
+	SITE_REASON_BLOCKED = 1 << 5,     /* another cluster has answered */
+	SITE_REASON_ERASURE = 1 << 6,     /* the operator has approved disks */
+	SITE_REASON_BMC = 1 << 7,         /* one has identified its machine */
+	SITE_REASON_IMAGE = 1 << 8,       /* that of an add-on has been fetched */
+};
+
 struct site {
 	/* Borrowed, and set by the caller. */
 	struct env *env;
@@ -48,7 +61,10 @@ struct site {
 	const char
 		*ca_path; /* of the CAs that fetch trusts beside the system's, or NULL */
 	const struct key *signing_key; /* NULL: roles are not signed */
-	bool hides_downloads;          /* without fetch: do not list what is missing */
+	struct jobs *jobs;             /* site/store/jobs.h; set together with fetch */
+	struct inputs
+		*inputs; /* site/inputs.h: notes the files that are read, or is NULL */
+	bool hides_downloads; /* without fetch: do not list what is missing */
 
 	/* By site_open(). */
 	char path[PATH_MAX], folder[PATH_MAX]; /* absolute */
@@ -58,7 +74,7 @@ struct site {
 
 	/* By site_set_document(). */
 	struct cluster_document document;
-	struct timespec changed; /* of its file before that was read; set by the caller */
+	unsigned int generation; /* counts the documents */
 	struct site_link link;
 	char host[ADDRESS_TEXT_MAX]; /* what the machines call this host */
 	char http[80], https[80];    /* URLs without a slash at the end */
@@ -66,17 +82,21 @@ struct site {
 
 	/* From the last roles that were made. */
 	json_t *addons; /* see site/addons/addons.h */
+	json_t *os_images; /* results of site_artifact(); a changed serve.image counts only for a new document */
 	struct cluster_params params;
 	struct effect version_change; /* see site/change/version.h; no note: as usual */
+	bool keeps_version;           /* the roles have another version than the file */
 	bool has_cluster; /* it is known to exist, even if that could not be recorded */
 	bool has_chosen_images; /* for the parameters that all of those roles share */
 	bool is_blocked;        /* by other_cluster_blocks(), so there are no roles */
-	bool has_probed;        /* site_write() has looked for the cluster */
 	/* It could not be fetched for that architecture, and nobody has asked for it. */
 	bool lacks_runtime[ARCH_COUNT];
-	bool is_learning; /* site_arch.c retries by itself, so downloads pause only briefly */
 	bool must_restart; /* site_write() has changed what a server reads when it starts */
-	struct strlist digests; /* site_artifacts.c: files that were hashed */
+	struct strlist digests; /* store_hash_file(): files that were hashed */
+	json_t *back_offs;      /* site/addons/images.c: by registry or image; borrowed */
+	unsigned int reasons;   /* enum site_reason: anyone may add one */
+	unsigned int
+		unserved; /* those that the publisher has taken, but not served yet */
 	json_t *artifacts; /* the results of site_artifact(), only while roles are rendered */
 	json_t *erasures; /* the approvals of site/adopt/erase.h, likewise */
 };
@@ -97,9 +117,6 @@ void site_done(struct site *site);
 /* The link that serve.link describes. document may be zeroed. Errors: E_NET, with what to write into the document. */
 int site_find_link(const struct env *env, const struct cluster_document *document,
 	struct site_link *ret, struct err *err) MUST_USE;
-
-/* When the cluster file or a file that it names was last changed. False if the cluster file is missing. */
-bool site_find_change(const struct site *site, struct timespec *ret);
 
 /* A file that the document names: relative to the document, unless it is absolute. */
 void site_path_beside(const struct site *site, const char *name, char ret[PATH_MAX]);

@@ -20,7 +20,7 @@ sys.path.append(str(TOP / "tests/serve"))
 import faults  # noqa: E402
 import runner  # noqa: E402
 from browser import Browser  # noqa: E402
-from stage import AGENT, DOCUMENT, HOST, LAB, WORK, Machine, Serve, has, pair, promenade, until, write  # noqa: E402
+from stage import AGENT, BARE, DOCUMENT, HOST, LAB, WORK, Machine, Serve, has, pair, promenade, save, until, write  # noqa: E402
 
 SECRETS, BOARDS = WORK / "bmc.secrets", {}
 CONTROL_PLANE = {"role": "control-plane", "advertiseAddress": "10.9.0.11"}
@@ -232,6 +232,18 @@ def case_serve_starts_a_new_machine_once():
         await_code("last", "BMC-NO-DHCP")
     assert [one.board.history for one in (new, running, manual)] == [["Pxe"], [], []] and not proxy.connections
     assert_no_password(serve.said())
+
+
+def case_the_first_bmc_comes_in_an_inventory():
+    bmc.start_redfish(WORK, BOARDS)
+    new = Server("new")
+    (WORK / "rack.csv").write_text("name,serial,bmc\nw1,CZ21,\n")
+    prepare(inventory="rack.csv", defaults={**BARE["defaults"], "bmc": {"console": "none"}})
+    with Serve() as serve:
+        serve.settle()
+        save(f"name,serial,bmc\nw1,CZ21,\nnew,,{new.bmc}\n", WORK / "rack.csv")
+        until(lambda: new.board.history == ["Pxe"])
+        assert new.role()["match"] == {"uuid": new.uuid}
 
 
 def case_byte_orders_and_duplicates():

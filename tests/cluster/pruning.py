@@ -272,6 +272,24 @@ class Story:
         assert replaced == {name: now.get(name) for name in ("migrate", "victim")}, self.said
         assert all(options["preconditions"]["uid"] for options in self.deletions)
 
+    def case_charts_in_a_private_home(self):
+        """The whole `serve`, which needs a mount namespace there, with a chart from a repository and a local one."""
+        home = self.work / "home"
+        home.mkdir(mode=0o700)
+        os_tree.write(self.work, chart("remote", thing("remote", data={"word": "{{ .Values.word }}"})))
+        for words in ("package remote -d repository", "repo index repository"):
+            run(self.helm, *words.split(), cwd=self.work, env={"HOME": str(self.work)})
+        self.upstream.files |= {"/index.yaml": self.work / "repository/index.yaml", "/remote-1": self.work / "repository/remote-1.0.0.tgz"}
+        manifests = [{"chart": "remote", "repo": "https://mirror.example/charts", "version": "1.0.0", "valuesFiles": ["values.yaml"]}, {"chart": "local"}]
+        for name in ("my lab", 'a:b, "100%" [é*]'):
+            os_tree.write(home / name, {**chart("local", things("local")), "values.yaml": "word: private", "lab.yaml": json.dumps(
+                {**self.file, "serve": {"link": "br0", "netboot": False}, "machines": [], "manifests": manifests})})
+            serve = commands.start(Disk.agent, "serve", home / name / "lab.yaml", log=home / f"{name}.log")
+            wait.until(lambda name=name: commands.tail(home / f"{name}.log"), lambda name=name: "serving: " in (home / f"{name}.log").read_text(), process=serve)
+            serve.terminate()
+            assert serve.wait() == 0 and '"word":"private"' in (home / name / "lab/addons/rendered/default_remote.json").read_text()
+            assert (home / name / "lab/addons/rendered/default_local.json").exists()
+
 
 def main():
     cases = [name for name in vars(Story) if name.startswith("case_")]

@@ -31,11 +31,11 @@ static void take_api(struct nodes *nodes, const json_t *list, struct rack *rack)
 {
 	const json_t *items = json_object_get(list, "items");
 
-	nodes->answer = memfd_create("nodes", MFD_CLOEXEC);
+	nodes->child = (struct proc_child){.output = memfd_create("nodes", MFD_CLOEXEC)};
 	for (size_t i = 0; i < json_array_size(items); i++)
-		nodes_print(nodes->answer, json_array_get(items, i));
+		nodes_print(nodes->child.output, json_array_get(items, i));
 	nodes_take_answer(nodes, json_is_object(list), rack);
-	fd_close(&nodes->answer);
+	fd_close(&nodes->child.output);
 	(void)puts("  api");
 }
 
@@ -80,7 +80,7 @@ int main(int argc, char **argv)
 	struct rack rack CLEANUP(rack_done) = {.count = 0};
 	struct role_mistakes mistakes = {.count = 0};
 	struct err err = ERR_INIT;
-	struct nodes nodes CLEANUP(nodes_done) = {.child = 0};
+	struct nodes nodes CLEANUP(nodes_done) = {.failures = 0};
 	const char *version = NULL;
 	char line[65536];
 	int64_t now = 0;

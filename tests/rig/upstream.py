@@ -7,6 +7,7 @@ import json
 import pathlib
 import re
 import tarfile
+import threading
 import time
 
 from . import versions, web, x509
@@ -53,6 +54,9 @@ class Handler(web.Handler):
     def do_GET(self):
         url = self.headers["Host"] + self.path
         self.server.asked.append((time.monotonic(), url))
+        for pattern, gate in list(self.server.gates.items()):
+            if re.search(pattern, url):
+                gate.wait()
         fault = self.server.faults.pop(next((one for one in list(self.server.faults) if re.search(one, url)), None), None)
         status, headers, body = (503, {"Retry-After": fault}, b"") if isinstance(fault, int) else self.answer(url)
         if isinstance(fault, tuple):
@@ -65,6 +69,10 @@ class Handler(web.Handler):
 
 
 class Server(web.Server):
+    def hold(self, pattern):
+        """Requests for such URLs get no answer until the returned event is set."""
+        return self.gates.setdefault(pattern, threading.Event())
+
     def index(self, **manifests):
         """An image with a manifest for each architecture."""
         self.blobs.update({digest(one): one for one in manifests.values() if one})
@@ -95,5 +103,5 @@ def start(folder, root="/"):
             target.touch()
         run("mount", "--bind", own, target)
     server = Server(Handler, "127.0.0.2", 443, pem=certificate.pem)
-    vars(server).update(absent="^$", faults={}, asked=[], files={}, manifest=MANIFEST, manifests={}, blobs={digest(CONFIG): CONFIG})
+    vars(server).update(absent="^$", faults={}, gates={}, asked=[], files={}, manifest=MANIFEST, manifests={}, blobs={digest(CONFIG): CONFIG})
     return server

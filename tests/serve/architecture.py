@@ -121,7 +121,6 @@ def case_a_failure_affects_only_the_new_machine():
         serve.says("new arm64 machines get no role: .*pause.* is not built for arm64")
         serve.takes(first, worker, X86("w2", 22), **EVERYTHING)
         assert X86("w2", 22).role() and worker.role() is None
-        serve.settle()  # that request starts another download, during which SIGTERM would kill the process
 
 
 def case_one_bad_machine_blocks_no_other():

@@ -9,7 +9,7 @@ import sys
 
 import yaml
 
-from stage import DOCUMENT, LAB, TOP, WORK, Machine, Serve, has, pair, processes, promenade, sh, tree, until, write
+from stage import DOCUMENT, LAB, TOP, WORK, Machine, Serve, has, open_home, pair, processes, promenade, sh, tree, until, write
 from testrig import commands, manual, nginx, web, x509
 
 sys.path.append(str(TOP / "tests/golden"))
@@ -140,7 +140,7 @@ def case_upstream_that_is_not_believed():
     wants_programs()
     (UP / "v1.34.2/bin/linux/amd64/kubelet").write_bytes(b"cut")
     has(fetch(1), "has not the digest that is published")
-    assert not os.listdir(ARTIFACTS)
+    assert set(os.listdir(ARTIFACTS)) <= {CNI, "SHA256SUMS"}
     with socket.create_server(("127.0.0.1", 3128)) as proxy:
         serve = Serve("--write", first=None, env={**os.environ, "https_proxy": "http://127.0.0.1:3128"})
         client = proxy.accept()[0]
@@ -174,11 +174,13 @@ def case_signal_ends_the_download_of_a_reload():
     wants_programs({"kubernetes": "https://127.0.0.1/slow"})
     serve.says("fetching https://127.0.0.1/slow")
     serve.process.terminate()
-    serve.ends(-15)
+    serve.ends(0)
+    assert not list(ARTIFACTS.glob("[ku]*")), "neither kubelet nor a part of it"
 
 
 def case_folder_on_a_disk():
     """With the document that how-to/offline.md has for the host with internet."""
+    open_home()
     server = upstream()
     block = manual.blocks("how-to/offline.md")[0]
     write(*yaml.safe_load(block)["machines"], defaults=None, serve={"sources": SOURCES})

@@ -6,7 +6,7 @@ import re
 
 import yaml
 from artifacts import role_of
-from stage import AGENT, BARE, DOCUMENT, LAB, NOBODY, WORK, Machine, Serve, has, pair, promenade, tree, write
+from stage import AGENT, BARE, DOCUMENT, LAB, NOBODY, WORK, Machine, Serve, has, open_home, pair, promenade, tree, write
 from testrig import os_tree, upstream, versions, x509
 from testrig.commands import run
 
@@ -60,6 +60,7 @@ def case_a_lost_key_is_not_replaced():
 
 
 def case_plan_of_a_draft_writes_nothing():
+    open_home()
     make_older()
     serve()
     before = tree()

@@ -8,7 +8,7 @@ import time
 
 import yaml
 
-from stage import (DOCUMENT, HOST, INITRAMFS, KERNEL, LAB, NOBODY, WORK, Machine, Serve, has, pair, promenade, save, sh, tree,
+from stage import (DOCUMENT, HOST, INITRAMFS, KERNEL, LAB, NOBODY, WORK, Machine, Serve, has, open_home, pair, promenade, save, sh, tree,
                    until, write)
 from testrig import upstream, x509
 
@@ -62,6 +62,7 @@ def case_twice_is_once():
 
 
 def case_nothing_secret_is_served():
+    open_home()
     first, worker = pair()
     write(first, worker)
     os.umask(0)
@@ -145,6 +146,7 @@ def case_roles_are_where_machines_ask():
 
 
 def case_write_without_root():
+    open_home()
     write(*pair())
     os.chown(WORK, 65534, 65534)
     has(promenade("serve", DOCUMENT, status=2, **NOBODY), "need root")
@@ -183,6 +185,7 @@ def case_folder_of_another_user():
 
 def case_folder_that_was_closed():
     """As `promenade render` makes it. What a person has put there relies on that."""
+    open_home()
     first, worker = pair()
     write(first, worker)
     sh("mkdir -m 700 lab; mkdir lab/credentials; echo secret | tee lab/key.pem lab/credentials/cp.certificateKey open\n"
@@ -208,6 +211,7 @@ def case_folder_from_a_backup():
 
 def case_a_user_cannot_stop_the_sealing():
     """Whoever can open the folder can take the lock that is on it."""
+    open_home()
     first, worker = pair()
     write(first, worker)
     LAB.mkdir()

@@ -8,7 +8,7 @@ import pathlib
 import signal
 import socket
 
-from stage import AGENT, DOCUMENT, HOST, LAB, NOBODY, WORK, Serve, has, pair, processes, promenade, sh, until, write
+from stage import AGENT, DOCUMENT, HOST, LAB, NOBODY, WORK, Serve, has, open_home, pair, processes, promenade, sh, until, write
 
 
 def nothing_is_left():
@@ -109,6 +109,7 @@ def case_a_port_is_in_use():
 
 
 def case_the_servers_have_a_user_of_their_own():
+    open_home()
     def within_reach():
         servers = " ".join(str(pid) for pid, name in processes().items() if name in ("nginx", "dnsmasq"))
         return sh(f"for pid in {servers}; do ! kill -0 $pid || echo signal; ! true </proc/$pid/mem || echo memory; done", **NOBODY)

@@ -7,7 +7,9 @@ usage: run.py [PART OF A NAME]...   PROMENADE=FILE names another program than th
 import adoption
 import architecture
 import artifacts
+import background
 import bootstrap
+import charts
 import cloud
 import configuration
 import downloads
@@ -15,6 +17,7 @@ import every_key
 import expiry
 import flags
 import folder
+import following
 import large
 import machines
 import page
@@ -28,8 +31,9 @@ import terminal
 import wrong_site
 
 CASES = {f"{module.__name__}.{name.removeprefix('case_')}": function
-         for module in (adoption, architecture, artifacts, bootstrap, cloud, configuration, downloads, every_key, expiry,
-                        flags, folder, large, machines, page, policy_files, process, pruning, releases, safekeeping, terminal, wrong_site)
+         for module in (adoption, architecture, artifacts, background, bootstrap, charts, cloud, configuration, downloads, every_key,
+                        expiry, flags, folder, following, large, machines, page, policy_files, process, pruning, releases, safekeeping,
+                        terminal, wrong_site)
          for name, function in vars(module).items() if name.startswith("case_")}
 
 

@@ -20,7 +20,9 @@ from testrig.commands import run
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 HOST = "10.9.0.1"
-WORK, AGENT = pathlib.Path("/run/work"), "/run/bin/promenade"
+# Users run `serve` in their home directory, which other users cannot enter on Debian.
+HOME = pathlib.Path("/run/operator")
+WORK, AGENT = HOME / "work", "/run/bin/promenade"
 DOCUMENT, LAB = WORK / "lab.yaml", WORK / "lab"
 KERNEL, INITRAMFS = b"a kernel\n", b"an initramfs\n"  # 13 bytes: the policy must begin at a multiple of four
 PATIENCE_S = 90  # what takes a second, on a busy machine
@@ -57,13 +59,18 @@ def enter(programs):
     os.environ["ASAN_OPTIONS"] = os.environ["UBSAN_OPTIONS"] = "log_path=/run/found/by"
     sh(f"""[ ! -e /etc/resolv.conf ] || mount --bind /dev/null /etc/resolv.conf
         mount -t tmpfs -o mode=755 none /run; mount -t tmpfs -o mode=755 none /var/lib
-        mkdir /run/bin {WORK}; mkdir -m 777 /run/found; mount --bind {programs} /run/bin
+        mkdir -m 700 {HOME}; mkdir /run/bin {WORK}; mkdir -m 777 /run/found; mount --bind {programs} /run/bin
         cp /etc/passwd /etc/group /run; mount --bind /run/passwd /etc/passwd; mount --bind /run/group /etc/group
         echo _promenade:x:64990:64990::/:/bin/false >>/run/passwd; echo _promenade:x:64990: >>/run/group
         echo 0 >/proc/sys/net/ipv6/conf/default/accept_dad || :
         ip link add boot type veth peer name switch; ip link set switch up
         ip address add {HOST}/24 dev boot; ip link set boot up; ip route add local 10.9.0.0/24 dev lo""")
     os.chdir(WORK)
+
+
+def open_home():
+    """For a case with servers of its own, or one that checks what other users can do."""
+    HOME.chmod(0o755)
 
 
 def check_sanitizers():

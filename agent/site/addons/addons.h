@@ -6,7 +6,8 @@
  *	owners      a set: the charts of the cluster file, the manifests with a pre-delete hook, and the keys of those hooks
  *	former      by addon_identity(): the `hook` of the objects of charts that are only in the cache
  *	unknown     the entries whose objects are not known without a download or Helm: true for a URL, false for a chart
- *	images      name: its archive, null before it has been fetched, or false if that failed
+ *	images      by name: whether the image belongs to a pod network
+ *	archives-ARCH  by name: the image's archive, null while it is missing, or false if it cannot be fetched
  *	incomplete  why some objects are missing, so that nothing may be pruned
  *	endpoint    for which the charts were rendered
  *	passwords   of the registries
@@ -19,7 +20,8 @@
 #define PROMENADE_SITE_ADDONS_ADDONS_H
 
 #include "base/architecture.h"
-#include "site/site.h"
+#include "base/proc.h"
+#include "site/cluster_api.h"
 
 /* True if changes are applied to the running cluster. */
 bool addons_follow(const struct site *site) MUST_USE;
@@ -31,12 +33,15 @@ const char *addons_pod_network(const struct cluster_document *document) MUST_USE
 struct str_path addons_label(const struct cluster_addon *addon) MUST_USE;
 
 /* Fills site->addons, unless that has been done for this endpoint. Without site->fetch it only reads local files and the
- * cache. Blocks on downloads and on Helm. Errors: E_ROLE, E_FORMAT, E_CHILD, those of the downloads. */
+ * cache. While it waits for jobs, it sets site->jobs->is_waiting and changes nothing. Errors: E_ROLE, E_FORMAT, E_CHILD, those of the downloads. */
 int addons_build(struct site *site, const char *endpoint, struct err *err) MUST_USE;
 
-/* Fetches the add-ons' images, and appends them to a role's archives. A failed download is a warning. Errors: -ENOMEM. */
+/* Appends the add-ons' images that the site has to a role's archives. It waits only for those that a node cannot do without. Errors: -ENOMEM. */
 int addons_add_archives(struct site *site, const struct architecture *arch,
 	json_t *archives, struct err *err) MUST_USE;
+
+/* Has the other images fetched in the background, and sets SITE_REASON_IMAGE when one has arrived. Does not block. */
+void addons_fetch_images(struct site *site);
 
 /* All wanted objects, the built-in ones included, by key: {source, keep, hook}. It holds none of their values. The caller
  * json_decref()s ret, also after a failure. Errors: those of render_params() and blueprint_expand(). */
@@ -57,10 +62,13 @@ int addons_forecast(const struct site *site, json_t *before, json_t *after,
 /* Frees the lines. */
 void addons_forecast_done(struct addons_forecast *forecast);
 
-/* Applies the add-ons in a child process, so that a slow cluster does not hold up the machines. Starts zeroed. */
+/* Applies the add-ons in a child process, so that a slow cluster does not hold up the machines. The caller sets the first member,
+ * and zeroes the rest. */
 struct addons_follower {
-	pid_t child;
-	int output;
+	/* lineage_compare() of site/change/lineage.h */
+	int (*compare_site)(const struct site *site, const struct lineage_query *query,
+		struct buf *ret, struct err *err);
+	struct proc_child child;
 	bool has_news;   /* the problems have changed; the caller clears this */
 	bool is_pending; /* the file has changed since the cluster last answered */
 	bool has_warned; /* of site_warning, for this version of the file */

@@ -14,7 +14,6 @@
 #include "fetch/fetch.h"
 #include "formats/json.h"
 #include "kube/api/api_kind.h"
-#include "kube/api/api_status.h"
 #include "kube/images/image_name.h"
 #include "record/record.h"
 #include "role/role_decode.h"
@@ -27,7 +26,6 @@
 #include "site/screen.h"
 #include "site/store/store.h"
 
-#define ARCHIVES_MAX 64U /* of cluster.archives */
 #define DOWNLOAD_MS 120000U
 
 struct source {
@@ -36,14 +34,15 @@ struct source {
 	json_t *built; /* the future site->addons */
 	json_t *items; /* of this entry */
 	json_t *hooks; /* the pre-delete hooks of the chart, or of the file that is being read */
-	json_t *mark; /* the latest `hook` for its items, or NULL */
+	json_t *images; /* of this entry, as a set */
+	json_t *mark;   /* the latest `hook` for its items, or NULL */
 	bool is_network;
 };
 
 #define SOURCE_INIT(of, entry, into)                                                     \
 	{                                                                                \
 		.site = (of), .addon = (entry), .built = (into), .items = json_object(), \
-		.hooks = json_array()                                                    \
+		.hooks = json_array(), .images = json_object()                           \
 	}
 
 static void source_done(struct source *source)
@@ -51,6 +50,7 @@ static void source_done(struct source *source)
 	json_done(&source->items);
 	json_done(&source->hooks);
 	json_done(&source->mark);
+	json_done(&source->images);
 }
 
 bool addons_follow(const struct site *site)
@@ -101,8 +101,8 @@ static int scan(struct source *source, const char *parent, json_t *value)
 		source->is_network |= strstr(image, "tigera/operator") != NULL;
 		if (source->addon->mirror_images &&
 			(source->site->fetch || source->addon->file))
-			TRY(json_object_set_new(json_ensure(source->built, "images"),
-				image_name_normalize(image, name), json_null()));
+			TRY(json_object_set(source->images,
+				image_name_normalize(image, name), json_true()));
 	}
 	source->is_network |= strcmp(parent, "hostPath") == 0 &&
 			      strstr(json_text_at(value, "path"), "/cni");
@@ -378,29 +378,61 @@ static int note_missing(const struct source *source, const char *why)
 			addons_label(source->addon).text, why));
 }
 
+struct manifest {
+	struct source *source;
+	const char *path; /* in the cache */
+};
+
+/* The job's value is 1 once a server has delivered the file. Only a valid manifest is kept. */
+static int fetch_manifest(
+	void *context, const char *directory UNUSED, struct job_result *ret)
+{
+	const struct manifest *manifest = context;
+	struct source *source = manifest->source;
+	char *urls CLEANUP(str_free) = strdup(source->addon->url);
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	int rc = urls ? 1 : ERR_OOM(&ret->err);
+
+	for (char *rest = urls; rest && rc != 0;)
+		rc = download(source, strsep(&rest, " "), &text, &ret->err);
+	TRY(rc);
+	ret->value = 1;
+	TRY(add_text(source, &text, "the download", &ret->err));
+	return site_put(source->site, manifest->path, &text, &ret->err);
+}
+
 static int add_url(struct source *source, struct err *err)
 {
 	const struct cluster_addon *addon = source->addon;
-	char *urls CLEANUP(str_free) = strdup(addon->url), digest[65];
+	struct site *site = source->site;
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct job_result result = {.value = 0};
 	struct str_path path;
-	int rc;
+	char digest[65];
+	int rc = 0;
 
-	TRY(urls ? verify_sha256_of(urls, strlen(urls), digest, err) : ERR_OOM(err));
+	TRY(verify_sha256_of(addon->url, strlen(addon->url), digest, err));
 	path = str_path(RECORD_SITE_ADDONS "/downloads/%s.yaml",
 		*addon->sha256 ? addon->sha256 : digest);
-	rc = fs_read(source->site->fd, path.text, KUBE_YAML_BYTES_MAX, &text, NULL);
-	if (rc < 0 && !source->site->fetch)
+	if (!fs_exists(site->fd, path.text))
+		rc = !site->fetch ? 1
+				  : job_need(site,
+					    &(struct job_spec){.key = PATH("%s %s",
+								       path.text, digest),
+						    .leads_to_more = true,
+						    .run = fetch_manifest,
+						    .context = &(struct manifest){source,
+							    path.text}},
+					    &result, err);
+	if (rc > 0)
 		return OOM_IF(note_unknown(source) < 0, err);
-	for (char *rest = urls; rest && rc < 0;)
-		rc = download(source, strsep(&rest, " "), &text, err);
 	/* A bootstrap fetches a pinned manifest itself, perhaps from a server that only the machines reach. */
-	if (rc < 0 && *addon->sha256)
+	if (rc < 0 && *addon->sha256 && !result.value)
 		return OOM_IF(note_missing(source, err->text) < 0, err);
 	TRY(rc);
+	TRY(fs_read(site->fd, path.text, KUBE_YAML_BYTES_MAX, &text, err));
 	TRY(add_text(source, &text, "the download", err));
-	TRY(OOM_IF(mark_manifest(source, addons_label(addon).text) < 0, err));
-	return source->site->fetch ? site_put(source->site, path.text, &text, err) : 0;
+	return OOM_IF(mark_manifest(source, addons_label(addon).text) < 0, err);
 }
 
 /* What can be checked without running Helm. */
@@ -468,6 +500,19 @@ static int add_chart(struct source *source, const json_t *defaults, struct err *
 	return OOM_IF(note_unknown(source) < 0, err);
 }
 
+static int merge_images(const struct source *source, bool is_for_network)
+{
+	json_t *all = json_ensure(source->built, "images"), *value;
+	const char *name;
+
+	json_object_foreach(source->images, name, value)
+	{
+		if (!json_is_true(json_object_get(all, name)))
+			TRY(json_object_set(all, name, json_boolean(is_for_network)));
+	}
+	return 0;
+}
+
 static int merge_items(const struct source *source, bool is_built_in)
 {
 	const char *namespace = source->addon->namespace, *key;
@@ -516,7 +561,9 @@ static int add_entry(struct site *site, const struct cluster_addon *addon,
 	if (rc < 0)
 		return err_wrap(err, "%s: %s", defaults ? "addons" : "manifests",
 			addons_label(addon).text);
-	return OOM_IF(merge_items(&source, defaults != NULL) < 0, err);
+	return OOM_IF(merge_items(&source, defaults != NULL) < 0 ||
+			      merge_images(&source, defaults || source.is_network) < 0,
+		err);
 }
 
 /* Notes the objects of a cached chart that has a pre-delete hook and is no longer in the cluster file. */
@@ -566,7 +613,8 @@ static int add_entries(
 	}
 	for (size_t i = 0; i < document->manifest_count; i++)
 		TRY(add_entry(site, &document->manifests[i], NULL, built, err));
-	if (!site->fetch || fs_list(site->fd, HELM_RENDERED, &cached) < 0)
+	if (!site->fetch || site->jobs->is_waiting ||
+		fs_list(site->fd, HELM_RENDERED, &cached) < 0)
 		return 0;
 	for (size_t i = 0; i < cached.count; i++)
 		TRY(add_former(site, cached.items[i], built, err));
@@ -591,48 +639,15 @@ int addons_build(struct site *site, const char *endpoint, struct err *err)
 		screen_say(site->screen,
 			"warning: %s is not applied: set addons.follow to true",
 			unapplied);
+	/* A part of the objects must never be applied, because the rest would be pruned. */
+	if (site->jobs && site->jobs->is_waiting) {
+		site->jobs->lacks_addons = true;
+		return 0;
+	}
 	if (json_object_get(built, "incomplete"))
 		screen_say(
 			site->screen, "warning: %s", json_text_at(built, "incomplete"));
 	json_done(&site->addons);
 	site->addons = json_incref(built);
 	return OOM_IF(!built, err);
-}
-
-int addons_add_archives(struct site *site, const struct architecture *arch,
-	json_t *archives, struct err *err)
-{
-	json_t *images = json_object_get(site->addons, "images"), *archive;
-	json_t *fetched = json_ensure(site->addons, PATH("archives-%s", arch->go));
-	const char *name;
-
-	json_object_foreach(images, name, archive)
-	{
-		struct err why = ERR_INIT;
-
-		if (json_array_size(archives) == ARCHIVES_MAX) {
-			screen_say_once(site->screen,
-				"warning: a machine gets at most %u images, and must pull %s itself",
-				ARCHIVES_MAX, name);
-			continue;
-		}
-		archive = json_object_get(fetched, name);
-		if (!archive) {
-			if (site_artifact(site, arch, SITE_IMAGE, name, &archive, &why) <
-				0)
-				screen_say(site->screen,
-					"warning: the %smachines must pull %s themselves: %s",
-					site_arch_tag("", arch, " ").text, name,
-					why.text);
-			TRY(OOM_IF(json_object_set_new(fetched, name,
-					   archive ? archive : json_false()) < 0,
-				err));
-		}
-		if (json_is_object(archive) &&
-			!api_json_find(archives, "url", json_text_at(archive, "url")))
-			TRY(OOM_IF(
-				json_array_append_new(archives, json_copy(archive)) < 0,
-				err));
-	}
-	return 0;
 }

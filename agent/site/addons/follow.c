@@ -3,11 +3,8 @@
 #include "site/addons/parts.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/fs.h"
@@ -19,7 +16,6 @@
 #include "kube/config/registry.h"
 #include "record/record.h"
 #include "site/addons/addons.h"
-#include "site/change/lineage.h"
 #include "site/cluster_api.h"
 #include "site/screen.h"
 
@@ -27,14 +23,13 @@
 #define RETRY_MS 10000U
 /* A round costs more in a large site, so PAUSE_MS is multiplied. A changed file starts a round at once. */
 #define MACHINES_PER_PAUSE 1000U
-#define OUTPUT_BYTES_MAX (8U << 20)
 
 /* The child's exit status, if not 0. */
 enum { ROUND_UNREACHABLE = 2, ROUND_UNFINISHED };
 
 struct task {
 	const struct site *site;
-	int output;
+	const struct addons_follower *follower;
 };
 
 static void round_done(struct addon_round *round)
@@ -100,7 +95,7 @@ static int compare_site(const struct addon_round *round, const struct site *site
 {
 	struct buf warning CLEANUP(buf_done) = BUF_INIT,
 			   line CLEANUP(buf_done) = BUF_INIT;
-	const int rc = lineage_compare(site, query, &warning, err);
+	const int rc = round->follower->compare_site(site, query, &warning, err);
 
 	if (warning.len && buf_add_shown(&line, warning.bytes) == 0)
 		(void)dprintf(round->output, "=%s\n", line.bytes);
@@ -160,7 +155,8 @@ static int run_round(struct addon_round *round, const struct site *site,
 static int run_child(void *context)
 {
 	const struct task *task = context;
-	struct addon_round round CLEANUP(round_done) = {.output = task->output,
+	struct addon_round round CLEANUP(round_done) = {.follower = task->follower,
+		.output = task->follower->child.output,
 		.items = json_object(),
 		.in_use = json_object(),
 		.generated = json_object()};
@@ -209,8 +205,7 @@ static void show_output(
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
 	follower->problems = (struct strlist)STRLIST_INIT;
-	if (lseek(follower->output, 0, SEEK_SET) < 0 ||
-		fs_read_fd(follower->output, "", OUTPUT_BYTES_MAX, &text, NULL) < 0 ||
+	if (proc_child_read(&follower->child, &text) < 0 ||
 		(status && status != ROUND_UNFINISHED && status != ROUND_UNREACHABLE))
 		buf_add_str(&text, "!the process that applies them has failed\n");
 	show_site_warning(follower, site, buf_text(&text));
@@ -231,15 +226,14 @@ static void show_output(
 
 void addons_turn(struct addons_follower *follower, const struct site *site)
 {
-	struct task task = {site, -1};
-	int status = -1;
+	if (follower->child.pid) {
+		int status;
 
-	if (follower->child > 0) {
-		if (waitpid(follower->child, &status, WNOHANG) == 0)
+		if (!proc_child_has_ended(&follower->child))
 			return;
-		show_output(follower, site, WIFEXITED(status) ? WEXITSTATUS(status) : -1);
-		fd_close(&follower->output);
-		follower->child = 0;
+		status = follower->child.status;
+		show_output(follower, site, status);
+		proc_child_done(&follower->child);
 		follower->next_ms =
 			site->env->now_ms() +
 			(status ? RETRY_MS
@@ -255,11 +249,8 @@ void addons_turn(struct addons_follower *follower, const struct site *site)
 	follower->has_warned &= follower->version == site->addons;
 	json_done(&follower->version);
 	follower->version = json_incref(site->addons);
-	task.output = follower->output = memfd_create("add-ons", MFD_CLOEXEC);
-	follower->child =
-		task.output < 0 ? 0 : proc_fork(site->env->sys, run_child, &task);
-	if (follower->child <= 0)
-		fd_close(&follower->output);
+	IGNORE_RESULT(proc_child_start(site->env->sys, &follower->child, run_child,
+		&(struct task){site, follower})); /* the next turn tries again */
 }
 
 void addons_follower_done(struct addons_follower *follower)
@@ -267,10 +258,5 @@ void addons_follower_done(struct addons_follower *follower)
 	strlist_done(&follower->problems);
 	buf_done(&follower->site_warning);
 	json_done(&follower->version);
-	if (follower->child <= 0)
-		return;
-	(void)kill(follower->child, SIGKILL);
-	(void)proc_wait(follower->child);
-	fd_close(&follower->output);
-	follower->child = 0;
+	proc_child_done(&follower->child);
 }

@@ -33,8 +33,8 @@ struct helm_release {
 /* Has a file NAMESPACE_NAME.json for each chart that was ever rendered. */
 #define HELM_RENDERED RECORD_SITE_ADDONS "/rendered"
 
-/* Renders the chart twice, into an array of two arrays of documents, or takes that from the site's cache. Without
- * site->fetch it returns 1 instead of running Helm, with the last rendering or NULL. The caller json_decref()s.
+/* Renders the chart twice, into an array of two arrays of documents, or takes that from the site's cache. Returns 1 and NULL while
+ * it waits for a job. Without site->fetch it returns 1 instead of running Helm, with the last rendering or NULL. The caller json_decref()s.
  * Errors: E_CHILD, those of site_artifact() and kube_yaml_read(). */
 int helm_render(struct site *site, const struct helm_release *release, json_t **ret,
 	struct err *err) MUST_USE;
@@ -72,6 +72,7 @@ int built_in_label_nodes(
 
 /* One round of applying and pruning. */
 struct addon_round {
+	const struct addons_follower *follower;
 	struct api *api;
 	int output; /* gets a line for each change, which begins with '+', and for each problem, with '!' */
 	struct buf salt;      /* of the digests, which must not reveal a Secret */

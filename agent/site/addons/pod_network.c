@@ -97,7 +97,7 @@ int pod_network_add_images(const struct cluster_document *document, json_t *imag
 		TRY(json_object_set_new(images,
 			PATH(CALICO_REPOSITORY "/%s:v%s", names[i],
 				version + (*version == 'v')),
-			json_null()));
+			json_true()));
 	return 0;
 }
 

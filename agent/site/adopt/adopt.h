@@ -30,8 +30,14 @@ int adopt_machines(const struct site *site, const struct rack *rack,
 /* Prints the hardware of the machines that have newly reported it. */
 void adopt_announce(const struct site *site, struct rack *rack);
 
-/* Handles a typed line, unless it is not about adoption. *pending holds choices that wait for confirmation; the caller json_decref()s it. */
-bool adopt_take_line(const struct site *site, const struct rack *rack, const char *line,
-	json_t **pending) MUST_USE;
+#define ADOPT_USAGE "adopt NUMBER|1,3-5|all NAME [control-plane|worker] [DISK]"
+
+/* The typed command, without its first word. Asks for a confirmation, and sets ret to the choices; the caller json_decref()s them. */
+void adopt_propose(
+	const struct site *site, const struct rack *rack, char *words, json_t **ret);
+
+/* Adopts those choices and returns true if the answer confirms them. Otherwise it says that they are cancelled. */
+bool adopt_confirm(const struct site *site, const struct rack *rack,
+	const json_t *choices, const char *answer) MUST_USE;
 
 #endif

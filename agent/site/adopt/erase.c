@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "site/adopt/erase.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -108,32 +107,31 @@ static int approve(const struct site *site, json_t *shown, struct err *err)
 		       : 0;
 }
 
-bool erasure_take_line(struct erasure *erasure, const struct site *site,
-	struct rack *rack, const char *line)
+void erasure_propose(struct erasure *erasure, const struct site *site, struct rack *rack,
+	const char *words)
+{
+	if (*words)
+		show(erasure, site, rack, strcmp(words, "all") == 0 ? "*" : words);
+	else
+		screen_say(site->screen, "type " ERASURE_USAGE);
+}
+
+bool erasure_confirm(struct erasure *erasure, struct site *site, const char *answer)
 {
 	json_t *shown CLEANUP(json_done) = erasure->shown;
-	struct str_path copy = str_path("%s", line);
-	char *text = str_trim(copy.text);
 	struct err err = ERR_INIT;
 
 	erasure->shown = NULL;
-	if (str_has_prefix(text, "erase") && str_is_space(text[strlen("erase")])) {
-		text = str_trim(text + strlen("erase"));
-		show(erasure, site, rack, strcmp(text, "all") == 0 ? "*" : text);
-		return true;
-	}
-	if (!shown)
-		return false;
-	if (strcasecmp(text, "erase") != 0) {
+	if (strcasecmp(answer, "erase") != 0) {
 		screen_say(site->screen, "cancelled: nothing is erased");
-		return !isdigit(
-			(unsigned char)*text); /* a console's code is still taken */
+		return false;
 	}
 	if (approve(site, shown, &err) < 0)
 		screen_say(site->screen, "error: %s", err.text);
 	else
 		screen_say(site->screen, "the disks of %zu machine(s) are approved",
 			json_object_size(shown));
+	site->reasons |= SITE_REASON_ERASURE; /* the saved file may not be in effect */
 	return true;
 }
 

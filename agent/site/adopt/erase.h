@@ -16,9 +16,15 @@ struct erasure {
 void erasure_take_request(struct erasure *erasure, const struct site *site,
 	const json_t *request, const struct rack_machine *sender, bool is_live);
 
-/* Returns true if the line was this command or its confirmation. */
-bool erasure_take_line(struct erasure *erasure, const struct site *site,
-	struct rack *rack, const char *line) MUST_USE;
+#define ERASURE_USAGE "erase all|NAME"
+
+/* The typed command, without its first word. Sets erasure->shown if it asks for a confirmation. */
+void erasure_propose(struct erasure *erasure, const struct site *site, struct rack *rack,
+	const char *words);
+
+/* Approves the shown disks and returns true if the answer confirms them. Otherwise it says that they are cancelled. */
+bool erasure_confirm(
+	struct erasure *erasure, struct site *site, const char *answer) MUST_USE;
 
 /* Appends the machine's approved hashes to os.erase of its role, during site_make_roles(). Errors: -ENOMEM. */
 int erasure_add_to_role(const struct site *site, json_t *role, struct err *err) MUST_USE;

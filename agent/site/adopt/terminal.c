@@ -8,8 +8,6 @@
 #include "role/role_decode.h"
 #include "site/adopt/adopt.h"
 
-#define USAGE "adopt NUMBER|1,3-5|all NAME [control-plane|worker] [DISK]"
-
 struct order {
 	const char *numbers, *name, *role, *disk;
 };
@@ -153,11 +151,11 @@ static int propose(const struct site *site, const struct rack *rack, char *words
 						   : &order.disk;
 
 		if (*place)
-			return err_set(err, E_USAGE, "type " USAGE);
+			return err_set(err, E_USAGE, "type " ADOPT_USAGE);
 		*place = word;
 	}
 	if (!order.name || is_listed(order.numbers, 0) < 0)
-		return err_set(err, E_USAGE, "type " USAGE);
+		return err_set(err, E_USAGE, "type " ADOPT_USAGE);
 	if (order.role && strcmp(order.role, "master") == 0)
 		order.role = "control-plane";
 	if (order.disk && !adopt_installs(site))
@@ -185,28 +183,23 @@ static int propose(const struct site *site, const struct rack *rack, char *words
 	return 0;
 }
 
-bool adopt_take_line(const struct site *site, const struct rack *rack, const char *line,
-	json_t **pending)
+void adopt_propose(
+	const struct site *site, const struct rack *rack, char *words, json_t **ret)
 {
-	json_t *choices CLEANUP(json_done) = *pending;
-	struct str_path copy = str_path("%s", line);
-	char *text = str_trim(copy.text);
 	struct err err = ERR_INIT;
-	int rc;
 
-	*pending = NULL;
-	if (role_has_word("help ?", text))
-		screen_say(site->screen,
-			"type the code from a machine's console, erase all|NAME, or " USAGE);
-	if (str_has_prefix(text, "adopt"))
-		rc = propose(site, rack, text + strlen("adopt"), pending, &err);
-	else if (!choices)
-		return false;
-	else if (strcmp(text, confirmation_of(choices)) == 0)
-		rc = adopt_machines(site, rack, choices, false, &err);
-	else
-		rc = err_set(&err, E_USAGE, "cancelled");
-	if (rc < 0)
+	if (propose(site, rack, words, ret, &err) < 0)
 		screen_say(site->screen, "nothing was adopted: %s", err.text);
-	return !isdigit((unsigned char)*text); /* a console's code is still taken */
+}
+
+bool adopt_confirm(const struct site *site, const struct rack *rack,
+	const json_t *choices, const char *answer)
+{
+	const bool is_confirmed = strcmp(answer, confirmation_of(choices)) == 0;
+	struct err err = ERR_INIT;
+
+	if (!is_confirmed || adopt_machines(site, rack, choices, false, &err) < 0)
+		screen_say(site->screen, "nothing was adopted: %s",
+			is_confirmed ? err.text : "cancelled");
+	return is_confirmed;
 }

@@ -36,13 +36,13 @@ struct bmc_tender {
 	bool is_active; /* otherwise another process talks to the BMCs */
 	struct bmc_slot *slots;
 	size_t slot_count;
-	json_t *positions; /* of the slots, by URL */
-	json_t *notes;     /* RECORD_SITE_BMC_NOTES */
-	json_t *reports;   /* BMC_REPORTS */
-	struct timespec passwords, document,
-		notes_changed;                   /* when those files last changed */
-	uint64_t round_ms, start_ms, publish_ms; /* not before then */
-	bool has_news, has_requests, must_publish;
+	json_t *positions;                        /* of the slots, by URL */
+	json_t *notes;                            /* RECORD_SITE_BMC_NOTES */
+	json_t *reports;                          /* BMC_REPORTS */
+	struct timespec passwords, notes_changed; /* when those files last changed */
+	unsigned int generation;     /* of the site's document at the last turn */
+	uint64_t round_ms, start_ms; /* not before then */
+	bool has_news, has_requests;
 };
 
 /* Takes a line of the log. sender may be NULL. */
@@ -52,7 +52,7 @@ void bmc_take_request(struct bmc_tender *tender, const json_t *request,
 /* Takes a live request for a credential that has not been released for this key. */
 void bmc_take_ask(struct bmc_tender *tender, const struct seal_ask *ask);
 
-/* Starts the children that are due, and brings the rack and the roles up to date. Never waits for a BMC. */
+/* Starts the children that are due, brings the rack up to date, and asks for the roles that identities change. Never waits for a BMC. */
 void bmc_tend(struct bmc_tender *tender);
 
 /* Stops the children, and frees everything. */

@@ -24,7 +24,6 @@
 #include "role/role_decode.h"
 #include "role/role_value.h"
 #include "site/bmc/bmc.h"
-#include "site/publish/publish.h"
 #include "site/rack/rack.h"
 #include "site/screen.h"
 #include "site/seal/seal.h"
@@ -309,6 +308,8 @@ static bool choose_job(struct bmc_tender *tender, struct bmc_slot *slot,
 			      machine->bmc.is_identified;
 	const bool may_act =
 		is_sound && machine->bmc.may_start && now_ms >= slot->action_ms;
+	const bool has_role = !((tender->site->reasons | tender->site->unserved) &
+				(SITE_REASON_START | SITE_REASON_BMC));
 	const bool must_start = seen->bmc.awaits_start || bmc_awaits_restart(slot->state);
 
 	if (slot->child > 0 || slot->is_unrecorded)
@@ -319,7 +320,7 @@ static bool choose_job(struct bmc_tender *tender, struct bmc_slot *slot,
 		slot->must_prove = false;
 		slot->job = BMC_PROVE;
 	} else if (may_act && must_start && strcmp(seen->bmc.power, "off") == 0 &&
-		   !tender->must_publish && now_ms >= tender->start_ms) {
+		   has_role && now_ms >= tender->start_ms) {
 		tender->start_ms = now_ms + BMC_STAGGER_MS;
 		slot->job = BMC_START;
 	} else if (may_act && slot->must_arm) {
@@ -362,27 +363,19 @@ static void describe(struct bmc_tender *tender, const struct bmc_slot *slot,
 			"the BMC's record cannot be read or written; restart 'promenade serve' once that is fixed");
 }
 
-/* Rendering a large rack takes seconds, so identities that arrive meanwhile are served together. */
-static void publish(struct bmc_tender *tender)
+static void take_identities(struct bmc_tender *tender)
 {
 	struct site *site = tender->site;
-	const uint64_t start_ms = site->env->now_ms();
-	struct err err = ERR_INIT;
 
-	if (start_ms < tender->publish_ms)
+	if (!tender->has_news)
 		return;
-	if (tender->has_news && bmc_identify_machines(site, &site->document) != 0)
-		tender->must_publish = true;
 	tender->has_news = false;
-	if (!tender->must_publish)
+	if (bmc_identify_machines(site, &site->document) == 0)
 		return;
-	tender->must_publish =
-		OOM_IF(rack_set_document(tender->rack, &site->document) < 0, &err) < 0 ||
-		(tender->is_active && site_write(site, &err) < 0);
-	if (tender->must_publish)
-		screen_say_once(site->screen, "error: %s", err.text);
-	tender->publish_ms = start_ms + 4 * (site->env->now_ms() - start_ms) +
-			     (tender->must_publish ? SURVEY_MS : 0);
+	if (tender->is_active)
+		site->reasons |= SITE_REASON_BMC;
+	if (rack_set_document(tender->rack, &site->document) < 0)
+		screen_say_once(site->screen, "error: out of memory");
 }
 
 static void follow_files(struct bmc_tender *tender)
@@ -393,8 +386,8 @@ static void follow_files(struct bmc_tender *tender)
 
 	(void)bmc_find_passwords(site, path);
 	is_due = has_changed(AT_FDCWD, path, &tender->passwords) ||
-		 memcmp(&tender->document, &site->changed, sizeof(site->changed)) != 0;
-	tender->document = site->changed;
+		 tender->generation != site->generation;
+	tender->generation = site->generation;
 	for (struct bmc_slot *slot = tender->slots;
 		slot && slot < tender->slots + tender->slot_count; slot++) {
 		reap(slot, site->env->now_ms());
@@ -432,8 +425,7 @@ static void save_reports(struct bmc_tender *tender)
 void bmc_tend(struct bmc_tender *tender)
 {
 	const struct site *site = tender->site;
-	const bool is_new_document =
-		memcmp(&tender->document, &site->changed, sizeof(site->changed)) != 0;
+	const bool is_new_document = tender->generation != site->generation;
 	size_t room = 0;
 
 	if (tender->is_active && site->env->now_ms() >= tender->round_ms) {
@@ -443,7 +435,7 @@ void bmc_tend(struct bmc_tender *tender)
 	if (tender->is_active && (tender->has_requests || is_new_document))
 		save_reports(tender);
 	follow_files(tender);
-	publish(tender);
+	take_identities(tender);
 	if (!tender->slot_count && !is_new_document)
 		return;
 	for (size_t i = 0;

@@ -3,20 +3,11 @@
 #ifndef PROMENADE_SITE_CHANGE_LINEAGE_H
 #define PROMENADE_SITE_CHANGE_LINEAGE_H
 
-#include "kube/api/api.h"
-#include "site/site.h"
+#include "site/cluster_api.h"
 
 /* Adds a revision if the cluster file differs from the one that was last served. Call it before the roles are published.
  * Errors: errno. */
 int lineage_advance(const struct site *site, struct err *err) MUST_USE;
-
-struct lineage_query {
-	struct api *api; /* NULL: the cluster does not answer, so the last result holds */
-	/* The objects that a round of add-ons would prune or change, or NULL if that is not known. */
-	const struct strlist *at_risk;
-	int failure; /* without api: why, as an error code */
-	bool is_dry; /* nothing is written, to the site or to the cluster */
-};
 
 /* Compares the site with its cluster. Returns 0 if the site is up to date, and stores its revision in the cluster. Returns 1 if it
  * is out of date. Appends a warning to ret in that case, and if another cluster answers. Errors: those of api_get(), errno. */

@@ -11,7 +11,7 @@
 #include "site/change/change.h"
 #include "site/cluster_api.h"
 #include "site/render/cluster_record.h"
-#include "site/site.h"
+#include "site/store/jobs.h"
 
 enum verdict {
 	VERDICT_UPGRADE,
@@ -43,19 +43,37 @@ static enum verdict judge(const struct minors *minors)
 	return minors->is_current ? VERDICT_ABANDONS : VERDICT_MAY_ABANDON;
 }
 
-static void find_cluster(const struct site *site, bool recovers, struct minors *minors)
+/* The value is the cluster's minor version, or 0 if the API server does not answer. */
+static int ask_minor(void *site, const char *directory UNUSED, struct job_result *ret)
 {
 	struct client client CLEANUP(client_done) = {.api = NULL};
-	struct err ignored = ERR_INIT;
+	unsigned int minor = 0;
+
+	if (nodes_connect_briefly(site, &client, &ret->err) == 0 &&
+		version_ask_cluster(client.api, &minor, &ret->err) == 0)
+		ret->value = (int)minor;
+	return 0;
+}
+
+static int find_cluster(
+	struct site *site, bool recovers, struct minors *minors, struct err *err)
+{
+	struct job_result answer;
 	char line[32];
 
-	minors->is_current =
-		nodes_connect_briefly(site, &client, &ignored) == 0 &&
-		version_ask_cluster(client.api, &minors->cluster, &ignored) == 0;
+	TRY(job_need(site,
+		&(struct job_spec){.key = "minor version",
+			.kind = JOB_QUERY,
+			.run = ask_minor,
+			.context = site},
+		&answer, err));
+	minors->cluster = (unsigned int)answer.value;
+	minors->is_current = answer.value != 0;
 	/* A recovery may restore the cluster as it was before an upgrade. */
 	if (!minors->is_current && !recovers &&
 		fs_read_line(site->fd, RECORD_SITE_VERSION, line, sizeof(line)) == 0)
 		minors->cluster = params_minor_of(line);
+	return 0;
 }
 
 static bool is_changed(const json_t *before, const json_t *after, const char *path)
@@ -103,6 +121,7 @@ static int keep_served(struct site *site, const char *served, struct err *err)
 	screen_say(site->screen,
 		"warning: the machines keep Kubernetes %s: set 'version' in %s back to that",
 		served, str_base_name(site->path));
+	site->keeps_version = true;
 	free(site->document.version);
 	site->document.version = copy;
 	return 0;
@@ -137,7 +156,7 @@ static int select_minor(struct site *site, const json_t *before, const char *ser
 	/* What was reported as not applied must not start by itself, such as when `serve` restarts. */
 	if (strcmp(json_find_text(before, "shared.version"), site->document.version) == 0)
 		return keep_served(site, served, err);
-	find_cluster(site, recovers, &minors);
+	TRY(find_cluster(site, recovers, &minors, err));
 	if (minors.is_current && !is_dry)
 		TRY(version_write_minor(site, minors.cluster, err));
 	verdict = judge(&minors);
@@ -171,6 +190,7 @@ int version_select(struct site *site, bool is_dry, struct err *err)
 	struct str_path served;
 
 	site->version_change = (struct effect){.note = NULL};
+	site->keeps_version = false;
 	/* Rendering refuses a version that this release does not know. */
 	if (!wanted || params_init(&params, wanted, NULL) < 0)
 		return 0;

@@ -12,8 +12,8 @@
 #include "kube/api/api.h"
 #include "site/site.h"
 
-/* Sets site->document.version to the version for the roles, and site->version_change. Blocks on the API server if the
- * minor version has changed. With is_dry it writes nothing. Errors: errno. */
+/* Sets site->document.version to the version for the roles, and site->version_change. If the minor version has changed, a job
+ * asks the API server, and this returns 1 until that has ended. With is_dry it writes nothing. Errors: errno. */
 int version_select(struct site *site, bool is_dry, struct err *err) MUST_USE;
 
 #endif

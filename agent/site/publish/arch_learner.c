@@ -6,7 +6,7 @@
 #include "base/fs.h"
 #include "formats/json.h"
 #include "role/cloud/groups.h"
-#include "site/publish/publish.h"
+#include "site/publish/parts.h"
 #include "site/site_arch.h"
 
 #define RETRY_MS 60000U
@@ -110,11 +110,12 @@ static bool has_record(json_t *record, const char *name)
 	return false;
 }
 
-/* Learns the architecture for count machines of the set, beginning with the one at first. */
+/* Learns the architecture for count machines of the set, beginning with the one at first. Returns 1 while it waits for jobs. */
 static int learn(struct site *site, json_t *machines, size_t first, size_t count,
 	const struct architecture *arch, struct err *err)
 {
 	size_t index = 0;
+	int rc;
 	json_t *before CLEANUP(json_done) = json_deep_copy(site->architectures);
 	json_t *applied CLEANUP(json_done) = site_read_json(site, RECORD_SITE_APPLIED);
 
@@ -133,11 +134,12 @@ static int learn(struct site *site, json_t *machines, size_t first, size_t count
 			add_learned(site->architectures, key, site_arch_usual(site));
 		add_learned(site->architectures, key, arch);
 	}
-	if (site_write_roles(site, err) == 0)
+	rc = site_refresh(site, false, err);
+	if (rc == 0)
 		return 0;
 	json_done(&site->architectures);
 	site->architectures = json_incref(before);
-	return err->code;
+	return rc;
 }
 
 /* One machine's settings may be at fault, so a range that fails permanently is tried again in halves. */
@@ -145,10 +147,12 @@ static void learn_range(struct arch_learner *learner, struct site *site, size_t 
 	size_t first, size_t count)
 {
 	struct err err = ERR_INIT;
+	const int rc = learn(
+		site, learner->pending[arch], first, count, &architectures[arch], &err);
 
-	if (learn(site, learner->pending[arch], first, count, &architectures[arch],
-		    &err) == 0) {
-		learner->is_dirty = true;
+	if (rc >= 0) {
+		learner->is_dirty |= rc == 0;
+		learner->waits[arch] |= rc > 0;
 	} else if (count > 1 && err_class(err.code) != ERR_CLASS_RETRY &&
 		   learner->splits++ < SPLITS_MAX) {
 		learn_range(learner, site, arch, first, count / 2);
@@ -161,23 +165,50 @@ static void learn_range(struct arch_learner *learner, struct site *site, size_t 
 	}
 }
 
+static bool is_new(
+	const struct arch_learner *learner, const struct site *site, size_t arch)
+{
+	return learner->pending[arch] && !learner->waits[arch] &&
+	       site->env->now_ms() >= learner->retry_ms[arch];
+}
+
+bool arch_learner_is_due(
+	const struct arch_learner *learner, const struct site *site, bool have_jobs_ended)
+{
+	for (size_t i = 0; i < ARCH_COUNT; i++)
+		if (is_new(learner, site, i))
+			return true;
+	return learner->is_waiting && (have_jobs_ended || learner->has_new_document);
+}
+
 /* A machine keeps asking, so a failure leaves nothing pending. */
 void arch_learner_turn(struct arch_learner *learner, struct site *site)
 {
-	struct err err = ERR_INIT;
-
+	learner->is_waiting = learner->has_new_document = false;
 	for (size_t i = 0; i < ARCH_COUNT; i++) {
-		if (!learner->pending[i] || site->env->now_ms() < learner->retry_ms[i])
+		if (!learner->waits[i] && !is_new(learner, site, i))
 			continue;
 		learner->splits = 0;
-		site->is_learning = true;
+		learner->waits[i] = false;
 		learn_range(learner, site, i, 0, json_object_size(learner->pending[i]));
-		site->is_learning = false;
-		json_done(&learner->pending[i]);
+		learner->is_waiting |= learner->waits[i];
+		if (!learner->waits[i])
+			json_done(&learner->pending[i]);
 	}
+}
+
+void arch_learner_save(struct arch_learner *learner, const struct site *site)
+{
 	if (learner->is_dirty)
-		learner->is_dirty = site_put_json(site, RECORD_SITE_ARCHITECTURES,
-					    site->architectures, &err) < 0;
+		learner->is_dirty =
+			site_put_json(site, RECORD_SITE_ARCHITECTURES,
+				site->architectures, &(struct err)ERR_INIT) < 0;
+}
+
+void arch_learner_reset(struct arch_learner *learner)
+{
+	memset(learner->retry_ms, 0, sizeof(learner->retry_ms));
+	learner->has_new_document = true;
 }
 
 void arch_learner_done(struct arch_learner *learner)

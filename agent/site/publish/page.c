@@ -68,6 +68,14 @@ int page_write(const struct site *site, struct err *err)
 	return 0;
 }
 
+void page_announce(const struct site *site, const char *lead)
+{
+	screen_say(site->screen,
+		"%s %s/rack/, for the user '" PAGE_USER
+		"' with the password in '%s/" RECORD_SITE_PASSWORD "'",
+		lead, site->https, site->folder);
+}
+
 static const char *const data_files[] = {"rack.json", "metrics"};
 
 static bool has_room(const char *path)
@@ -164,6 +172,20 @@ bool page_write_time(const struct site *site, const struct page_state *state, in
 			return false;
 	}
 	return true;
+}
+
+/* The whole file of a large site has megabytes. */
+json_t *page_read_member(const struct site *site, const char *key)
+{
+	int fd CLEANUP(fd_close) =
+		openat(site->fd, FOLDER "rack.json", O_RDONLY | O_CLOEXEC);
+	const struct str_path mark = str_path("\"%s\":", key);
+	char head[4096] = "";
+	const char *at =
+		read(fd, head, sizeof(head) - 1) > 0 ? strstr(head, mark.text) : NULL;
+
+	return at ? json_loads(at + strlen(mark.text), JSON_DISABLE_EOF_CHECK, NULL)
+		  : NULL;
 }
 
 static bool is_written(

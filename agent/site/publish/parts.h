@@ -12,6 +12,23 @@
 #include "site/render/render.h"
 #include "site/store/store.h"
 
+/* Publishes a new document: brings the whole folder up to date, and says what is missing. Returns 1, and has published nothing,
+ * while it waits for jobs. Errors: those of render_make(), E_DIGEST, E_FORMAT, E_NOT_FOUND (a program or a file of another package), errno. */
+int site_write(struct site *site, struct err *err) MUST_USE;
+
+/* The same for the document that is in effect: its credentials and roles, and on request the files of the servers. */
+int site_refresh(struct site *site, bool with_servers, struct err *err) MUST_USE;
+
+/* Fails if the new document names a port that is in use, on which nginx would end. Errors: E_ROLE. */
+int site_check_ports(
+	const struct site *site, const struct site *new, struct err *err) MUST_USE;
+
+/* Writes the page and calls site_write_boot(). Neither needs a job. */
+int site_write_servers(struct site *site, struct err *err) MUST_USE;
+
+/* Stops serving the first machine's role if that would still create the cluster, although the cluster exists. */
+void site_withdraw_bootstrap(const struct site *site);
+
 /* Makes the boot server's CA and certificate where they are missing or of no use, renews the certificate, and appends the archive with the
  * policy to an initramfs. */
 int site_write_trust(struct site *site, struct buf *initramfs, struct err *err) MUST_USE;
@@ -19,7 +36,7 @@ int site_write_trust(struct site *site, struct buf *initramfs, struct err *err) 
 /* Kernel, initramfs, boot loaders and their scripts, and the configuration of both servers. */
 int site_write_boot(struct site *site, struct err *err) MUST_USE;
 
-/* Makes credentials and roles in memory, and fetches what they name. Errors: as site_write(). */
+/* Makes credentials and roles in memory, and has jobs fetch what they name. Returns 1 until those have ended. Errors: as site_write(). */
 int site_make_roles(
 	struct site *site, struct render_files *ret, struct err *err) MUST_USE;
 

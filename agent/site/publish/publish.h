@@ -10,24 +10,13 @@
 int site_set_document(struct site *site, struct cluster_document *document, bool is_dry,
 	struct err *err) MUST_USE;
 
-/* Brings the folder up to date, and says what is missing. Blocks on downloads. Errors: those of render_make(),
- * E_DIGEST, E_FORMAT, E_NOT_FOUND (a program or a file of another package), errno. */
-int site_write(struct site *site, struct err *err) MUST_USE;
-
-/* Of that only credentials and roles. */
-int site_write_roles(struct site *site, struct err *err) MUST_USE;
-
 /* Makes all roles in memory, and says what they lack. Writes nothing. Errors: as site_write(). */
 int site_check_roles(struct site *site, struct err *err) MUST_USE;
 
-/* Notes the address from which the first machine has asked, and writes the roles for it. is_proven: it has asked with
+/* Notes the address from which the first machine has asked, as a reason to publish. is_proven: it has asked with
  * the key that a person has released. Until then each address counts, and afterwards none.
- * Errors: as site_write(). */
+ * Errors: errno. */
 int site_learn_address(
 	struct site *site, const char *address, bool is_proven, struct err *err) MUST_USE;
-
-/* Records that the cluster's API server has answered, and replaces the role that bootstraps it. Errors: as
- * site_write(); that role is then not served at all. */
-int site_record_cluster(struct site *site, struct err *err) MUST_USE;
 
 #endif

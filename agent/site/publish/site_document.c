@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* Checks a cluster file for `serve`, and makes it the site's. */
+#include <arpa/inet.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/fs.h"
 #include "role/role_decode.h"
 #include "site/bmc/bmc.h"
 #include "site/cluster_file.h"
-#include "site/publish/publish.h"
+#include "site/publish/parts.h"
 #include "site/site_first.h"
 
 static int check_dhcp(const struct cluster_serve *serve, struct err *err)
@@ -94,6 +97,7 @@ int site_set_document(struct site *site, struct cluster_document *document, bool
 	cluster_document_done(&site->document);
 	site->document = *document;
 	*document = (struct cluster_document){.tree = {0}};
+	site->generation++;
 	site->link = link;
 	site->first = first;
 	address_format(&link.address, site->host);
@@ -104,4 +108,30 @@ int site_set_document(struct site *site, struct cluster_document *document, bool
 	(void)snprintf(site->https, sizeof(site->https), "https://%s:%u", site->host,
 		serve->https_port);
 	return 0;
+}
+
+static int check_port(const struct site *site, const struct site *new, unsigned int port,
+	struct err *err)
+{
+	const struct cluster_serve *old = &site->document.serve;
+	const char *listen = new->document.serve.listen;
+	int fd CLEANUP(fd_close) = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	const struct sockaddr_in address = {.sin_family = AF_INET,
+		.sin_port = htons((uint16_t)port),
+		.sin_addr.s_addr = inet_addr(listen ? listen : new->host)};
+
+	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+	if (port == old->http_port || port == old->https_port ||
+		bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 ||
+		errno != EADDRINUSE)
+		return 0;
+	return err_set(err, E_ROLE,
+		"port %u is in use: name free ports as serve.httpPort and serve.httpsPort",
+		port);
+}
+
+int site_check_ports(const struct site *site, const struct site *new, struct err *err)
+{
+	TRY(check_port(site, new, new->document.serve.http_port, err));
+	return check_port(site, new, new->document.serve.https_port, err);
 }

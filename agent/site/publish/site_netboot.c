@@ -13,6 +13,7 @@
 #include "base/le.h"
 #include "formats/boot_menu.h"
 #include "formats/holes.h"
+#include "site/inputs.h"
 #include "site/screen.h"
 #include "site/site.h"
 #include "site/site_arch.h"
@@ -105,6 +106,8 @@ static int read_part(const struct site *site, const struct architecture *arch,
 					       ? ""
 					       : PATH("ARCH=%s ", arch->go));
 	}
+	if (rc == 0 && given)
+		TRY(inputs_check_complete(path, err));
 	if (rc == 0)
 		rc = read_path(path, ret, err);
 	if (rc == 0)

@@ -40,6 +40,24 @@ static void warn_of_move(const struct site *site, const char *endpoint)
 			endpoint);
 }
 
+static bool is_waiting(const struct site *site)
+{
+	return site->jobs && site->jobs->is_waiting;
+}
+
+/* Rendering a large site takes seconds, so a preview first finds the missing files. Returns 1 while there are any. */
+static int render_when_ready(struct site *site, const struct render_input *input,
+	struct render_files *ret, struct err *err)
+{
+	if (site->jobs) {
+		TRY(render_preview(input, err));
+		site->has_chosen_images = false;
+	}
+	if (!is_waiting(site))
+		TRY(render_make(input, ret, err));
+	return is_waiting(site);
+}
+
 /* Where the first machine's address is not known yet, one from RFC 5737 stands in for it. */
 static int render(struct site *site, struct render_files *ret, struct err *err)
 {
@@ -66,7 +84,8 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 		return 0;
 	if (!document.machine_count) {
 		TRY(addons_build(site, "https://192.0.2.2:" URL_API_PORT, err));
-		return site_prefetch(site, err);
+		TRY(site_prefetch(site, err));
+		return is_waiting(site);
 	}
 	if (site_is_released(site, site->first.name) &&
 		!fs_exists(site->fd, RECORD_SITE_PKI))
@@ -88,7 +107,7 @@ static int render(struct site *site, struct render_files *ret, struct err *err)
 		document.credentials_url = credentials;
 	rc = addons_build(site, document.endpoint, err);
 	if (rc == 0)
-		rc = render_make(&input, ret, err);
+		rc = render_when_ready(site, &input, ret, err);
 	if (first && site->first.is_learned)
 		first->advertise_address = NULL;
 	for (size_t i = 0; i < ret->gaps.count; i++)
@@ -324,6 +343,8 @@ int site_make_roles(struct site *site, struct render_files *ret, struct err *err
 	json_t *names CLEANUP(json_done) = json_object();
 	int rc;
 
+	if (site->jobs)
+		site->jobs->is_waiting = false;
 	site->artifacts = json_object();
 	site->erasures = site_read_json(site, RECORD_SITE_ERASE);
 	site->has_chosen_images = false;
@@ -392,28 +413,40 @@ int site_put_roles(struct site *site, const struct render_files *files, struct e
 	return write_revision(site, files, err);
 }
 
-int site_write_roles(struct site *site, struct err *err)
+static bool bootstraps(const struct site *site, const char *path)
 {
-	struct render_files files CLEANUP(render_files_done) = {.count = 0};
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct role role CLEANUP(role_done) = {.name = NULL};
 
-	TRY(site_make_roles(site, &files, err));
-	return site_put_roles(site, &files, err);
+	return fs_read(site->fd, path, ROLE_BYTES_MAX, &text, NULL) == 0 &&
+	       strstr(buf_text(&text), "bootstrap") &&
+	       role_parse_known(&text, &role, NULL, NULL) == 0 &&
+	       role.cluster.action == ROLE_CLUSTER_BOOTSTRAP;
 }
 
-int site_record_cluster(struct site *site, struct err *err)
+static void withdraw_below(const struct site *site, const char *path)
 {
-	const struct cluster_machine *first = site_find_first(&site->document, "");
-	char path[PATH_SIZE] = "";
+	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
 
-	if (first && !site->first.joins)
-		TRY(name_role(site, first, NULL, path, err));
-	if (site_put_cluster_record(site, err) == 0 && site_write_roles(site, err) == 0)
-		return 0;
-	for (size_t i = 0; *path && i < ARCH_COUNT;
-		i++) /* the first error is the one to report */
-		IGNORE_RESULT(fs_remove(site->env->sys, site->fd,
-			served_to(&architectures[i], path).text, NULL));
-	return err->code;
+	/* The caller has an error of its own to report, or tries again. */
+	if (fs_list(site->fd, path, &names) < 0 && bootstraps(site, path))
+		IGNORE_RESULT(fs_remove(site->env->sys, site->fd, path, NULL));
+	for (size_t i = 0; i < names.count; i++)
+		withdraw_below(site, PATH("%s/%s", path, names.items[i]));
+}
+
+/* By content, because the roles may be those of a cluster file that matched the first machine in another way. */
+void site_withdraw_bootstrap(const struct site *site)
+{
+	const struct str_path last =
+		str_path(RECORD_SITE_ROLES "/%s.yaml", site->first.name);
+
+	if (!site->first.joins ||
+		(fs_exists(site->fd, last.text) && !bootstraps(site, last.text)))
+		return;
+	withdraw_below(site, SERVED "for");
+	withdraw_below(site, SERVED "roles");
+	withdraw_below(site, SERVED RECORD_SITE_SCHEMA);
 }
 
 int site_learn_address(
@@ -441,5 +474,6 @@ int site_learn_address(
 			site_find_first(&site->document, "")->match.cloud
 				? "cloud"
 				: "DHCP server");
-	return site_write_roles(site, err);
+	site->reasons |= SITE_REASON_ADDRESS;
+	return site_write_first(site, err);
 }

@@ -11,19 +11,44 @@
 #include "site/render/cluster_record.h"
 #include "site/site_first.h"
 
-/* Before this process writes its first roles, and before it generates CAs; otherwise nodes.c looks, without blocking. */
+static int probe(void *site, const char *directory UNUSED, struct job_result *ret)
+{
+	ret->value = other_cluster_probe(site, &ret->err);
+	return ret->value < 0 ? ret->value : 0;
+}
+
+/* Before this process writes its first roles, and before it generates CAs; otherwise nodes.c looks. */
 static int find_cluster(struct site *site, struct err *err)
 {
-	int rc = 1;
+	struct job_result answer = {.value = 1};
 
-	site->has_probed = true;
-	if (!site->document.version)
-		return 0;
-	if (!cluster_record_exists(site->fd) &&
+	if (site->document.version && !cluster_record_exists(site->fd) &&
 		!(site_is_released(site, site->first.name) &&
 			record_site_was_ready(site->fd)))
-		rc = other_cluster_probe(site, err);
-	return rc > 0 ? site_put_cluster_record(site, err) : rc;
+		TRY(job_need(site,
+			&(struct job_spec){.key = "cluster",
+				.kind = JOB_QUERY,
+				.run = probe,
+				.context = site},
+			&answer, err));
+	return site->document.version && answer.value ? site_put_cluster_record(site, err)
+						      : 0;
+}
+
+int site_write_servers(struct site *site, struct err *err)
+{
+	TRY(page_write(site, err));
+	return site_write_boot(site, err);
+}
+
+int site_refresh(struct site *site, bool with_servers, struct err *err)
+{
+	struct render_files files CLEANUP(render_files_done) = {.count = 0};
+
+	TRY(site_make_roles(site, &files, err));
+	if (with_servers)
+		TRY(site_write_servers(site, err));
+	return site_put_roles(site, &files, err);
 }
 
 int site_write(struct site *site, struct err *err)
@@ -37,7 +62,7 @@ int site_write(struct site *site, struct err *err)
 	if (log < 0)
 		return log;
 	TRY(record_stamp(site->env->sys, site->fd, RECORD_SITE_FORMAT, err));
-	if (!site->has_probed || !fs_exists(site->fd, RECORD_SITE_PKI))
+	if (site->unserved & SITE_REASON_START || !fs_exists(site->fd, RECORD_SITE_PKI))
 		TRY(find_cluster(site, err));
 	site->is_blocked = other_cluster_blocks(site, &warning);
 	if (site->is_blocked)
@@ -47,8 +72,7 @@ int site_write(struct site *site, struct err *err)
 	TRY(site_write_registries(site, err));
 	/* A mistake of the document shows in its roles, before anything is served anew. */
 	TRY(site_make_roles(site, &files, err));
-	TRY(page_write(site, err));
-	TRY(site_write_boot(site, err));
+	TRY(site_write_servers(site, err));
 	TRY(lineage_advance(site, err));
 	TRY(site_put_roles(site, &files, err));
 	return change_commit(site, err);

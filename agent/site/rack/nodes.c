@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "site/rack/nodes.h"
 
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -32,7 +29,7 @@ enum { ASK_SILENT = 1, ASK_REFUSED = 3 };
 
 struct question {
 	const struct site *site;
-	int answer;
+	int *answer;
 	bool wants_version;
 	const char *version;
 };
@@ -89,9 +86,9 @@ static int list_nodes(struct question *question)
 		return 1;
 	if (question->wants_version &&
 		api_get(client.api, "/api/v1/nodes?limit=1", &first, &err) == 0)
-		(void)dprintf(question->answer, VERSION_MARK " %s\n",
+		(void)dprintf(*question->answer, VERSION_MARK " %s\n",
 			json_find_text(first, "metadata.resourceVersion"));
-	if (api_each(client.api, "/api/v1/nodes", print_to, &question->answer, &err) < 0)
+	if (api_each(client.api, "/api/v1/nodes", print_to, question->answer, &err) < 0)
 		return 1;
 	/* The next list tries again. */
 	IGNORE_RESULT(version_record(question->site, client.api, &err));
@@ -113,7 +110,7 @@ static int watch_nodes(void *context)
 	struct question *question = context;
 	struct api_watch watch = {.path = "/api/v1/nodes",
 		.visit = print_event,
-		.context = &question->answer};
+		.context = question->answer};
 	struct client client CLEANUP(client_done) = {.api = NULL};
 	struct err err = ERR_INIT;
 
@@ -157,8 +154,7 @@ void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	is_good = is_good && lseek(nodes->answer, 0, SEEK_SET) == 0 &&
-		  fs_read_fd(nodes->answer, "nodes", FS_TEXT_MAX, &text, NULL) == 0;
+	is_good = is_good && proc_child_read(&nodes->child, &text) == 0;
 	nodes->failures = is_good ? 0 : nodes->failures + 1;
 	if (is_good) {
 		strlist_done(&nodes->names);
@@ -185,27 +181,12 @@ void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack)
 	}
 }
 
-static void stop_child(struct nodes *nodes)
-{
-	if (nodes->child <= 0)
-		return;
-	(void)kill(nodes->child, SIGKILL);
-	(void)proc_wait(nodes->child);
-	fd_close(&nodes->answer);
-	nodes->child = 0;
-}
-
 static void take_changes(struct nodes *nodes, struct rack *rack)
 {
-	char text[65536], *end;
-	const ssize_t len = pread(nodes->answer, text, sizeof(text), nodes->taken);
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	end = len > 0 ? memrchr(text, '\n', (size_t)len) : NULL;
-	if (!end)
-		return;
-	*end = '\0';
-	nodes->taken += end + 1 - text;
-	for (char *rest = text, *line; (line = strsep(&rest, "\n"));) {
+	IGNORE_RESULT(proc_child_read(&nodes->child, &text)); /* the next list has them */
+	for (char *rest = text.bytes, *line; (line = strsep(&rest, "\n"));) {
 		struct rack_machine *machine = rack_find(rack, strsep(&line, " "));
 
 		take_state(machine, line);
@@ -215,54 +196,44 @@ static void take_changes(struct nodes *nodes, struct rack *rack)
 static void reap_child(struct nodes *nodes, uint64_t now_ms, struct rack *rack)
 {
 	uint64_t pause_ms = PAUSE_EACH_MS * rack->named_count;
-	int status = 0;
-	const pid_t ended = waitpid(nodes->child, &status, WNOHANG);
+	const int status = nodes->child.status;
 
-	if (ended == 0)
-		return;
 	if (!nodes->is_watching) {
-		nodes->has_answered = ended > 0 && WIFEXITED(status) &&
-				      (status == 0 || WEXITSTATUS(status) == ASK_REFUSED);
+		nodes->has_answered = status == 0 || status == ASK_REFUSED;
 		nodes_take_answer(nodes, status == 0, rack);
 	}
 	if (status) /* nothing reports changes now */
 		pause_ms /= 20;
-	fd_close(&nodes->answer);
-	nodes->child = 0;
+	proc_child_done(&nodes->child);
 	nodes->next_ms = now_ms + PAUSE_MS + pause_ms;
 }
 
 void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack)
 {
-	struct question question = {
-		site, -1, rack->named_count > UNWATCHED_MAX, nodes->version};
+	struct question question = {site, &nodes->child.output,
+		rack->named_count > UNWATCHED_MAX, nodes->version};
 	const uint64_t now_ms = site->env->now_ms();
 
-	if (nodes->child > 0 && nodes->is_watching) {
+	if (nodes->child.pid && nodes->is_watching) {
 		take_changes(nodes, rack);
 		if (now_ms >= nodes->next_ms)
-			stop_child(nodes);
+			proc_child_done(&nodes->child);
 	}
-	if (nodes->child > 0)
+	if (proc_child_has_ended(&nodes->child))
 		reap_child(nodes, now_ms, rack);
-	if (nodes->child > 0 || (now_ms < nodes->next_ms && !*nodes->version) ||
+	if (nodes->child.pid || (now_ms < nodes->next_ms && !*nodes->version) ||
 		!*site->first.name || !fs_exists(site->fd, RECORD_SITE_ADMIN))
 		return;
 	nodes->is_watching = *nodes->version;
-	nodes->taken = 0;
 	nodes->asked = (int64_t)time(NULL);
-	question.answer = nodes->answer = memfd_create("nodes", MFD_CLOEXEC);
-	nodes->child = nodes->answer < 0 ? 0
-					 : proc_fork(site->env->sys,
-						   nodes->is_watching ? watch_nodes : ask,
-						   &question);
+	IGNORE_RESULT(proc_child_start(site->env->sys, &nodes->child,
+		nodes->is_watching ? watch_nodes : ask,
+		&question)); /* the next turn tries again */
 	*nodes->version = '\0';
-	if (nodes->child <= 0)
-		fd_close(&nodes->answer);
 }
 
 void nodes_done(struct nodes *nodes)
 {
 	strlist_done(&nodes->names);
-	stop_child(nodes);
+	proc_child_done(&nodes->child);
 }

@@ -3,18 +3,15 @@
 #ifndef PROMENADE_SITE_RACK_NODES_H
 #define PROMENADE_SITE_RACK_NODES_H
 
-#include <sys/types.h>
-
+#include "base/proc.h"
 #include "kube/api/client.h"
 #include "site/rack/rack.h"
 #include "site/site.h"
 
 /* Zeroed it is ready. */
 struct nodes {
-	pid_t child;
-	int answer;       /* while there is a child */
+	struct proc_child child;
 	bool is_watching; /* the child reports changes until the next list is due */
-	off_t taken;      /* how much of those has been read */
 	char version[API_RESOURCE_VERSION_SIZE]; /* from which to watch, or "" */
 	uint64_t next_ms;
 	unsigned int failures; /* in a row */
@@ -31,7 +28,7 @@ void nodes_turn(struct nodes *nodes, const struct site *site, struct rack *rack)
 /* Writes a line "NAME SINCE HEARTBEAT STATE" to fd for a Node, as the child does. Blocks as fd does. */
 void nodes_print(int fd, const json_t *node);
 
-/* Takes those lines from nodes->answer into the rack; without is_good it counts a failure instead. Does not block. */
+/* Takes those lines from the child's output into the rack; without is_good it counts a failure instead. Does not block. */
 void nodes_take_answer(struct nodes *nodes, bool is_good, struct rack *rack);
 
 /* Ends the child. */

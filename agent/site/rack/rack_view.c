@@ -366,6 +366,23 @@ static void add_expiry_metrics(const json_t *certificates, struct buf *ret)
 	buf_printf(ret, "promenade_certificate_warnings %zu\n", warnings);
 }
 
+static void add_file_metrics(const json_t *file, struct buf *ret)
+{
+	static const char *const causes[] = {"mistake", "chart", "download"};
+
+	if (!file)
+		return;
+	add_family(ret, "cluster_file_pending",
+		"1 while the saved cluster file waits for downloads or charts before it takes effect.");
+	buf_printf(ret, "promenade_cluster_file_pending %d\n",
+		strcmp(json_text_at(file, "state"), "pending") == 0);
+	add_family(ret, "cluster_file_refused",
+		"1 if the saved cluster file, or only its Kubernetes version, is refused for this cause.");
+	for (size_t i = 0; i < ARRAY_LEN(causes); i++)
+		buf_printf(ret, "promenade_cluster_file_refused{cause=\"%s\"} %d\n",
+			causes[i], strcmp(json_text_at(file, "cause"), causes[i]) == 0);
+}
+
 /* The names of the document, and the codes that rack_take() lets in, need no escapes. */
 int rack_add_metrics(const json_t *view, struct buf *ret)
 {
@@ -406,6 +423,7 @@ int rack_add_metrics(const json_t *view, struct buf *ret)
 				json_text_at(machine, "name"), json_integer_value(heard));
 	}
 	add_expiry_metrics(json_object_get(view, "certificates"), ret);
+	add_file_metrics(json_object_get(view, "clusterFile"), ret);
 	return ret->failed ? -ENOMEM : 0;
 }
 

@@ -256,6 +256,38 @@ int render_make(
 	return 0;
 }
 
+/* The pin tells which machines leave this cluster. render_make() reports CAs that cannot be read. */
+static int preview(struct render *render)
+{
+	const struct cluster_document *document = render->input->document;
+	size_t found = 0;
+
+	if (document->version) {
+		TRY(check_document(document, render->err));
+		TRY(render_params(document, &render->params, render->err));
+		render->cluster_exists = cluster_record_exists(render->input->out_fd);
+		if (read_authorities(render, &found) == 0 && found)
+			IGNORE_RESULT(read_pin(render));
+	}
+	return render_roles(render);
+}
+
+int render_preview(const struct render_input *input, struct err *err)
+{
+	struct render_files files CLEANUP(render_files_done) = {.count = 0};
+	json_t *no_keys CLEANUP(json_done) = json_object();
+	struct render render = {.input = input,
+		.is_preview = true,
+		.for_all = no_keys,
+		.for_control_planes = no_keys,
+		.files = &files,
+		.err = err};
+	const int rc = preview(&render);
+
+	authorities_done(&render.authorities);
+	return rc;
+}
+
 int render_issue_worker(const struct render_input *input, const char *node,
 	struct buf *ret, struct err *err)
 {

@@ -70,6 +70,10 @@ struct render_input {
 int render_make(const struct render_input *input, struct render_files *ret,
 	struct err *err) MUST_USE;
 
+/* Only calls input->complete for each role. That takes a fraction of the time of render_make(), because it issues and checks
+ * nothing. Errors: those of input->complete, and some of render_make(). */
+int render_preview(const struct render_input *input, struct err *err) MUST_USE;
+
 /* Writes the files that differ from what is beneath out_fd, and appends a line for people about each to ret_done.
  * Blocks on fsync. Errors: errno. */
 int render_write(const struct sys_ops *sys, int out_fd, const struct render_files *files,

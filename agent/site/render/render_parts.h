@@ -16,6 +16,7 @@ struct render {
 	struct authorities authorities;
 	char pin[CERTIFICATE_PIN_SIZE]; /* of the cluster's CA */
 	bool cluster_exists;            /* so no role may bootstrap it */
+	bool is_preview;                /* see render_preview() */
 	json_t *secrets; /* for the control planes' credentials: in base64 by their IDs */
 	json_t *for_all,
 		*for_control_planes; /* keys for the section cluster of the roles */

@@ -397,6 +397,8 @@ static int add_variant(struct render *render, const struct cluster_machine *mach
 		return arch == ARCHITECTURE_OWN ? render->err->code
 						: err_wrap(render->err, "'%s' is %s",
 							  machine->name, arch->name);
+	if (render->is_preview)
+		return 0;
 	TRY(OOM_IF(write_role(render, role, path, &text) < 0, render->err));
 	TRY(check_role(render, machine, node, &text));
 	TRY(add_signature(render, path, &text));

@@ -5,8 +5,6 @@
 #include <sys/param.h>
 #include <time.h>
 
-#include "site/publish/publish.h"
-
 /* A worker's credential lasts an hour at least, and is renewed when half of that is over. */
 #define REFRESH_S (20 * 60)
 #define LOOK_MS 3000U
@@ -22,8 +20,8 @@ static int64_t refresh_interval_s(const struct cluster_document *document)
 }
 
 /* The wall clock counts, because certificates also age while the host is suspended, or when its clock is stepped. */
-int certificates_renew(struct certificates *certificates, struct site *site,
-	const struct rack *rack, struct err *err)
+void certificates_renew(
+	struct certificates *certificates, struct site *site, const struct rack *rack)
 {
 	const int64_t now = (int64_t)time(NULL);
 	bool is_time;
@@ -40,12 +38,12 @@ int certificates_renew(struct certificates *certificates, struct site *site,
 		certificates->tried[i] = due;
 	}
 	if (!is_time)
-		return 0;
+		return;
 	certificates->refreshed = now;
 	certificates->look_ms = 0;
-	return expiry_read(site->fd, EXPIRY_SERVER, now).is_due
-		       ? site_write(site, err)
-		       : site_write_roles(site, err);
+	site->reasons |= expiry_read(site->fd, EXPIRY_SERVER, now).is_due
+				 ? SITE_REASON_CERTIFICATE
+				 : SITE_REASON_CREDENTIALS;
 }
 
 static void say_expiry(const struct site *site, const struct expiry *expiry,

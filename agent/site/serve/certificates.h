@@ -14,10 +14,9 @@ struct certificates {
 	int64_t tried[EXPIRY_FILES]; /* the expiry for which a renewal was last tried */
 };
 
-/* Renews credentials, signed roles, admin.conf and the boot server's certificate when they are due. A renewal that has
- * failed is tried again after 20 minutes. May set site->must_restart. Errors: those of site_write(). */
-int certificates_renew(struct certificates *certificates, struct site *site,
-	const struct rack *rack, struct err *err) MUST_USE;
+/* Asks for the renewal of credentials, signed roles, admin.conf and the boot server's certificate when they are due. */
+void certificates_renew(
+	struct certificates *certificates, struct site *site, const struct rack *rack);
 
 /* Prints the earliest of these expiries and of the rack's machines, and warns of each that is near, unless that was
  * printed before. rack may be NULL. */

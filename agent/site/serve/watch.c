@@ -16,11 +16,11 @@
 #include "site/adopt/adopt.h"
 #include "site/adopt/erase.h"
 #include "site/bmc/bmc.h"
+#include "site/change/lineage.h"
 #include "site/change/revisions.h"
 #include "site/cloud/enrollment.h"
 #include "site/loop.h"
 #include "site/other_cluster.h"
-#include "site/publish/arch_learner.h"
 #include "site/publish/page.h"
 #include "site/publish/publish.h"
 #include "site/rack/checkpoint.h"
@@ -28,9 +28,9 @@
 #include "site/rack/nodes.h"
 #include "site/rack/rack_view.h"
 #include "site/rack/readmit.h"
-#include "site/render/cluster_record.h"
 #include "site/seal/seal_follow.h"
 #include "site/serve/certificates.h"
+#include "site/serve/commands.h"
 #include "site/serve/machine_list.h"
 
 #define PAGE_MS 1000U
@@ -43,7 +43,8 @@ struct watch {
 	struct site *site;
 	struct servers *servers;
 	bool keeps_folder;
-	watch_reader *read_document;
+	struct publisher *publisher;
+	unsigned int generation; /* of the document that the rack has */
 	struct seal_folders folders;
 	struct seal_follower seals;
 	json_t *seal_lines; /* of the current log: the first request of each control plane's key */
@@ -57,23 +58,20 @@ struct watch {
 	struct certificates certificates;
 	struct strlist readmitted; /* for readmit_worker() */
 	json_t *clock_warnings;    /* for clocks_take() */
-	struct timespec changed,
-		seen; /* of the document: as it was read, and at the last turn */
 	struct loop_position position, checkpoint;
 	uint64_t page_ms, look_ms, redraw_ms; /* not before then */
 	json_t *rows;                         /* for rack_view_cached() */
 	uint64_t fingerprint;
-	bool has_news, is_page_outdated;
+	bool has_news, is_page_outdated, must_announce;
 	/* The last code from the page, the name that its sender has given the request, and what was said to it. */
 	char code[16], code_id[40], answer[1024];
 	bool has_code, is_answering;
 	/* The request that tells the first machine's address. It counts once a turn, however many there are. */
 	char address[ADDRESS_TEXT_MAX];
 	bool is_proven;
-	json_t *proposal; /* an adoption that waits for its confirmation in the terminal */
-	json_t *adopted;  /* the answer to the page's last adoption */
+	struct commands commands;
+	json_t *adopted; /* the answer to the page's last adoption */
 	struct erasure erasure;
-	struct arch_learner learner;
 	struct page_state page;
 	sigset_t ending;
 };
@@ -83,12 +81,11 @@ static void watch_done(struct watch *watch)
 	seal_follower_done(&watch->seals);
 	json_done(&watch->seal_lines);
 	json_done(&watch->request);
-	json_done(&watch->proposal);
+	commands_done(&watch->commands);
 	json_done(&watch->adopted);
 	page_done(watch->site, &watch->page);
 	json_done(&watch->rows);
 	erasure_done(&watch->erasure);
-	arch_learner_done(&watch->learner);
 	nodes_done(&watch->nodes);
 	addons_follower_done(&watch->addons);
 	revisions_done(&watch->revisions);
@@ -143,20 +140,18 @@ static void take_page_code(void *context, const char *line UNUSED, bool is_live)
 		watch->code_id, sizeof(watch->code_id), json_text_at(request, "request"));
 	watch->answer[0] = '\0';
 	watch->has_code = true;
+	watch->page_ms = 0;
 	screen_say(watch->site->screen, "a code was typed on the page, from %s",
 		json_text_at(request, "from"));
 }
 
-static void take_typed_code(void *context, const char *line)
+static void take_typed(void *context, const char *line)
 {
 	struct watch *watch = context;
 
 	screen_typed(watch->site->screen);
 	watch->has_news = true;
-	if (erasure_take_line(&watch->erasure, watch->site, &watch->rack, line))
-		json_done(&watch->proposal);
-	else if (!adopt_take_line(watch->site, &watch->rack, line, &watch->proposal))
-		seal_take_code(&watch->seals, line);
+	commands_take_line(&watch->commands, line);
 }
 
 /* nginx writes the member "adopt" as it writes "code". A line from before this process started must not erase a disk. */
@@ -177,6 +172,7 @@ static void take_page_adoption(void *context, const char *line UNUSED, bool is_l
 	rc = adopt_machines(watch->site, &watch->rack, choices, false, &err);
 	if (rc < 0)
 		screen_say(watch->site->screen, "nothing was adopted: %s", err.text);
+	watch->page_ms = 0;
 	json_done(&watch->adopted);
 	watch->adopted = json_pack("{s:o, s:o*}", "request",
 		json_text(json_text_at(request, "request")), "error",
@@ -274,7 +270,8 @@ static void track_machine(void *context, const char *line UNUSED, bool is_live)
 	erasure_take_request(&watch->erasure, watch->site, request, machine, is_live);
 	bmc_take_request(&watch->bmcs, request, machine, is_live);
 	if (is_live && watch->keeps_folder)
-		arch_learner_take(&watch->learner, watch->site, request, machine);
+		arch_learner_take(
+			&watch->publisher->learner, watch->site, request, machine);
 	if (is_live && machine && machine->name[0] && machine->has_new_warning)
 		screen_say_once(watch->site->screen, "warning: %s: %s", machine->name,
 			machine->warning);
@@ -331,11 +328,13 @@ static void write_page(struct watch *watch)
 {
 	const struct site *site = watch->site;
 	const struct rack_scene scene = scene_of(site);
-	json_t *view CLEANUP(json_done) =
-		rack_view_cached(&watch->rack, &scene, &watch->rows);
+	json_t *view CLEANUP(json_done) = publisher_view(watch->publisher);
 	struct buf blocked CLEANUP(buf_done) = BUF_INIT;
 	struct err err = ERR_INIT;
 
+	if (json_object_update_new(
+		    view, rack_view_cached(&watch->rack, &scene, &watch->rows)) < 0)
+		json_done(&view); /* page_write_view() reports that */
 	if (*watch->answer)
 		(void)json_object_set_new(view, "answer",
 			json_pack("{s:s, s:o}", "request", watch->code_id, "text",
@@ -350,6 +349,8 @@ static void write_page(struct watch *watch)
 		(void)json_object_set_new(view, "siteWarning",
 			json_text(buf_text(
 				blocked.len ? &blocked : &watch->addons.site_warning)));
+	if (site->unserved & SITE_REASON_START) /* the roles may have another one */
+		(void)json_object_del(view, "version");
 	if (is_usable(&watch->rack))
 		(void)json_object_set_new(
 			view, "next", json_text(next_command(site).text));
@@ -370,78 +371,6 @@ static void update_page(struct watch *watch)
 		!page_write_time(site, &watch->page, (int64_t)time(NULL)))
 		write_page(watch);
 	watch->is_page_outdated = false;
-}
-
-static bool is_same_time(const struct timespec *one, const struct timespec *other)
-{
-	return one->tv_sec == other->tv_sec && one->tv_nsec == other->tv_nsec;
-}
-
-/* A document is read when it has not changed for a turn: an editor may be writing it. */
-static bool has_new_document(struct watch *watch)
-{
-	struct timespec changed;
-	bool is_still;
-
-	if (!site_find_change(watch->site, &changed))
-		return false;
-	is_still = is_same_time(&changed, &watch->seen);
-	watch->seen = changed;
-	if (!is_still || is_same_time(&watch->seen, &watch->changed))
-		return false;
-	watch->changed = watch->seen;
-	return true;
-}
-
-/* A document that is refused must not be the one by which credentials are renewed: it is tried on a copy of the site. */
-static int take_document(struct watch *watch, struct err *err)
-{
-	struct site *site = watch->site, spare = *site;
-	int rc;
-
-	spare.document = (struct cluster_document){.tree = {0}};
-	spare.addons = NULL;
-	rc = watch->read_document(&spare, err);
-	if (rc == 0 && watch->keeps_folder)
-		rc = site_write(&spare, err);
-	site->digests = spare.digests;
-	site->must_restart = spare.must_restart;
-	if (rc == 0) {
-		const struct site old = *site;
-
-		*site = spare;
-		spare = old;
-	}
-	cluster_document_done(&spare.document);
-	json_done(&spare.addons);
-	if (rc < 0)
-		return rc;
-	if (watch->keeps_folder && !site->is_blocked)
-		screen_say(site->screen,
-			"the cluster file has changed, and its roles are served");
-	watch->has_news = true;
-	memset(watch->learner.retry_ms, 0, sizeof(watch->learner.retry_ms));
-	return OOM_IF(rack_set_document(&watch->rack, &site->document) < 0, err);
-}
-
-/* A failure leaves the machines with what was served before. */
-static int bring_up_to_date(struct watch *watch, struct err *err)
-{
-	struct site *site = watch->site;
-
-	if (!watch->keeps_folder)
-		return has_new_document(watch) ? take_document(watch, err) : 0;
-	if (site->is_blocked != other_cluster_blocks(site, NULL)) {
-		site->is_blocked = !site->is_blocked;
-		return site->is_blocked ? site_write(site, err)
-					: take_document(watch, err);
-	}
-	if (!site->has_cluster && site->document.version &&
-		(watch->nodes.has_answered || cluster_record_exists(site->fd)))
-		return site_record_cluster(site, err);
-	if (has_new_document(watch))
-		return take_document(watch, err);
-	return certificates_renew(&watch->certificates, site, &watch->rack, err);
 }
 
 /* A unit that has only shown the machines serves them when systemd has started it again. */
@@ -506,23 +435,72 @@ static int check_signals(void *context, struct err *err UNUSED)
 		       &(struct timespec){0, 0}) > 0;
 }
 
-static int update_folder(void *context, struct err *err UNUSED)
+/* The message waits until the log is open, so that no request that follows it is taken for an old one. */
+static void announce(void *context)
+{
+	const struct watch *watch = context;
+	const struct site *site = watch->site;
+
+	if (site->unserved & SITE_REASON_START) {
+		page_announce(site,
+			"the roles follow when their files are ready; see the progress at");
+		return;
+	}
+	page_announce(site, PAGE_LEAD);
+	if (watch->keeps_folder)
+		screen_say(site->screen, "%s: %s. Press Ctrl-C to stop",
+			watch->servers ? "serving" : "watching what your servers serve",
+			site->document.serve.netboot ? "switch the machines on"
+						     : "launch the VMs");
+}
+
+static void note_reasons(struct watch *watch)
+{
+	struct site *site = watch->site;
+	struct err err = ERR_INIT;
+
+	if (!site->has_cluster && site->document.version && watch->nodes.has_answered)
+		site->reasons |= SITE_REASON_CLUSTER;
+	certificates_renew(&watch->certificates, site, &watch->rack);
+	if (*watch->address &&
+		site_learn_address(site, watch->address, watch->is_proven, &err) < 0)
+		screen_say_once(site->screen, "error: %s", err.text);
+	*watch->address = '\0';
+	watch->is_proven = false;
+}
+
+static int update_folder(void *context, struct err *err)
 {
 	struct watch *watch = context;
 	struct site *site = watch->site;
-	struct err minor = ERR_INIT;
+	const unsigned int unserved = site->unserved;
 
-	if (bring_up_to_date(watch, &minor) < 0)
-		screen_say(site->screen,
-			"error: %s. The previous version is still served: save the cluster file to try again",
-			minor.text);
-	arch_learner_turn(&watch->learner, site);
-	if (watch->keeps_folder && *watch->address &&
-		site_learn_address(site, watch->address, watch->is_proven, &minor) < 0)
-		screen_say_once(site->screen, "error: %s", minor.text);
-	*watch->address = '\0';
-	watch->is_proven = false;
+	if (watch->keeps_folder)
+		note_reasons(watch);
+	TRY(publisher_turn(watch->publisher, err));
+	watch->has_news |= watch->publisher->has_news;
+	watch->publisher->has_news = false;
+	watch->must_announce |= (unserved & ~site->unserved & SITE_REASON_START) != 0;
+	if (watch->generation == site->generation)
+		return 0;
+	watch->generation = site->generation;
+	return OOM_IF(rack_set_document(&watch->rack, &site->document) < 0, err);
+}
+
+/* After tend_servers(), which may have restarted them. */
+static int announce_roles(void *context, struct err *err UNUSED)
+{
+	struct watch *watch = context;
+
+	if (watch->must_announce)
+		announce(watch);
+	watch->must_announce = false;
 	return 0;
+}
+
+static bool is_publishing(void *context)
+{
+	return publisher_is_busy(((const struct watch *)context)->publisher);
 }
 
 static int tend_servers(void *context, struct err *err)
@@ -614,46 +592,38 @@ static int refresh_views(void *context, struct err *err UNUSED)
 	return 0;
 }
 
-/* The message waits until the log is open, so that no request that follows it is taken for an old one. */
-static void announce(void *context)
-{
-	const struct watch *watch = context;
-	const struct site *site = watch->site;
-
-	if (watch->keeps_folder)
-		screen_say(site->screen, "%s: %s. Press Ctrl-C to stop",
-			watch->servers ? "serving" : "watching what your servers serve",
-			site->document.serve.netboot ? "switch the machines on"
-						     : "launch the VMs");
-}
-
 static const struct loop_part parts[] = {
 	{.started = announce},
 	{.line = parse_line, .tick = check_signals},
 	{.line = track_machine},
-	{.line = seal_on_request, .typed = take_typed_code},
+	{.line = seal_on_request},
+	{.typed = take_typed},
 	{.line = enroll_on_request},
 	{.line = take_page_code, .caught_up = answer_page},
 	{.line = take_page_adoption},
-	{.tick = update_folder},
+	{.tick = update_folder, .is_busy = is_publishing},
 	{.tick = tend_bmcs},
 	{.tick = tend_servers},
+	{.tick = announce_roles},
 	{.tick = follow_file},
 	{.tick = refresh_views},
 };
 
-int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
-	watch_reader *read_document, struct err *err)
+int watch_run(struct publisher *publisher, struct servers *servers, struct err *err)
 {
+	struct site *site = publisher->site;
+	const bool keeps_folder = site->jobs != NULL;
 	struct watch watch CLEANUP(watch_done) = {.site = site,
 		.servers = servers,
 		.keeps_folder = keeps_folder,
-		.read_document = read_document,
+		.publisher = publisher,
+		.addons.compare_site = lineage_compare,
+		.commands = {site, &watch.rack, &watch.seals, &watch.erasure},
 		.folders = {site->env->sys, site->fd,
 			fs_open(site->fd, RECORD_SITE_SEALED, O_DIRECTORY), needs_proof,
 			site},
 		.bmcs = {site, &watch.rack, &watch.folders, .is_active = keeps_folder},
-		.changed = site->changed,
+		.generation = site->generation,
 		.seal_lines = json_array(),
 		.clock_warnings = json_object(),
 		.enrollment = {.site = site, .nodes = &watch.nodes, .rack = &watch.rack},

@@ -6,16 +6,13 @@
 
 #include "base/compiler.h"
 #include "base/err.h"
+#include "site/publish/publisher.h"
 #include "site/serve/servers.h"
-#include "site/site.h"
 
-/* Reads the document at site->path into the site, and says its mistakes. */
-typedef int watch_reader(struct site *site, struct err *err);
-
-/* Blocks until a signal ends the process. servers is NULL where others run them. Without keeps_folder another
+/* Blocks until a signal ends the process. servers is NULL where others run them. If the publisher has not been started, another
  * process writes the folder and the page, and this one only shows the machines and takes codes. Errors: E_CHILD when that process has ended; those of
- * servers_tend() and loop_run(). */
-int watch_run(struct site *site, struct servers *servers, bool keeps_folder,
-	watch_reader *read_document, struct err *err) MUST_USE;
+ * publisher_turn(), servers_tend() and loop_run(). */
+int watch_run(
+	struct publisher *publisher, struct servers *servers, struct err *err) MUST_USE;
 
 #endif

@@ -11,6 +11,7 @@
 #include "kube/config/registry.h"
 #include "role/config/configuration.h"
 #include "site/inputs.h"
+#include "site/render/render.h"
 
 /* containers-registries.conf(5). For skopeo, only an insecure mirror can use plain HTTP. */
 static void add_mirrors(const struct role_registry *registry, struct buf *ret)
@@ -29,6 +30,9 @@ static void add_mirrors(const struct role_registry *registry, struct buf *ret)
 static int put(const struct site *site, const char *path, const struct buf *text,
 	struct err *err)
 {
+	if (text->len ? !render_is_written(site->fd, path, text)
+		      : fs_exists(site->fd, path))
+		(void)json_object_clear(site->back_offs);
 	return text->len || text->failed ? site_put(site, path, text, err)
 					 : fs_remove(site->env->sys, site->fd, path, err);
 }

@@ -57,7 +57,8 @@ int site_need_runtime(const struct site *site, struct err *err)
 		(setting(site, "runtime") && !site->document.serve.runtime))
 		screen_say_once(site->screen,
 			"warning: the OS has neither containerd nor Docker, and gets none without 'version' and serve.runtime");
-	if (!site->fetch || is_recorded(site) || faccessat(directory, ".", W_OK, 0) < 0)
+	if (!site->fetch || (site->jobs && site->jobs->is_waiting) || is_recorded(site) ||
+		faccessat(directory, ".", W_OK, 0) < 0)
 		return 0;
 	for (const struct part *part = parts; part < parts + ARRAY_LEN(parts); part++)
 		if (!tree_child(setting(site, "sources"), part->name))

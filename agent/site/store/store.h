@@ -5,6 +5,7 @@
 
 #include "site/site.h"
 #include "site/site_arch.h"
+#include "site/store/jobs.h"
 
 enum site_artifact {
 	SITE_KUBELET,
@@ -25,10 +26,21 @@ enum site_artifact {
 		(unsigned int)((name) - (const char *)(images)) / PARAMS_IMAGE_SIZE)
 
 /* {url, sha256} of an artifact as the role is to have it; caller json_decref()s. source is the name of a container image, or the URL
- * of the CNI plugins or of a part of the runtime. What is not in the folder is fetched. Blocks. Errors: E_DIGEST; E_NOT_FOUND; that of the download; errno. */
+ * of the CNI plugins or of a part of the runtime. What is not in the folder is fetched by a job; until that has ended, and
+ * without site->fetch, the digest is a placeholder. Errors: E_DIGEST; E_NOT_FOUND; that of the download; errno. */
 int site_artifact(struct site *site, const struct architecture *arch,
 	enum site_artifact kind, const char *source, json_t **ret,
 	struct err *err) MUST_USE;
+
+/* False for a result of site_artifact() that is NULL or has a placeholder. */
+bool site_artifact_is_ready(const json_t *artifact) MUST_USE;
+
+/* True if the archive of the image is in the folder. */
+bool site_has_image(
+	struct site *site, const struct architecture *arch, const char *name) MUST_USE;
+
+/* The host from which an artifact is downloaded. */
+struct str_path site_host_of(enum site_artifact kind, const char *source) MUST_USE;
 
 /* The kubelet of a role that gets none from the site. */
 #define SITE_OS_KUBELET "/usr/bin/kubelet"
@@ -48,23 +60,6 @@ int site_read_lock(const struct site *site, struct buf *ret, struct err *err) MU
 bool site_knows_artifact(
 	struct site *site, enum site_artifact kind, const char *source) MUST_USE;
 
-struct site_download {
-	const char *source;    /* a URL, a file, or the full name of an image */
-	const char *directory; /* into which it is written */
-	bool is_optional; /* it gets one attempt, and none if its host was unreachable for the same roles */
-};
-
-struct site_attempt {
-	unsigned int retry_after_s; /* that the server has asked for */
-	bool is_unreachable;
-};
-
-/* Calls fetch() until it succeeds, fails permanently or has failed several times, and shows how much is in the directory
- * meanwhile. SIGINT and SIGTERM kill the process during that time. Errors: the last one of fetch(). */
-int site_retry(struct site *site, const struct site_download *download,
-	int (*fetch)(const void *context, struct site_attempt *ret, struct err *err),
-	const void *context, struct err *err) MUST_USE;
-
 /* Records that the site's OS has no container runtime. Errors: errno. */
 int site_need_runtime(const struct site *site, struct err *err) MUST_USE;
 
@@ -79,7 +74,7 @@ int site_write_kubectl(struct site *site, struct err *err) MUST_USE;
 #define SITE_LOGINS RECORD_SITE_REGISTRIES "/config.json"
 #define SITE_REGISTRY_CAS RECORD_SITE_REGISTRIES "/ca.crt"
 
-/* Writes those files from `registries` and --ca. Errors: errno. */
+/* Writes those files from `registries` and --ca. A change ends the back-off of all registries. Errors: errno. */
 int site_write_registries(const struct site *site, struct err *err) MUST_USE;
 
 #endif

@@ -156,6 +156,23 @@ function siteWarning({ siteWarning: text }) {
   return text ? [make("li", { class: "cause held" }, make("b", { class: "count" }, "!"), make("div", {}, make("p", {}, sentence(text))))] : [];
 }
 
+function refusal({ clusterFile: { state, text } = {} }) {
+  const advice = state === "refused" ? "The saved cluster file is not in effect. Its previous version is served until this is corrected."
+    : "A part of the saved cluster file is not in effect.";
+  return text ? [make("li", { id: "refused", class: "cause held" }, make("b", { class: "count" }, "!"),
+    make("div", {}, make("p", {}, make("b", {}, advice)), make("p", {}, text)))] : [];
+}
+
+function downloads({ clusterFile = {}, progress }) {
+  const isPending = clusterFile.state === "pending";
+  if (!isPending && !progress)
+    return [];
+  return [make("li", { id: "progress", class: "cause waiting" }, make("b", { class: "count" }, "\u2193"),
+    make("div", {}, make("p", {}, make("b", {}, "Downloading. "),
+      isPending ? "The saved cluster file takes effect when its downloads and charts are ready." : "Nothing waits for these files."),
+      progress && make("p", {}, `${progress.done} of ${progress.total} files, ${(progress.bytes / 2 ** 20).toFixed(1)} MiB written`)))];
+}
+
 function unapplied({ machines, addons = [] }) {
   const behind = machines.filter(machine => machine.behind).map(machine => machine.name);
   const item = (count, ...content) => make("li", { class: "cause waiting" }, make("b", { class: "count" }, count), make("div", {}, ...content));
@@ -173,14 +190,14 @@ function draw() {
   const { machines, counts, certificates = [] } = rack, states = Object.keys(WORDS).filter(state => counts[state]);
   const chosen = machines.find(machine => `#${machine.name}` === location.hash) ??
     ["held", "silent", "working"].map(state => machines.find(machine => machine.state === state)).find(Boolean) ?? machines[0];
-  const warnings = [...siteWarning(rack), ...expiryWarnings(certificates)], needy = counts.held + counts.silent + warnings.length;
+  const warnings = [...refusal(rack), ...siteWarning(rack), ...expiryWarnings(certificates)], needy = counts.held + counts.silent + warnings.length;
   document.title = `${needy ? `(${needy}) ` : ""}${counts.ready}/${machines.length} ready: ${rack.name}`;
   show("done", machines.length ? `${counts.ready} of ${machines.length} machines are ready` : "No machine has been adopted yet");
   show("site", rack.name, rack.version && `, Kubernetes ${rack.version}`);
   show("bar", states.map(state => make("i", { class: state, style: { "flex-grow": counts[state] } })));
   show("legend", states.map(state => make("li", {}, square(state), make("b", {}, counts[state]), ` ${WORDS[state]}`)));
   show("needs", causes(["held", "silent"]), warnings);
-  show("waits", causes(["waiting", "unseen"]), unapplied(rack));
+  show("waits", downloads(rack), causes(["waiting", "unseen"]), unapplied(rack));
   show("racks", racks(chosen));
   show("detail", chosen ? detail(chosen) : []);
   show("certificates", expiries(certificates));
