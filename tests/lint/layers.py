@@ -4,6 +4,7 @@
 its one user. Prints FILE:LINE: what is wrong."""
 import glob
 import os
+import pathlib
 import re
 import sys
 
@@ -29,6 +30,10 @@ MAY = {
     "site": "base formats crypto role model record host net fetch report kube",
     "command": "base formats crypto role model record host units net fetch report check kube steps member pid1 boot site",
 }
+# The layers of site/, from the bottom. A directory may include itself and those of lower rows. "" is site/ itself.
+SITE = [("render", "seal"), ("",), ("store",), ("ask", "rack"), ("addons", "adopt", "bmc", "cloud"), ("change",), ("publish",), ("serve",)]
+SITE_ROW = {name: row for row, names in enumerate(SITE) for name in names}
+FUNCTION = re.compile(r"^(?!static|typedef)[a-z][\w *]*?\b(\w+)\(", re.M)
 GENERATED = {"build_info.h", "help.h", "blueprints.h", "templates.h", "records.h", "unit_files.h", "arch.h"}
 # Headers of libraries: who alone may include them (prefixes of paths below agent/).
 USERS = {
@@ -55,6 +60,27 @@ def layer_of(path):
     return path.split("/")[0] if "/" in path else ""
 
 
+def site_directory(path):
+    return os.path.dirname(path).removeprefix("site").removeprefix("/")
+
+
+def check_site_include(path, number, target, report):
+    own, other = site_directory(path), site_directory(target)
+    if own not in SITE_ROW or other not in SITE_ROW:
+        report(f"{path}:{number}: both directories need a row in SITE")
+    elif own != other and SITE_ROW[own] <= SITE_ROW[other]:
+        report(f"{path}:{number}: {os.path.dirname(path)}/ may not include \"{target}\"")
+
+
+def check_site_prototypes(texts, report):
+    """A prototype in a lower layer's header would let calls point up."""
+    defined = {name: path for path, text in texts.items() if path.endswith(".c") for name in FUNCTION.findall(text)}
+    for path, text in texts.items():
+        for name in FUNCTION.findall(text):
+            if os.path.dirname(defined.get(name, path)) != os.path.dirname(path):
+                report(f"{path}: {name}() is defined in another directory, in {defined[name]}")
+
+
 def check_line(path, number, line, report):
     ours = re.match(r'#include "([^"]+)"', line)
     theirs = re.match(r"#include <([^>]+)>", line)
@@ -65,6 +91,10 @@ def check_line(path, number, line, report):
             report(f"{path}:{number}: '{layer}/' is no layer of design.md#layers")
         elif layer_of(target) not in {layer, *MAY[layer].split()}:
             report(f"{path}:{number}: {layer}/ may not include \"{target}\"")
+        elif layer == layer_of(target) == "site":
+            check_site_include(path, number, target, report)
+        if layer_of(target) == "site" and target.endswith("parts.h") and os.path.dirname(target) != os.path.dirname(path):
+            report(f"{path}:{number}: \"{target}\" is private to its directory")
     if STORED.search(line):
         report(f"{path}:{number}: take the path of a record from agent/record/table.py")
     if theirs:
@@ -83,6 +113,7 @@ def main():
         with open(path, encoding="utf-8") as source:
             for number, line in enumerate(source, 1):
                 check_line(path, number, line, problems.append)
+    check_site_prototypes({path: pathlib.Path(path).read_text(encoding="utf-8") for path in files if layer_of(path) == "site"}, problems.append)
     print("\n".join(problems))
     sys.exit(1 if problems or not files else 0)
 
