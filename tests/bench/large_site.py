@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""`promenade serve` with 5,000 simulated machines, and a rack that downloads through mirrors. Needs root.
+"""`promenade serve` during slow work and with 5,000 simulated machines, and a rack that downloads through mirrors. Needs root.
 
-usage: large_site.py site|mirrors PAIRS   Writes the pickled rows to standard output."""
+usage: large_site.py answers|site|mirrors PAIRS   Writes the pickled rows to standard output."""
 import concurrent.futures
+import dataclasses
+import itertools
 import json
 import os
 import pathlib
@@ -127,8 +129,45 @@ def limited(what, value, limit, unit):
     return rows.Row(f"{MACHINES} machines: {what}", f"{value:.3g} {unit}", aim=f"{limit} {unit}", met=value <= limit)
 
 
+def type_help(serve):
+    time.sleep(0.05)
+    serve.type("help")
+    serve.says("Ctrl-C: stop")
+
+
+def send_code(operator, request):
+    """A wrong code, from the page's button until the page's data has the answer."""
+    assert operator.request("/rack/release", b"-", headers={**page.password(), "X-Promenade-Code": "0000 0000", "X-Promenade-Request": request})[0] == 204
+    until(lambda: json.loads(operator.request("/rack/rack.json", headers=page.password())[1]).get("answer", {}).get("request") == request)
+
+
+def measure_answers(pairs):
+    """An idle `serve` takes turns with one that fetches a new version, whose kubelet does not arrive, and hashes a large OS image."""
+    server, machines, operator = upstream.start(WORK), large.rack_of(10 * pairs + 1), Machine("operator", 200)
+    workers, found = iter(machines[1:]), {True: [], False: []}
+    server.hold(r"v1\.34\.3.*kubelet")
+    run("truncate", "--size=200G", WORK / "os.raw")
+    stage.write(*machines, **large.EVERYTHING)
+    with Serve() as serve:
+        for is_busy in (True, False) * pairs:
+            if is_busy:
+                stage.write(*machines, **{**large.EVERYTHING, "serve": {"image": "os.raw"}}, version="1.34.3")
+                serve.says("takes effect when")
+            else:
+                serve.takes(*machines, **large.EVERYTHING)
+            times = [[timed(lambda worker=worker: until(lambda: worker.secret(".pem"))), timed(lambda: type_help(serve)),
+                      timed(lambda worker=worker: send_code(operator, worker.name))] for worker in itertools.islice(workers, 5)]
+            found[is_busy].append(list(map(max, zip(*times, strict=True))))
+    result = []
+    for index, what in enumerate(("a worker's credential", "a typed line", "a code on the page")):
+        busy, idle = ([one[index] for one in found[is_busy]] for is_busy in (True, False))
+        row = rows.paired(f"longest answer to {what} during downloads, against idle", busy, idle, "s")
+        result.append(dataclasses.replace(row, aim="1 s", met=max(busy) <= 1))
+    return result
+
+
 def measure_site(pairs):
-    upstream.start(WORK)
+    server = upstream.start(WORK)
     create_site(MACHINES // 10)
     small = [fold() for _ in range(pairs)]
     machines, first_s = create_site(MACHINES)
@@ -145,7 +184,11 @@ def measure_site(pairs):
         age_s = max(page_ages(machines, api))
         edit_s = timed(lambda: serve.takes(*machines[:-1], Machine("added", 9999), **SETTINGS))
         await_page('"added"')
-        result += [limited("idle CPU", 100 * cpu_s / IDLE_S, 1, "%"), limited("idle disk writes", written / IDLE_S, 0, "B/s"),
+        server.hold("kubelet")
+        stage.write(*machines, **SETTINGS, version="1.34.3")
+        typed_s = max(timed(lambda: type_help(serve)) for _ in range(50))
+        assert "takes effect when" in serve.said()
+        result += [limited("longest answer to a typed line when a download begins", typed_s, 1, "s"), limited("idle CPU", 100 * cpu_s / IDLE_S, 1, "%"), limited("idle disk writes", written / IDLE_S, 0, "B/s"),
                    limited("longest delay of the page's data", age_s, 5, "s"), limited("peak memory", peak_mib(serve), 200, "MiB"),
                    rows.paired(f"{MACHINES} machines: replacing one, against creating the site", [edit_s], [first_s], "s")]
     boots = large.LOG.read_bytes()
@@ -206,7 +249,7 @@ def main():
         os.chmod(disk, 0o755)
         run("mount", "--bind", disk, WORK)
         os.chdir(WORK)
-        sys.stdout.buffer.write(pickle.dumps({"site": measure_site, "mirrors": measure_mirrors}[sys.argv[1]](int(sys.argv[2]))))
+        sys.stdout.buffer.write(pickle.dumps({"answers": measure_answers, "site": measure_site, "mirrors": measure_mirrors}[sys.argv[1]](int(sys.argv[2]))))
 
 
 if __name__ == "__main__":

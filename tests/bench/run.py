@@ -3,7 +3,7 @@
 """Speed and size as ratios of one run, in a table (BUILD/bench.txt and the terminal). No test: it
 fails only when something cannot be measured.
 
-usage: run.py [--build DIR] [--runs N] [--pairs N] [size|check|role|ports|download|memory|image|boot|cluster|upgrade|os|bmc|site|mirrors|box]..."""
+usage: run.py [--build DIR] [--runs N] [--pairs N] [size|check|role|ports|download|memory|image|boot|cluster|upgrade|os|bmc|answers|site|mirrors|box]..."""
 import argparse
 import os
 import pickle
@@ -36,9 +36,9 @@ import upgrade  # noqa: E402
 AGENT_LIMIT = 4096 * 1024  # agent/gates.sh
 ROLE_LIMIT_S = 0.2
 UPGRADE_PAIRS = 3  # each takes minutes
-PARTS = ("size", "check", "role", "ports", "download", "memory", "image", "boot", "cluster", "upgrade", "os", "bmc", "site", "mirrors", "box")
+PARTS = ("size", "check", "role", "ports", "download", "memory", "image", "boot", "cluster", "upgrade", "os", "bmc", "answers", "site", "mirrors", "box")
 # These run in namespaces of their own.
-PROGRAMS = {"site": ["large_site.py", "site"], "mirrors": ["large_site.py", "mirrors"], "box": ["box.py"]}
+PROGRAMS = {"answers": ["large_site.py", "answers"], "site": ["large_site.py", "site"], "mirrors": ["large_site.py", "mirrors"], "box": ["box.py"]}
 ON_THE_RIG = {"download", "memory", "boot"}
 NOTES = """
 Ratios are medians of pairs measured in turns, with their least and greatest.
