@@ -133,8 +133,8 @@ SRC_boot := \
 	boot boot_client boot_clock boot_clock_vote boot_fallback boot_hold boot_install boot_machine \
 	boot_network boot_options boot_progress boot_role boot_slots boot_watch
 SRC_site := \
-	cluster_api cluster_file inputs loop other_cluster rack_key screen site site_arch site_first site_host \
-	site_link
+	cluster_api cluster_file inputs loop other_cluster rack_key rig screen site site_arch site_first \
+	site_host site_link
 SRC_site/addons := \
 	apply build built_in follow forecast generated helm hooks images item pod_network
 SRC_site/adopt := \

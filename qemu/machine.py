@@ -27,6 +27,7 @@ DEFAULT_UUID = "4c4c4544-0050-524f-4d45-4e4144450001"
 # Terminal control: ESC [ ... letter, strings of ESC P/] ... ESC \\ or BEL, two-byte sequences.
 ANSI = re.compile(rb"\x1b(\[[0-9;:?=!]*[a-zA-Z]|[P\]][^\x07\x1b]*(\x07|\x1b\\)|[()][A-Z0-9]"
                   rb"|[a-zA-Z78=>])|[\x00\x07\x08\x0e\x0f]")
+CODE = re.compile(r"asks for its credential; the code of its key.* is (\d{4} \d{4})")
 PANIC = re.compile(r"Kernel panic - not syncing: (.*)")
 
 

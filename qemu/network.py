@@ -18,11 +18,11 @@ import threading
 import time
 
 import accel
+from ntp import ntp_answer
 from testrig import commands, wait
 
 ETHERNET = struct.Struct("!6s6sH")
 NTP_PORT = 123
-NTP_EPOCH = 2208988800  # 1900 to 1970, RFC 5905
 LIMIT = 1 << 18  # of what is waiting for a machine that does not read: then frames are lost
 
 
@@ -32,16 +32,6 @@ class Forward:
     host_port: int
     address: str
     port: int
-
-
-def ntp_answer(request, now):
-    """The answer of a server of stratum 1 to a client's packet; None when it is not one."""
-    if len(request) < 48 or request[0] & 7 != 3:
-        return None
-    stamp = struct.pack("!II", int(now) + NTP_EPOCH & 0xffffffff, int(now % 1 * (1 << 32)))
-    # No warning, the client's version, mode 4; stratum 1; poll 6; precision 2^-20.
-    head = bytes([request[0] & 0x38 | 4, 1, 6, 0xec]) + struct.pack("!II4s", 0, 16, b"RIG\0")
-    return head + stamp + request[40:48] + stamp + stamp
 
 
 def checksum(data):

@@ -3,12 +3,12 @@
 `promenade seal` seals them to the machines that ask, and a person types the code that a control plane's console shows."""
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 
+from machine import CODE
+
 AGENT = pathlib.Path(__file__).resolve().parent.parent / "build/promenade"
-CODE = re.compile(r"asks for its credential; the code of its key.* is (\d{4} \d{4})")
 
 
 class Sealing:

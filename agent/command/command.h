@@ -11,6 +11,7 @@
 
 /* The command line, once; passed down, never global. Strings are argv's. */
 struct options {
+	char *const *words;        /* for `rig`: all that follows the command, and NULL */
 	const char *root;          /* --root, default "/" */
 	const char *facts;         /* --facts FILE or NULL */
 	const char *out;           /* --out FILE or NULL */
@@ -122,6 +123,9 @@ command_run command_convert;
 
 /* Runs the action options->key on the BMCs of options->target. Blocks. */
 command_run command_bmc;
+
+/* Becomes the program that runs a rig of VMs, with options->words. */
+command_run command_rig;
 
 /* `promenade report-os`. */
 int command_report_os(const struct options *options, struct err *err) MUST_USE;

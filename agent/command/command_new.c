@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `promenade new`: writes a first cluster file from what this host can tell. */
+/* The commands that begin a site: `promenade new` writes a first cluster file from what this host can tell, and `rig` adds VMs. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -19,6 +19,7 @@
 #include "kube/assets/versions.h"
 #include "kube/pki/ssh_key.h"
 #include "role/role_value.h"
+#include "site/rig.h"
 #include "site/site.h"
 #include "templates.h"
 
@@ -189,4 +190,9 @@ int command_new(const struct options *options, struct err *err)
 			path);
 	(void)printf("Next: sudo promenade serve %s\n", path);
 	return command_flush(err);
+}
+
+int command_rig(const struct options *options, struct err *err)
+{
+	return rig_execute(options->words, err);
 }

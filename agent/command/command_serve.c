@@ -377,7 +377,7 @@ static int serve(struct work *work, const struct options *options, struct err *e
 	work->screen.skips_repeats = true; /* the publisher may read the file again */
 	TRY(open_site(work, options, false, err));
 	work->screen.skips_repeats = false;
-	if (!options->write && !options->watch && geteuid() != 0)
+	if (!options->write && !options->watch && !servers_are_permitted())
 		return err_set(err, E_USAGE,
 			"%s root: run this by sudo, or with --write for the files alone",
 			site->document.serve.netboot

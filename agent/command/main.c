@@ -57,6 +57,7 @@ static const struct command commands[] = {
 		{"--before", "--with", "--renew", "--limit"}},
 	{"kubeconfig", command_kubeconfig, FILE_AND_NAME, NO_LOG, {"--group", "--hours"}},
 	{"bmc", command_bmc, FILE_AND_NAME, NO_LOG, {"--force"}},
+	{"rig", command_rig, NO_ROLE, NO_LOG, {NULL}},
 	{"convert", command_convert, MAY_HAVE_ROLE, NO_LOG, {NULL}},
 	{"render", command_render, NO_ROLE, NO_LOG,
 		{"--cluster", "--out", "--key", "--renew"}},
@@ -275,6 +276,11 @@ static int run(int argc, char **argv, struct err *err)
 			"type 'adopt' in the terminal in which 'promenade serve' runs");
 	if (!command)
 		return usage(err, "unknown command '%s'", argv[1]);
+	/* It has commands, options and help texts of its own. */
+	if (command->run == command_rig &&
+		(argc != 3 ||
+			(strcmp(argv[2], "--help") != 0 && strcmp(argv[2], "-h") != 0)))
+		return command_rig(&(struct options){.words = argv + 2}, err);
 	for (int i = 2; i < argc; i++)
 		if (strcmp(argv[i], "--help") == 0 ||
 			(i == 2 && strcmp(argv[i], "-h") == 0))

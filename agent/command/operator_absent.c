@@ -53,3 +53,8 @@ int command_bmc(const struct options *options, struct err *err)
 {
 	return command_serve(options, err);
 }
+
+int command_rig(const struct options *options, struct err *err)
+{
+	return command_serve(options, err);
+}

@@ -34,6 +34,8 @@ COPIED = {
                     "usr/lib/promenade/node-os"),
     **{f"cloud-init/{name}": "usr/lib/promenade/cloud-init"
        for name in ("user_data.py", "parts.py", "bootcmd.sh", "get-agent", "gate.conf", "promenade.service")},
+    **{f"qemu/{name}.py": "usr/lib/promenade/qemu" for name in ("rig_command", "accel", "machine", "ntp")},
+    "qemu/vms/*.py": "usr/lib/promenade/qemu/vms",
     "ipxe/*": "usr/share/promenade/ipxe",
     "agent/*.schema.json": "usr/share/promenade",
     "README.md": DOC,

@@ -33,7 +33,7 @@ def complete(example, work):
 def check_examples(page, work):
     for text in manual.blocks(page, languages=["yaml"]):
         example = yaml.safe_load(re.sub(r"\bon:", '"on":', text).replace('"SHA256"', "a" * 64))
-        if "scrape_configs" not in example:
+        if not {"scrape_configs", "jobs"} & set(example):  # Prometheus, GitHub Actions
             (work / "lab.yaml").write_text(yaml.safe_dump(complete(example, work)))
             run(AGENT, "validate", work / "lab.yaml")
 
@@ -43,7 +43,7 @@ def check_commands(page):
         run("bash", "-n", input=text)
     lines = [*"".join(manual.blocks(page, languages=["sh", "console"])).splitlines(), *re.findall("`([^`]+)`", manual.FENCED.sub("", manual.read(page)))]
     for command, rest in set(re.findall(r"(?m)(?:^|sudo |build/|\| )promenade ([a-z][a-z-]+)([^|&<\n]*)", "\n".join(lines))):
-        usage = output(AGENT, command, "--help")
+        usage = output(AGENT, command, *(rest.split()[:1] if command == "rig" else ()), "--help")
         assert all(word in usage for word in (f"promenade {command}", *re.findall(r" (--[a-z-]+)", rest))), f"promenade {command}{rest}"
 
 

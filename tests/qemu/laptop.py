@@ -7,11 +7,10 @@ import shutil
 import socket
 import subprocess
 import threading
-import time
 from pathlib import Path
 
 import machine
-import network
+from ntp import answer_ntp
 from testrig import TOP, commands, container, dnsmasq, namespace, wait
 from testrig.commands import run
 
@@ -21,12 +20,6 @@ HOME = "home/user"
 
 def clean_tree():
     return subprocess.check_output([TOP / "tests/package/tree.sh", "trixie"], text=True).strip()
-
-
-def answer_ntp(listener):
-    while True:
-        request, peer = listener.recvfrom(512)
-        listener.sendto(network.ntp_answer(request, time.time()) or b"", peer)
 
 
 def start_network(logs):

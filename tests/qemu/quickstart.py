@@ -28,18 +28,16 @@ import machine  # noqa: E402
 import rig  # noqa: E402
 from scenario import Terminal  # noqa: E402
 from sealing import CODE  # noqa: E402
+from vms.cluster_file import EMULATED, EMULATED_CMDLINE, EMULATED_NODE  # noqa: E402
 
 sys.path.append(str(TOP / "tests/serve"))
 from browser import Browser  # noqa: E402
 
 CACHE = images.CACHE / "quickstart"
 SET_UP, ADOPT, (GET_NODES, *DEPLOY, REQUEST) = manual.tutorial()
-# An emulated CPU needs longer timeouts and less housekeeping; qemu/cluster.yaml.in and qemu/rig.py give the reasons.
 EMULATION = {
-    "^serve:$": "timeouts: {api: 3600, certificate: 1200, etcd: 1200}\nprobes: {factor: 12}\n"
-                "leases: {durationSeconds: 630, renewDeadlineSeconds: 600, retryPeriodSeconds: 30}\n"
-                "serve:\n  cmdline: console=ttyS0 quiet no_timer_check mitigations=off norandmaps highres=off",
-    "^defaults:$": "defaults:\n  node: {kubelet: {extraArgs: {housekeeping-interval: 60s, node-status-update-frequency: 30s}}}"}
+    "^serve:$": "".join(f"{key}: {json.dumps(value)}\n" for key, value in EMULATED.items()) + f"serve:\n  cmdline: {EMULATED_CMDLINE}",
+    "^defaults:$": f"defaults:\n  node: {json.dumps(EMULATED_NODE)}"}
 
 
 def fetch_releases():

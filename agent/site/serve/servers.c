@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <netinet/in.h>
 #include <pwd.h>
 #include <sched.h>
@@ -104,6 +105,17 @@ int servers_find_path(struct site *site, bool may_mount, struct err *err)
 	return 0;
 }
 
+static bool is_ambient(int capability)
+{
+	return prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_IS_SET, capability, 0, 0) == 1;
+}
+
+bool servers_are_permitted(void)
+{
+	return geteuid() == 0 || (is_ambient(CAP_NET_ADMIN) && is_ambient(CAP_NET_RAW) &&
+					 is_ambient(CAP_NET_BIND_SERVICE));
+}
+
 /* A server that changes its user loses its parent-death signal (prctl(2)), so that this process stays beside it. Its
  * process group keeps Ctrl-C from both, and its name keeps `killall -9 promenade` from it. */
 static int keep(void *context)
@@ -188,7 +200,9 @@ static int start(
 	char path[64];
 
 	launch.user = getpwnam(USER) ? launch.kind->as_user : launch.kind->as_nobody;
-	if (launch.user != launch.kind->as_user)
+	if (geteuid() != 0) /* only root can change the user */
+		launch.user = NULL;
+	else if (launch.user != launch.kind->as_user)
 		screen_say_once(site->screen,
 			"warning: the servers run as nobody, and any other process of that user can take their key and give the machines other roles: run 'useradd --system --user-group " USER
 			"', and start this anew");

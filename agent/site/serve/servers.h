@@ -22,6 +22,9 @@ struct servers {
  * a mount namespace with one if may_mount. Errors: E_USAGE, with what to do. */
 int servers_find_path(struct site *site, bool may_mount, struct err *err) MUST_USE;
 
+/* True for root, and for a user whose programs inherit the network capabilities, as in the namespaces of a rig. */
+bool servers_are_permitted(void) MUST_USE;
+
 /* Ends those that run, starts both, and waits until they listen. They end with this process, however that ends.
  * Errors: those of ask_check_alone(); E_NOT_FOUND; E_CHILD with the server's own words; E_TIMEOUT. */
 int servers_start(

@@ -1,0 +1,246 @@
+# SPDX-License-Identifier: MIT
+"""The process that owns a rig: `serve`, the VMs and the network. It is the first process of a PID namespace, so that nothing of the
+rig outlives it. The commands send it one line of JSON each."""
+import contextlib
+import fcntl
+import json
+import os
+import re
+import signal
+import socket
+import subprocess
+import threading
+import time
+import uuid
+from pathlib import Path
+from typing import Any
+
+import machine
+
+from vms import RigError, cluster, cluster_file, network, state
+from vms.state import Rig, Vm
+
+PAGE_PORT = 8443
+DAY_SECONDS = 86400
+
+
+class Supervisor:
+    def __init__(self, rig: Rig, program: str) -> None:
+        self.rig, self.program, self.config = rig, program, rig.load()
+        self.lock = threading.RLock()
+        self.serve: subprocess.Popen[str] | None = None
+        self.is_serving, self.serve_said = False, ""
+        self.machines: dict[str, machine.Machine] = {}
+        self.started: dict[str, float] = {}
+        self.faults: dict[str, str] = {}
+        listeners = {name: network.listen_on_loopback(self.config.ports.get(name, 0)) for name in ("api", "page")}
+        self.config.ports = {name: listener.getsockname()[1] for name, listener in listeners.items()}
+        rig.save(self.config)
+        self.network = network.Network(self.config.settings["internet"], rig.logs / "network.log")
+        network.in_background(network.forward, listeners["api"], lambda: [(address, cluster.API_PORT) for address in self.api_addresses()])
+        network.in_background(network.forward, listeners["page"], lambda: [(state.SERVER, PAGE_PORT)])
+
+    def api_addresses(self) -> list[str]:
+        return [vm.address for vm in self.config.vms if vm.address and vm.power and vm.cable]
+
+    def find(self, name: str) -> Vm:
+        for vm in self.config.vms:
+            if vm.name == name:
+                return vm
+        raise RigError(f"the rig has no VM named {name!r}, only {', '.join(vm.name for vm in self.config.vms)}", 2)
+
+    # The boot server
+
+    def follow_serve(self, serve: "subprocess.Popen[str]") -> None:
+        """The VMs wait for it, because firmware that finds no boot server gives up."""
+        assert serve.stdout
+        with open(self.rig.logs / "serve.log", "a", encoding="utf-8", buffering=1) as log:
+            for line in serve.stdout:
+                log.write(line)
+                self.serve_said = line.strip()
+                if line.startswith("serving: "):
+                    with self.lock:
+                        self.is_serving = True
+                        with contextlib.suppress(FileNotFoundError):  # the user may have removed 'version'
+                            self.write_client_files()
+                        self.start_vms()
+        serve.wait()
+        with self.lock:
+            self.is_serving = False
+            self.faults["serve"] = f"the boot server has ended: {self.serve_said.removeprefix('promenade: ')}"
+
+    def write_client_files(self) -> None:
+        """The site's own kubectl script knows only addresses inside the rig, so bin/ has the binary."""
+        rig = self.rig
+        state.write_file(rig.kubeconfig, cluster.format_kubeconfig(rig, self.config.ports["api"]))
+        state.hand_over(rig.site / "page-password")
+        if (rig.site / "kubectl").exists() and (binary := re.search(r"artifacts/kubectl-[\w.-]+", (rig.site / "kubectl").read_text(encoding="utf-8"))):
+            state.make_directory(rig.directory / "bin")
+            (rig.directory / "bin/kubectl").unlink(missing_ok=True)
+            (rig.directory / "bin/kubectl").symlink_to(f"../lab/{binary[0]}")
+
+    def type_code(self, vm: Vm, line: str) -> None:
+        """With the VM's name, so that a console can release only its own machine."""
+        if (code := machine.CODE.search(line)) and self.serve and self.serve.stdin:
+            with contextlib.suppress(OSError):
+                os.write(self.serve.stdin.fileno(), f"{vm.name} {code[1]}\n".encode())
+
+    def read_view(self) -> dict[str, Any]:
+        try:
+            return dict(json.loads((self.rig.site / "serve/page/rack/rack.json").read_bytes()))
+        except (OSError, ValueError):
+            return {}
+
+    # The VMs
+
+    def describe_hardware(self, vm: Vm) -> machine.Spec:
+        """The paths are relative, because QEMU's options would split a path at a comma."""
+        settings, directory = self.config.settings, Path("vms", vm.name)
+        directory.mkdir(parents=True, exist_ok=True)
+        extra = ["-name", f"{self.rig.name}/{vm.name}", "-boot", "reboot-timeout=5000"]
+        for index, gib in enumerate(settings["disks"]):
+            disk, fresh = directory / f"disk{index}.qcow2", directory / "fresh.qcow2"
+            if not disk.exists():
+                network.run("qemu-img", "create", "-q", "-f", "qcow2", str(fresh), f"{gib}G")
+                fresh.replace(disk)
+            role = f"DATA{index}" if index else f"{cluster_file.OS_DISK},bootindex={0 if settings['boot_order'] == 'disk' else 2}"
+            extra += ["-drive", f"if=none,id=d{index},file={disk},format=qcow2,discard=unmap",
+                      "-device", f"virtio-blk-pci,drive=d{index},serial={role}"]
+        # On an emulated CPU, a clock that counts instructions keeps a busy guest from running into its own timeouts.
+        is_fast = self.config.accel == "kvm"
+        return machine.Spec(f"logs/{vm.name}", firmware="bios" if settings["firmware"] == "bios" else "uefi",
+                            secure_boot="ms" if settings["firmware"] == "secure-boot" else "", memory_mib=settings["memory"],
+                            accel="kvm" if is_fast else "paced", cpus=2 if is_fast else 1, mac=vm.mac, uuid=vm.uuid, serial=vm.name,
+                            taps=(vm.name,), may_reboot=True, extra=extra)
+
+    def follow_vm(self, vm: Vm, running: machine.Machine) -> None:
+        while (outcome := running.run(DAY_SECONDS, on_line=lambda _, line, __: self.type_code(vm, line))).kind != "exited":
+            if outcome.kind == "panic":
+                self.faults[vm.name] = f"the kernel of {vm.name} has panicked: {outcome.detail}"
+        with self.lock:
+            if self.machines.get(vm.name) is running:
+                del self.machines[vm.name]
+                if running.process.returncode:
+                    self.faults[vm.name] = f"{vm.name}: {outcome.detail.replace(' and no verdict', '')}"
+                else:  # it has switched itself off
+                    vm.power = False
+                    self.rig.save(self.config)
+            with contextlib.suppress(OSError):
+                running.__exit__()
+
+    def start_vm(self, vm: Vm) -> None:
+        spec, console = self.describe_hardware(vm), self.rig.logs / vm.name / "console.log"
+        if console.exists():
+            console.replace(console.with_suffix(".previous.log"))
+        self.network.add_port(vm.name)
+        self.faults.pop(vm.name, None)
+        self.started[vm.name] = time.time()
+        running = self.machines[vm.name] = machine.Machine(spec)
+        network.in_background(self.follow_vm, vm, running)
+        if not vm.cable:
+            running.qmp("set_link", name="n0", up=False)
+
+    def start_vms(self) -> None:
+        for vm in self.config.vms:
+            try:
+                if vm.power and self.is_serving and vm.name not in self.machines:
+                    self.start_vm(vm)
+            except (RigError, OSError) as error:
+                self.faults[vm.name] = f"{vm.name} does not start: {error}"
+
+    # The requests
+
+    def do_start(self) -> None:
+        """Starts whatever should run and does not."""
+        if not self.serve or "serve" in self.faults:
+            self.faults.pop("serve", None)
+            self.serve = subprocess.Popen([self.program, "serve", str(self.rig.cluster_file)], env=network.environment_inside(), text=True,
+                                          errors="replace", stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            network.in_background(self.follow_serve, self.serve)
+        self.start_vms()
+
+    def do_status(self) -> dict[str, Any]:
+        view = self.read_view() if self.is_serving else {}
+        seen, vms = {one["name"]: one for one in view.get("machines", ())}, []
+        for vm in self.config.vms:
+            is_on = vm.name in self.machines
+            # What the cluster says of a Node may be from before the VM was switched on.
+            known = seen.get(vm.name, {})
+            current = known if is_on and known.get("heard", 0) >= int(self.started[vm.name]) else {}
+            vms.append({**state.describe(vm, is_on), "address": known.get("address", vm.address), "code": current.get("code", ""),
+                        "state": current.get("state", "starting" if vm.power else "off"), "text": current.get("text", "")})
+        faults = [*self.faults.values(), *(["the rig's uplink has ended"] if self.network.uplink.poll() is not None else [])]
+        if view.get("clusterFile", {}).get("state") == "refused":
+            faults.append(f"'{self.rig.cluster_file}' is refused: {view['clusterFile']['text']}")
+        return {"vms": vms, "faults": faults}
+
+    def do_dns(self) -> str:
+        addresses = {vm["name"]: vm["address"] for vm in self.do_status()["vms"] if vm["power"] == vm["cable"] == "on"}
+        servers = self.api_addresses()
+        return cluster.find_dns_fault(self.rig, servers[0], addresses) if servers else "no control plane has power and a cable"
+
+    def do_add(self, role: str) -> str:
+        vm = Vm(role, 1 + sum(other.role == role for other in self.config.vms), str(uuid.uuid4()))
+        if vm.number > state.LIMITS[role]:
+            raise RigError(f"a rig has at most {state.LIMITS[role]} VMs with the role {role}", 2)
+        path = self.rig.cluster_file.resolve()
+        state.write_file(path, cluster_file.append_machine(path.read_text(encoding="utf-8"), vm, self.config, str(path)))
+        self.config.vms.append(vm)
+        self.rig.save(self.config)
+        self.start_vms()
+        return vm.name
+
+    def do_power(self, name: str, is_on: bool) -> None:
+        vm = self.find(name)
+        vm.power = is_on
+        self.rig.save(self.config)
+        self.faults.pop(name, None)
+        if is_on and name not in self.machines:
+            self.start_vm(vm)
+        elif not is_on and (running := self.machines.pop(name, None)):
+            running.kill()
+            running.process.wait()
+
+    def do_cable(self, name: str, is_on: bool) -> None:
+        self.find(name).cable = is_on
+        self.rig.save(self.config)
+        if name in self.machines:
+            self.machines[name].qmp("set_link", name="n0", up=is_on)
+
+    def do_type(self, name: str, text: str) -> None:
+        """text has one character for each byte."""
+        if running := self.machines.get(self.find(name).name):
+            assert running.process.stdin
+            os.set_blocking(running.process.stdin.fileno(), False)
+            with contextlib.suppress(BlockingIOError):  # as on a serial line whose other end does not read
+                os.write(running.process.stdin.fileno(), text.encode("latin-1"))
+
+    def answer(self, connection: socket.socket) -> None:
+        with connection, contextlib.suppress(OSError):
+            try:
+                request = json.loads(connection.makefile("rb").readline())
+                action = request.pop("action")
+                with contextlib.nullcontext() if action == "dns" else self.lock:
+                    answer = {"result": getattr(self, f"do_{action}")(**request)}
+            except (RigError, OSError, ValueError) as error:
+                answer = {"error": str(error), "status": getattr(error, "status", 1)}
+            connection.sendall(json.dumps(answer).encode() + b"\n")
+
+
+def main(directory: Path, program: str) -> None:
+    """Closes standard output when it takes requests."""
+    rig = Rig(directory.name, directory)
+    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
+    os.chdir(directory)
+    os.umask(0o022)
+    with open(rig.lock, "ab") as lock, socket.socket(socket.AF_UNIX) as control:
+        fcntl.lockf(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        supervisor = Supervisor(rig, program)
+        Path("control").unlink(missing_ok=True)
+        control.bind("control")
+        state.hand_over(Path("control"))
+        control.listen()
+        print("listening", flush=True)
+        os.dup2(2, 1)
+        while True:
+            network.in_background(supervisor.answer, control.accept()[0])
