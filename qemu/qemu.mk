@@ -22,9 +22,9 @@ test-join: need-qemu need-cluster initramfs ## netboot a VM that joins a control
 	$(Q)$(call confined,images artifacts guest-kubelet) qemu/join.py --quiet
 test-cloud: need-qemu need-cluster agent initramfs ## boot cloud images that become nodes by user-data: CLOUD="server disk join"
 	$(Q)$(call confined,images artifacts cloud-13 cloud-12) qemu/cloud.py --quiet $(CLOUD)
-demo-cluster: need-qemu need-cluster deb ## run the tutorial on a VM, from the built packages to a running pod; needs root or sudo
-	@agent/deps/need.sh quickstart
-	$(Q)$(PYTHON) tests/qemu/quickstart.py
+demo-cluster: need-qemu need-cluster initramfs node-os ## start a cluster on a VM with 'promenade rig', and run a pod behind a Service
+	@agent/deps/need.sh rig
+	$(Q)$(PYTHON) tests/vms/demo.py
 need-qemu:
 	@agent/deps/need.sh build qemu
 need-cluster:

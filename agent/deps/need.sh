@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
 # Installs Debian's packages that a purpose needs and that are missing; silent and quick when all are
-# there. usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|quickstart|volumes|cluster|cross|qemu-arm...   Debian 12 and 13 name them alike; a
+# there. usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|rig|volumes|cluster|cross|qemu-arm...   Debian 12 and 13 name them alike; a
 # purpose whose package has two names gets both on one line, joined by '|': any of them will do. It does
 # nothing where there is no dpkg to ask.
 set -eu
@@ -55,9 +55,9 @@ cpio dnsmasq-base dosfstools e2fsprogs fakeroot fdisk ipxe-qemu mmdebstrap mtool
 openssh-client openssl ovmf procps qemu-system-x86 qemu-utils seabios swtpm uidmap
 "
 
-# `make demo-cluster` downloads images, and uses the page.
-quickstart="
-chromium-headless-shell mount python3-yaml skopeo
+# `promenade rig`, besides QEMU and the servers.
+rig="
+curl iproute2 mount python3-yaml skopeo
 "
 
 # What the tests run in small virtual machines to create and read volumes.
@@ -78,7 +78,7 @@ ca-certificates dpkg gpg gpg-agent iproute2 libseccomp-dev musl-tools openssl pk
 "
 
 usage() {
-	echo "usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|quickstart|volumes|cluster|cross|qemu-arm..." >&2
+	echo "usage: need.sh build|test|lint|seed|image|node-os|release|uki|qemu|rig|volumes|cluster|cross|qemu-arm..." >&2
 	exit 2
 }
 
@@ -152,7 +152,7 @@ for purpose; do
 	release) wanted="$wanted $release" ;;
 	uki) wanted="$wanted $uki" ;;
 	qemu) wanted="$wanted $qemu" ;;
-	quickstart) wanted="$wanted $quickstart" ;;
+	rig) wanted="$wanted $rig" ;;
 	cluster) wanted="$wanted $cluster" ;;
 	cross) wanted="$wanted qemu-user-static gcc-$("$(dirname "$0")/../../initramfs/architectures.py" machine | tr _ -)-linux-gnu" ;;
 	qemu-arm) wanted="$wanted qemu-system-arm" ;;

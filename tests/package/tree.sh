@@ -26,6 +26,7 @@ if [ ! -e "$tree" ]; then
 		--aptopt='Acquire::Check-Valid-Until "false"' \
 		--dpkgopt=force-unsafe-io \
 		--customize-hook="chroot \"\$1\" apt-get -qq --download-only --install-recommends satisfy '$wanted'" \
+		--customize-hook="chroot \"\$1\" apt-get -qq --download-only --no-install-recommends install iproute2 ovmf qemu-system-x86 shim-signed grub-efi-amd64-signed" \
 		"$suite" "$tree.tmp" "$sources" >&2
 	mv "$tree.tmp" "$tree"
 fi

@@ -10,6 +10,7 @@ programs, same bytes.
 usage: images.py [--bin DIR] [--out DIR] [--compress gzip|none] [NAME...]
 Prints a JSON list of {"name", "image", "path", "sha256", "size"}."""
 import argparse
+import copy
 import fcntl
 import gzip
 import hashlib
@@ -138,6 +139,12 @@ def debian_tree(packages):
     except OSError:  # another run was quicker
         shutil.rmtree(part)
     return dest
+
+
+def is_dynamic(program):
+    """conda-forge links Kubernetes against the C library."""
+    return "program interpreter" in subprocess.run(["readelf", "--program-headers", program], capture_output=True, text=True, check=True,
+                                                   env={**os.environ, "LC_ALL": "C"}).stdout
 
 
 def build_pause(folder):
@@ -282,7 +289,9 @@ def make(programs, names=(), *, out=None, compress="gzip"):
         for name in names or IMAGES:
             path = out / f"{name}.tar"
             if not path.exists():
-                image = IMAGES[name]
+                image = copy.copy(IMAGES[name])
+                if any(is_dynamic(programs / program) for program in image.files.values() if program != "pause"):
+                    image.tree = (*image.tree, "libc6")
                 source_of = lambda program: (build_pause(pathlib.Path(tmp)) if program == "pause"
                                              else programs / program)
                 archive(path, tags[name], image, layer(image, source_of), compress)

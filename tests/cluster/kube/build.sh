@@ -2,12 +2,13 @@
 # SPDX-License-Identifier: MIT
 # Builds the real Kubernetes that the tests run against, and prints the folder with its programs.
 # `build.sh servers` builds the provisioning servers of agent/doc: Matchbox, and those of Tinkerbell.
-# usage: build.sh [newest|previous|older|patch|cni|runtime|helm|servers|arm64|e2e]
+# usage: build.sh [newest|previous|older|patch|cni|runtime|helm|servers|arm64|e2e|unpackaged]
 #   newest   the newest minor that builds here   older   the oldest that still gets patches
 #   previous the minor before the newest, with the etcd before the newest   arm64   the newest kubelet for arm64
 #   patch    three programs of the newest, linked as its next patch release: something to upgrade to in seconds
 #   cni      the CNI plugins that flannel needs   runtime  containerd, runc and crictl, linked statically
 #   e2e      the newest e2e.test, and the programs and files of its images
+#   unpackaged  what neither Debian nor conda-forge has in a version that fits
 # The first three bring etcd, CoreDNS and flannel. KUBE_BIN=DIR prints DIR, after a look at what is in it.
 #
 # Every module has its versions in MODULE/go.mod and MODULE/go.sum; what was built is kept by the hash
@@ -35,10 +36,11 @@ patch) modules="kubernetes-patch" link=patch ;;
 arm64) modules="kubernetes-arm64" link=arm64 ;;
 cni) modules="cni" link=cni ;;
 runtime) modules="containerd runc crictl" link=runtime ;;
+unpackaged) modules="etcd-previous coredns flannel flannel-cni containerd crictl" link=unpackaged ;;
 e2e) modules="kubernetes-e2e" link=e2e ;;
 helm) modules="helm" link=helm ;;
 servers) modules="matchbox tinkerbell" link=servers ;;
-*) sed -n '5,11s/^# //p' "$0" >&2; exit 2 ;;
+*) sed -n '5,12s/^# //p' "$0" >&2; exit 2 ;;
 esac
 
 if [ -n "${KUBE_BIN:-}" ] && { [ "$set" = newest ] || [ "$set" = older ]; }; then

@@ -1,0 +1,142 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: MIT
+"""`promenade rig` from the built packages, as an ordinary user of a clean Debian 13 without a route out. Needs root.
+
+usage: whole.py cluster|rehearsal|firmware"""
+import json
+import os
+import re
+import select
+import shutil
+import socket
+import sys
+import tempfile
+from pathlib import Path
+
+import releases
+from testrig import TOP, manual, namespace, tally, versions, wait
+from testrig.commands import run
+
+sys.path += [str(TOP / name) for name in ("tests/qemu", "tests/serve")]
+import laptop  # noqa: E402
+from stage import processes, tree  # noqa: E402
+
+INSTALL = manual.commands("rig.md")[0]
+RIG, REAL, HOURS = ".promenade/rigs/default", "192.0.2.80", 3 * 3600
+# The flannel image that is built here has BusyBox.
+PODS = {"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "hello"}, "spec": {
+    "selector": {"matchLabels": {"app": "hello"}}, "template": {"metadata": {"labels": {"app": "hello"}}, "spec": {"containers": [
+        {"name": "web", "image": versions.FLANNEL, "command": ["busybox", "httpd", "-f", "-h", "/etc"]}]}}}}
+
+
+class User(laptop.Laptop):
+    def __init__(self, work):
+        self.cache, self.version = releases.prepare()
+        super().__init__(laptop.clean_tree(), work, lambda text: print(text, flush=True))
+        self.type("sudo apt install ./promenade_*.deb ./promenade-node-os_*.deb", input="y\n")
+        self.type(INSTALL, input="y\n")
+
+    def give(self, source, name):
+        shutil.copytree(source, self.home / name)
+        run("chown", "-R", "1000:1000", self.home)
+
+    def rig(self, words, **more):
+        return self.type(f"promenade rig {words}", timeout=HOURS, **more)
+
+    def kubectl(self, words, **more):
+        return self.run(f"{RIG}/bin/kubectl --kubeconfig {RIG}/kubeconfig --cache-dir .cache/kubectl {words}", **more)
+
+    def vms(self):
+        return {vm["name"]: vm for vm in json.loads(self.run("promenade rig list --json"))[0]["vms"]}
+
+    def list_files(self):
+        return {path for name in ("home", "tmp", "var/tmp", "run") for path in (self.root / name).rglob("*") if ".cache" not in path.parts}
+
+    def pods(self):
+        return {pod["spec"].get("nodeName"): pod for pod in json.loads(self.kubectl("get pods -ojson"))["items"]}
+
+    def pod_answers_on(self, node):
+        """From the pod on the first control plane, across the pod network."""
+        pods = self.pods()
+        if not (address := pods.get(node, {}).get("status", {}).get("podIP")):
+            return False
+        said = self.kubectl(f"exec {pods['cp-1']['metadata']['name']} -- busybox timeout 10 wget -qO- http://{address}/hostname", status=None)
+        return said.strip() == pods[node]["metadata"]["name"]
+
+
+def cluster(user):
+    user.give(user.cache, ".cache/promenade/rig")
+    before = user.list_files(), processes(), socket.if_nameindex()
+    assert "The cluster is ready" in user.rig(f"up --workers 1 --no-internet --version {user.version}")
+    assert re.findall(r"(\S+) +Ready", user.kubectl("get nodes")) == ["cp-1", "worker-1"]
+    user.kubectl("apply -f -", input=json.dumps(PODS))
+    for node in ("cp-1", "worker-1"):
+        wait.until(f"the pod on {node} answers", lambda node=node: user.pod_answers_on(node), 1800, pause=15)
+    boot = "get node worker-1 -ojsonpath={.status.nodeInfo.bootID}"
+    first_boot = user.kubectl(boot)
+    # flannel's CNI plugin does not flush its record of a pod, and can never delete a pod whose record is empty.
+    user.kubectl(f"exec {user.pods()['worker-1']['metadata']['name']} -- busybox sync")
+    user.rig("power off worker-1")
+    assert not user.pod_answers_on("worker-1") and user.vms()["worker-1"]["power"] == "off"
+    user.rig("power on worker-1")
+    user.rig("up")
+    assert user.kubectl(boot) != first_boot, "`up` has waited for this boot"
+    wait.until("the worker's pod answers again", lambda: user.pod_answers_on("worker-1"), 1800, pause=15)
+    user.rig("cable off worker-1")
+    assert not user.pod_answers_on("worker-1")
+    user.rig("cable on worker-1")
+    wait.until("the worker's pod answers with its cable", lambda: user.pod_answers_on("worker-1"), 600, pause=5)
+    user.rig("down")
+    wait.until(lambda: f"nothing is left: {user.list_files() - before[0]} {processes()}",
+               lambda: (user.list_files(), processes(), socket.if_nameindex()) == before, 10)
+
+
+def rehearsal(user):
+    """The addresses of the real site answer on this host, which the rig's boot server can reach."""
+    run("ip", "address", "add", f"{REAL}/32", "dev", "lo")
+    user.give(user.cache, "real/lab/artifacts")
+    (user.home / "real/hello.yaml").write_text(json.dumps(PODS))
+    (user.home / "real/lab.yaml").write_text(json.dumps({
+        "version": user.version, "serve": {"nodeOS": True}, "backup": {"url": f"https://{REAL}/backups/"}, "manifests": [{"file": "hello.yaml"}],
+        "machines": [{"name": "r1", "advertiseAddress": "10.0.0.11", "match": {"serial": "A"}, "bmc": {"url": f"https://{REAL}"}}]}))
+    before = tree(user.home / "real")
+    with socket.create_server((REAL, 443)) as real:
+        user.rig("up --like real/lab.yaml")
+        wait.until("the site's add-on runs", lambda: user.pod_answers_on("cp-1"), 1800, pause=15)
+        said = user.kubectl(f"exec daemonset/hello -- busybox sh -c 'busybox timeout 10 nc {REAL} 443 </dev/null; echo status $?'", status=None)
+        assert re.search("status [1-9]", said) and not select.select([real], [], [], 0)[0], said
+    assert REAL not in (user.home / RIG / "lab/roles/cp-1.yaml").read_text()
+    user.rig("down")
+    assert tree(user.home / "real") == before
+
+
+def firmware(user):
+    """As far as the installation, which the netboot kernel reaches only through the whole chain."""
+    user.give(user.cache, ".cache/promenade/rig")
+    command = re.search("sudo apt .*", user.rig("up --firmware secure-boot", status=1))[0]
+    user.type(command, input="y\n")
+    for flags in ("uefi --boot-order disk --disks 20,5", "secure-boot"):
+        user.rig(f"up --no-wait --no-internet --version {user.version} --firmware {flags}")
+        wait.until(lambda: f"the installation: {user.vms()}", lambda: "writing the image" in user.vms()["cp-1"]["text"], 1200, pause=2)
+        assert ("GRUB" in user.run("promenade rig console cp-1")) == (flags == "secure-boot")
+        user.rig("down")
+
+
+def main():
+    os.environ["PATH"] += ":/usr/sbin:/sbin"
+    tally.require(os.geteuid() == 0, "the clean tree needs root")
+    if not namespace.is_entered():
+        with tempfile.TemporaryDirectory(prefix="rig-", dir="/var/tmp") as work:
+            sys.exit(os.spawnvpe(os.P_WAIT, "unshare", [*namespace.new("net", "mount", "proc"), sys.executable, "-B", *sys.argv[:2], work],
+                                 {**os.environ, namespace.ENTERED: namespace.PROGRAM}))
+    namespace.enter("net")
+    work, case = Path(sys.argv[2]), {"cluster": cluster, "rehearsal": rehearsal, "firmware": firmware}[sys.argv[1]]
+    user = User(work)
+    tally.call(sys.argv[1], case, user)
+    if (user.home / RIG / "logs").exists():
+        shutil.copytree(user.home / RIG / "logs", laptop.reset(TOP / f"build/qemu/rig-{sys.argv[1]}"), dirs_exist_ok=True)
+    tally.finish()
+
+
+if __name__ == "__main__":
+    main()
