@@ -618,7 +618,7 @@ int watch_run(struct publisher *publisher, struct servers *servers, struct err *
 		.keeps_folder = keeps_folder,
 		.publisher = publisher,
 		.addons.compare_site = lineage_compare,
-		.commands = {site, &watch.rack, &watch.seals, &watch.erasure},
+		.commands = {site, &watch.rack, &watch.seals, .erasure = &watch.erasure},
 		.folders = {site->env->sys, site->fd,
 			fs_open(site->fd, RECORD_SITE_SEALED, O_DIRECTORY), needs_proof,
 			site},
