@@ -9,6 +9,7 @@ from vms import RigError, state
 from vms.state import Config, Vm
 
 Document = dict[str, Any]
+LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)  # libyaml, which Promenade uses too
 OS_DISK = "OS"
 HEADER = "# The cluster file of a rig, which follows your edits while it runs. All keys: man promenade-cluster\n"
 
@@ -25,7 +26,7 @@ class Dumper(yaml.SafeDumper):
         return True
 
 
-Dumper.add_representer(yaml.ScalarNode, lambda _, node: yaml.ScalarNode(node.tag, node.value, style=node.style))
+Dumper.add_representer(yaml.ScalarNode, lambda _, node: yaml.ScalarNode(node.tag, node.value, style=node.style or None))
 
 
 def convert(node: yaml.Node) -> Any:
@@ -47,7 +48,7 @@ def convert(node: yaml.Node) -> Any:
 def parse(data: bytes, name: str) -> yaml.MappingNode:
     """Takes the first document that is a map, because Promenade accepts empty ones around it."""
     try:
-        return next(node for node in yaml.compose_all(data, yaml.SafeLoader) if isinstance(node, yaml.MappingNode))
+        return next(node for node in yaml.compose_all(data, LOADER) if isinstance(node, yaml.MappingNode))
     except (yaml.YAMLError, StopIteration) as error:
         raise RigError(f"'{name}' is not a cluster file: {' '.join(str(error).split())}", 2) from error
 
@@ -58,9 +59,19 @@ def find(document: Any, path: str) -> Any:
     return document
 
 
+def is_null(value: Any) -> bool:
+    return isinstance(value, yaml.ScalarNode) and value.tag == "tag:yaml.org,2002:null"
+
+
 def text_at(document: Any, path: str) -> str:
     value = find(document, path)
-    return str(value.value) if isinstance(value, yaml.ScalarNode) else ""
+    return str(value.value) if isinstance(value, yaml.ScalarNode) and not is_null(value) else ""
+
+
+def list_at(document: Any, path: str) -> list[Any]:
+    """The entries of KEY and of KEY+. A single value may stand for a list."""
+    values = [value for value in (find(document, path), find(document, f"{path}+")) if value is not None and not is_null(value)]
+    return [entry for value in values for entry in (value if isinstance(value, list) else [value])]
 
 
 def merge(document: Document, changes: Document) -> None:

@@ -47,6 +47,8 @@ def create(rig: Rig, given: dict[str, Any], cache: Path) -> None:
         rig.site.mkdir(0o711)
         if rehearsal:
             rehearsal.copy_to(rig)
+            if config.accel != "kvm":
+                rehearsal.left_out += [f"{key} (an emulated CPU needs others)" for key in cluster_file.EMULATED if key in rehearsal.document]
             print(f"Left out of {rehearsal.path}:", *rehearsal.left_out or ["nothing"], sep="\n  ")
             document = rehearsal.document
         else:
@@ -69,6 +71,8 @@ def resume(rig: Rig, given: dict[str, Any]) -> None:
             flag = "--no-internet" if key == "internet" else f"--{key.replace('_', '-')}"
             raise RigError(f"the rig '{rig.name}' exists with another {flag}: leave that flag out, choose another --name, "
                            f"or run '{rig.command('down')}' first", 2)
+    if rig.supervisor_pid() is not None and supervisor.NO_UPLINK in rig.ask("status")["faults"]:
+        rig.stop()
     if rig.supervisor_pid() is None:
         if not os.access(rig.site, os.W_OK):
             raise RigError(f"the rig '{rig.name}' was created with sudo: run this with sudo too")

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from vms import RigError, cluster_file, downloads, state
-from vms.cluster_file import Document, find, text_at
+from vms.cluster_file import Document, find, is_null, list_at, text_at
 
 # Keys are listed by what is kept, so that a later key that reaches a real system stays out until it is reviewed.
 TOP_LEVEL = ("apiVersion kind version networking images keys timeouts update registries scheduler etcd apiServer controllerManager "
@@ -39,7 +39,7 @@ class Rehearsal:
         for key in list(parent) if isinstance(parent, dict) else ():
             if key.removesuffix("+") not in kept.split():
                 del parent[key]
-                if key not in replaced.split():
+                if key.removesuffix("+") not in replaced.split():
                     self.left_out.append(prefix + key)
 
     def drop(self, parent: Any, prefix: str, path: str) -> None:
@@ -52,6 +52,9 @@ class Rehearsal:
 
     def reduce_role(self, role: Any, prefix: str, replaced: str = "") -> None:
         self.keep(role, prefix, ROLE, replaced)
+        for path in ("os", "os.install"):  # a VM has no OS to keep
+            if is_null(find(role, path)):
+                self.drop(role, prefix, path)
         self.keep(find(role, "os"), f"{prefix}os.", OS)
         self.keep(find(role, "os.install"), f"{prefix}os.install.", INSTALL)
         for path in UNREACHABLE:
@@ -60,7 +63,7 @@ class Rehearsal:
     def choose_models(self, machines: list[Document]) -> dict[str, Document]:
         """The first machine of each role. Without any role, the first machine is the control plane."""
         def role_of(machine: Document) -> str:
-            roles = [text_at(self.document, f"groups.{group.value}.role") for group in self.groups_of(machine)]
+            roles = [text_at(self.document, f"groups.{group.value}.role") for group in list_at(machine, "groups")]
             return next((role for role in (text_at(machine, "role"), *reversed(roles)) if role), "")
 
         first = next((one for one in machines if role_of(one) in (state.CONTROL_PLANE, "master")), None) or next(
@@ -69,26 +72,29 @@ class Rehearsal:
         self.has_workers |= worker is not None
         return {role: one for role, one in ((state.CONTROL_PLANE, first), (state.WORKER, worker)) if one}
 
-    @staticmethod
-    def groups_of(machine: Document) -> list[Any]:
-        groups = machine.get("groups")
-        return groups if isinstance(groups, list) else [groups] if text_at(machine, "groups") else []
+    def keep_ipv4(self, key: str) -> None:
+        ranges = [text.strip() for node in list_at(self.document, f"networking.{key}") for text in node.value.split(",")]
+        if any(":" in text for text in ranges):
+            self.left_out.append(f"networking.{key} (its IPv6 range)")
+            del self.document["networking"][key]
+            if kept := [text for text in ranges if ":" not in text]:
+                self.document["networking"][key] = kept[0]
 
     def reduce(self) -> None:
         document = self.document
-        machines = document["machines"] if isinstance(document.get("machines"), list) else []
+        machines = list_at(document, "machines")
         models = self.choose_models(machines)
         self.keep(document, "", TOP_LEVEL, REPLACED)
         self.keep(document.get("serve"), "serve.", SERVE)
         self.keep(document.get("update"), "update.", UPDATE)
-        if ":" in text_at(document, "networking.podCIDR") + text_at(document, "networking.serviceCIDR"):
-            self.drop(document, "", "networking.podCIDR")  # a rig has only IPv4
-            self.drop(document, "", "networking.serviceCIDR")
+        self.keep_ipv4("podCIDR")
+        self.keep_ipv4("serviceCIDR")
         self.reduce_role(document.get("defaults"), "defaults.")
         groups = document["groups"] if isinstance(document.get("groups"), dict) else {}
         for name, group in groups.items():
+            self.has_workers |= find(group, "instances") is not None
             self.reduce_role(group, f"groups.{name}.", "role")
-        memberships = {role: [group.value for group in self.groups_of(model)] for role, model in models.items()}
+        memberships = {role: [group.value for group in list_at(model, "groups")] for role, model in models.items()}
         for machine in machines:
             self.reduce_role(machine, "machines[].", REPLACED_IN_MACHINE)
         for role, model in models.items():
@@ -98,22 +104,18 @@ class Rehearsal:
         if not text_at(document, "serve.image") and text_at(document, "serve.nodeOS").lower() not in ("true", "yes", "on"):
             self.left_out.append("the machines' own OS (the VMs get the node OS)")
             cluster_file.merge(document, {"serve": {"nodeOS": True}})
+            document["serve"].pop("image", None)
         self.left_out = list(dict.fromkeys(self.left_out))
 
     def list_inputs(self) -> Iterator[Any]:
         """The scalar nodes that name local files."""
-        def entries(path: str) -> list[Any]:
-            found = find(self.document, path)
-            return found if isinstance(found, list) else []
-
-        for addon in (*entries("manifests"), find(self.document, "addons.cilium"), find(self.document, "addons.calico")):
+        for addon in (*list_at(self.document, "manifests"), find(self.document, "addons.cilium"), find(self.document, "addons.calico")):
             if text_at(addon, "file"):
                 yield addon["file"]
             if text_at(addon, "chart") and not text_at(addon, "repo") and not text_at(addon, "chart").startswith("oci://"):
                 yield addon["chart"]
-            values = find(addon, "valuesFiles")
-            yield from values if isinstance(values, list) else [values] if text_at(addon, "valuesFiles") else []
-        for entry in (*entries("registries"), *(file for name in COMPONENTS for file in entries(f"{name}.files"))):
+            yield from list_at(addon, "valuesFiles")
+        for entry in (*list_at(self.document, "registries"), *(file for name in COMPONENTS for file in list_at(self.document, f"{name}.files"))):
             yield from (entry[key] for key in ("file", "caFile", "passwordFile") if text_at(entry, key))
 
     def copy_to(self, rig: state.Rig) -> None:

@@ -209,7 +209,11 @@ def exclusive() -> Iterator[None]:
         with contextlib.suppress(FileNotFoundError):
             make_directory(top)
             lock = os.open(top, os.O_RDONLY | os.O_CLOEXEC)
-            fcntl.flock(lock, fcntl.LOCK_EX)
+            try:
+                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                print("Waiting for another 'promenade rig'.", flush=True)
+                fcntl.flock(lock, fcntl.LOCK_EX)
             if os.fstat(lock).st_nlink and top.is_dir():
                 break
             os.close(lock)

@@ -22,6 +22,7 @@ from vms.state import Rig, Vm
 
 PAGE_PORT = 8443
 DAY_SECONDS = 86400
+NO_UPLINK = "the rig's uplink has ended"
 
 
 class Supervisor:
@@ -152,8 +153,8 @@ class Supervisor:
 
     def do_start(self) -> None:
         """Starts whatever should run and does not."""
-        if not self.serve or "serve" in self.faults:
-            self.faults.pop("serve", None)
+        has_ended, self.faults = "serve" in self.faults, {}
+        if not self.serve or has_ended:
             self.serve = subprocess.Popen([self.program, "serve", str(self.rig.cluster_file)], env=network.environment_inside(), text=True,
                                           errors="replace", stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
             network.in_background(self.follow_serve, self.serve)
@@ -169,7 +170,7 @@ class Supervisor:
             current = known if is_on and known.get("heard", 0) >= int(self.started[vm.name]) else {}
             vms.append({**state.describe(vm, is_on), "address": known.get("address", vm.address), "code": current.get("code", ""),
                         "state": current.get("state", "starting" if vm.power else "off"), "text": current.get("text", "")})
-        faults = [*self.faults.values(), *(["the rig's uplink has ended"] if self.network.uplink.poll() is not None else [])]
+        faults = [*self.faults.values(), *([NO_UPLINK] if self.network.uplink.poll() is not None else [])]
         if view.get("clusterFile", {}).get("state") == "refused":
             faults.append(f"'{self.rig.cluster_file}' is refused: {view['clusterFile']['text']}")
         return {"vms": vms, "faults": faults}
@@ -177,7 +178,9 @@ class Supervisor:
     def do_dns(self) -> str:
         addresses = {vm["name"]: vm["address"] for vm in self.do_status()["vms"] if vm["power"] == vm["cable"] == "on"}
         servers = self.api_addresses()
-        return cluster.find_dns_fault(self.rig, servers[0], addresses) if servers else "no control plane has power and a cable"
+        if not servers:
+            raise RigError(f"no control plane has both power and a cable: see '{self.rig.command('list')}'")
+        return cluster.find_dns_fault(self.rig, servers[0], addresses)
 
     def do_add(self, role: str) -> str:
         vm = Vm(role, 1 + sum(other.role == role for other in self.config.vms), str(uuid.uuid4()))

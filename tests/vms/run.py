@@ -26,7 +26,7 @@ sys.path += [str(TOP / "tests/serve"), str(TOP / "qemu")]
 import runner  # noqa: E402
 import stage  # noqa: E402
 from stage import has, processes, sh, tree, until  # noqa: E402
-from vms import cluster_file, state  # noqa: E402
+from vms import cluster_file, like, state  # noqa: E402
 
 # The rig has a /run of its own, so these are elsewhere.
 PROGRAMS, HOME = Path("/var/lib/programs"), Path("/var/lib/home/a, user")
@@ -271,6 +271,28 @@ def case_a_rehearsal_touches_nothing_real():
     assert copy["cluster"]["caCertHashes"] != real["cluster"]["caCertHashes"] and len(server.asked) == asked
     rig("down")
     assert tree(site) == before and not list(CACHE.glob("kubelet*"))
+
+
+def case_a_rehearsal_takes_other_spellings():
+    os_tree.write(stage.WORK, {"a.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}", "real.yaml": """version:\t"1.34.2"
+networking: {podCIDR: [10.200.0.0/16, "fd00:1::/56"], serviceCIDR: "10.201.0.0/16,fd00:2::/112"}
+backup: {url: https://backup.example/x?a=b}
+serve: {nodeOS: true, image: null}
+manifests+: [{file: a.yaml}]
+groups: {tuned: {node: {sysctl: {vm.swappiness: 1}}}}
+machines:
+  - {name: a, role: control-plane, groups: null, match: {serial: A}}
+  - {name: b, role: null, groups+: [tuned], os: {install: null, root: {label: own}}, match: {serial: B}}
+"""})
+    stage.promenade("validate", "real.yaml")
+    rehearsal, copy = like.Rehearsal(stage.WORK / "real.yaml"), state.Rig("copy", stage.WORK / "copy")
+    rehearsal.copy_to(copy)
+    config = state.Config({"internet": False, "version": None, "firmware": "bios"}, "kvm", "",
+                          [state.Vm(role, 1, "") for role in rehearsal.groups_by_role], rehearsal.groups_by_role)
+    copy.cluster_file.write_text(cluster_file.format_file(rehearsal.document, "copy", config))
+    stage.promenade("validate", copy.cluster_file)
+    found = yaml.safe_load(copy.cluster_file.read_text())
+    assert found["networking"] == {"podCIDR": "10.200.0.0/16", "serviceCIDR": "10.201.0.0/16"} and found["machines"][1]["groups"][0] == "tuned", found
 
 
 def case_a_machine_is_added_to_any_layout():
