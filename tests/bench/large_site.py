@@ -188,6 +188,7 @@ def measure_site(pairs):
         stage.write(*machines, **SETTINGS, version="1.34.3")
         typed_s = max(timed(lambda: type_help(serve)) for _ in range(50))
         assert "takes effect when" in serve.said()
+        serve.takes(*machines, **SETTINGS)
         result += [limited("longest answer to a typed line when a download begins", typed_s, 1, "s"), limited("idle CPU", 100 * cpu_s / IDLE_S, 1, "%"), limited("idle disk writes", written / IDLE_S, 0, "B/s"),
                    limited("longest delay of the page's data", age_s, 5, "s"), limited("peak memory", peak_mib(serve), 200, "MiB"),
                    rows.paired(f"{MACHINES} machines: replacing one, against creating the site", [edit_s], [first_s], "s")]
