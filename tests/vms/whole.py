@@ -117,7 +117,7 @@ def firmware(user):
     user.type(command, input="y\n")
     for flags in ("uefi --boot-order disk --disks 20,5", "secure-boot"):
         user.rig(f"up --no-wait --no-internet --version {user.version} --firmware {flags}")
-        wait.until(lambda: f"the installation: {user.vms()}", lambda: "writing the image" in user.vms()["cp-1"]["text"], 1200, pause=2)
+        wait.until(lambda: f"the installation: {user.vms()}", lambda: "step=install" in user.run("promenade rig console cp-1"), 1200, pause=5)
         assert ("GRUB" in user.run("promenade rig console cp-1")) == (flags == "secure-boot")
         user.rig("down")
 
