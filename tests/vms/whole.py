@@ -118,7 +118,7 @@ def firmware(user):
     for flags in ("uefi --boot-order disk --disks 20,5", "secure-boot"):
         user.rig(f"up --no-wait --no-internet --version {user.version} --firmware {flags}")
         wait.until(lambda: f"the installation: {user.vms()}", lambda: "step=install" in user.run("promenade rig console cp-1"), 1200, pause=5)
-        assert ("GRUB" in user.run("promenade rig console cp-1")) == (flags == "secure-boot")
+        assert ("shimx64.efi" in user.run("promenade rig console cp-1")) == (flags == "secure-boot")
         user.rig("down")
 
 
