@@ -32,6 +32,11 @@ def case_signals():
         nothing_is_left()
 
 
+def waits_for_a_lease(pid):
+    with open("/proc/locks") as locks:
+        return any({"->", "LEASE", str(pid)} <= set(line.split()) for line in locks)
+
+
 def case_signal_during_a_reload():
     """A lease on the cluster file holds the command in its open()."""
     write(*pair())
@@ -41,7 +46,8 @@ def case_signal_during_a_reload():
     with open(DOCUMENT, "rb") as file:
         fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
         os.utime(DOCUMENT)
-        until(lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK)
+        # The check for writers breaks the lease too, but does not wait for it.
+        until(lambda: waits_for_a_lease(serve.process.pid))
         serve.process.terminate()
     serve.ends(0)
     assert "the cluster file has changed" in serve.said(), serve.said()
