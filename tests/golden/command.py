@@ -18,6 +18,8 @@ import sys
 from testrig import tally
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+# The words of these commands do not go through the option parser.
+OWN_OPTIONS = ("init", "rig")
 VALUED = ("--root", "--facts", "--out", "--ca", "--cluster", "--key", "--from", "--follow", "--before", "--with", "--limit", "--group", "--hours")
 CASES = os.path.join(TOP, "tests/golden/command")
 
@@ -53,7 +55,7 @@ def check_synopsis(agent):
     lines = " ".join(synopsis.split()).split("promenade ")[1:]
     for line in lines:
         command = line.split()[0]
-        for option in (o for o in options if o not in ("--help", "--version") and command != "init"):
+        for option in (o for o in options if o not in ("--help", "--version") and command not in OWN_OPTIONS):
             if takes(agent, command, option) != (option in line):
                 yield f"promenade {command}: the synopsis and the program do not agree on {option}"
     if len(lines) < 9 or len(options) < 8:
