@@ -32,6 +32,7 @@ from vms import cluster_file, like, state  # noqa: E402
 PROGRAMS, HOME = Path("/var/lib/programs"), Path("/var/lib/home/a, user")
 RIGS, CACHE = HOME / ".promenade/rigs", HOME / ".cache/promenade/rig"
 INTERNET, UID = "192.0.2.80", 1000
+GUEST_NUMBERS = iter(range(200, 250))  # above the rig's DHCP range
 ENV = {"HOME": str(HOME), "PATH": "/usr/bin:/bin", "PROMENADE_ACCEL": "tcg", "https_proxy": "http://localhost:3128",
        "ASAN_OPTIONS": "detect_leaks=0"}
 
@@ -96,7 +97,7 @@ def qemu_lines():
 def vm_reaches(address, port, name="default"):
     """A namespace on the rig's bridge stands in for a VM."""
     guest, inside = namespace.Host(), ("nsenter", f"--net=/proc/{supervisor_of(name)}/ns/net")
-    number = random.randrange(200, 250)
+    number = next(GUEST_NUMBERS)
     run(*inside, "ip", "link", "add", f"guest{number}", "up", "master", "br0", "type", "veth", "peer", "name", "eth0", "netns", guest.pid)
     guest.run("sh", "-ec", f"ip address add {state.SUBNET}.{number}/24 dev eth0; ip link set eth0 up; ip route add default via {state.SERVER}")
     with guest.entered(), socket.socket() as client:
