@@ -44,7 +44,8 @@ for id in known foreign; do
         for _ in $(seq 200); do sleep 0.1; done' $id &
     until [ -s $id ]; do sleep 0.1; done
 done
-printf '2 foreign 9\n1 known 30\n' >list
+printf '2 foreign 1\n1 known 30\n' >list
+echo 'echo hook >>log; sleep 99' >list-foreign
 PATH=$PWD:$PATH sh "$0" list
 """
 
@@ -486,12 +487,12 @@ class Turns(UpdateCase):
             self.assertEqual(self.running(), {"app"})
 
     def test_3_pods_stop_with_crictl(self):
-        """A runtime reports success for a container that it does not know."""
+        """A runtime reports success for a container that it does not know. That one's preStop hook outlasts its grace period."""
         folder = self.fleet.folder / "containers"
         folder.mkdir()
         subprocess.run([*namespace.new("mount"), "sh", "-ec", CONTAINERS, STOP_PODS], cwd=folder, check=True, timeout=60)
         self.assertEqual((folder / "log").read_text().splitlines(),
-                         ["crictl stop --timeout 30 known", "known QUIT", "crictl stop --timeout 9 foreign", "foreign TERM"])
+                         ["crictl stop --timeout 30 known", "known QUIT", "hook", "crictl stop --timeout 2 foreign", "foreign TERM"])
 
     def test_3_other_nodes_are_closed(self):
         """Nothing is evicted, but budgets block."""

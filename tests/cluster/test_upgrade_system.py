@@ -16,7 +16,8 @@ from testrig.x509 import openssl
 
 BACKUP = r"backups/cp1-\w+\.db' has \d+ MiB; restored, it has [1-9]\d\d+ keys"
 # At the end of a shutdown, systemd would signal the child too.
-STOPS_SLOWLY = "trap 'sleep 3; grep -q sleeping /proc/$child/status && echo in order >/srv/stopped; exit' TERM; sleep 9999 & child=$!; wait"
+STOPS_SLOWLY = "trap 'sleep 3; grep -q sleeping /proc/$child/status && echo in order >>/srv/stopped; exit' TERM; sleep 9999 & child=$!; wait"
+PRE_STOP = {"preStop": {"exec": {"command": ["sh", "-c", "sleep 1; echo \"$WHO's hook\" >/srv/stopped"]}}}
 
 
 class Upgrade(unittest.TestCase):
@@ -109,7 +110,7 @@ class Timers(unittest.TestCase):
         machine.await_reboot()
         if keeps_pod:
             self.assertFalse(self.is_cordoned(machine))
-            self.assertEqual(machine.read("srv/stopped"), "in order\n")
+            self.assertEqual(machine.read("srv/stopped"), "the pod's hook\nin order\n")
         self.assertIn(f"it reboots for Kubernetes {self.fleet.new.version}", self.told(machine))
         self.netboot(machine)
         self.awaits(machine, f"this machine is on Kubernetes {self.fleet.new.version}")
@@ -142,7 +143,8 @@ class Timers(unittest.TestCase):
         with self.assertRaises(OSError):  # without a client certificate
             urllib.request.urlopen(self.publish(w1), context=ssl.create_default_context(cafile=self.folder / "https.crt"))
         self.start_pod(cp1, "pause")
-        self.start_pod(w1, "busybox", command=["sh", "-c", STOPS_SLOWLY], volumeMounts=[{"name": "srv", "mountPath": "/srv"}])
+        self.start_pod(w1, "busybox", command=["sh", "-c", STOPS_SLOWLY], volumeMounts=[{"name": "srv", "mountPath": "/srv"}],
+                       env=[{"name": "WHO", "value": "the pod"}], lifecycle=PRE_STOP)
         self.drop_programs(cp1)
         for machine in (cp1, w1):
             machine.ask_for(self.fleet.new)

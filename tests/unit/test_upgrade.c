@@ -12,6 +12,7 @@
 #include "formats/json.h"
 #include "role/yaml.h"
 #include "kube/etcd/etcd_files.h"
+#include "member/upgrade/drain_parts.h"
 #include "member/upgrade/merge.h"
 #include "member/upgrade/rules.h"
 #include "member/upgrade/upgrade.h"
@@ -136,6 +137,42 @@ static void test_digest(void **state UNUSED)
 	assert_string_not_equal(hex[0], hex[2]);
 }
 
+static void test_pre_stop_hooks(void **state UNUSED)
+{
+	static const struct {
+		const char *runtime, *hook, *command;
+	} rows[] = {
+		{"containerd", "{exec: {command: [sh, -c, \"echo '$(id)'\", \"\"]}}",
+			"ctr --namespace k8s.io tasks exec --exec-id pre-stop 'abc' 'sh' '-c' 'echo '\\''$(id)'\\''' ''"},
+		{"docker", "{exec: {command: [quit]}}", "docker exec 'abc' 'quit'"},
+		{"cri-o", "{exec: {command: [quit]}}", "crictl exec 'abc' 'quit'"},
+		{"containerd", "{sleep: {seconds: 5}}", "sleep 5"},
+		{"containerd", "{httpGet: {port: admin, path: quit, scheme: HTTPS}}",
+			"curl --disable --insecure --globoff --noproxy '*' 'https://[fd00::5]:9000/quit'"},
+		{"containerd",
+			"{httpGet: {host: 10.0.0.1, port: 80, path: \"/'\", httpHeaders: [{name: A, value: b}, {name: \"@file\"}]}}",
+			"curl --disable --insecure --globoff --noproxy '*' --header 'A: b' 'http://10.0.0.1:80/'\\'''"},
+		{"containerd", "{tcpSocket: {port: 80}}", ""},
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		json_t *pod CLEANUP(json_done) = parse(PATH(
+			"{status: {podIP: \"fd00::5\"}, spec: {containers: [{name: app}], initContainers: [{name: proxy, ports: [{name: admin, containerPort: 9000}], lifecycle: {preStop: %s}}]}}",
+			rows[i].hook));
+		json_t *status CLEANUP(json_done) = parse(PATH(
+			"{name: proxy, containerID: \"%s://abc\", state: {running: {}}}",
+			rows[i].runtime));
+		struct buf command CLEANUP(buf_done) = BUF_INIT;
+
+		drain_format_hook(pod, status, &command);
+		assert_string_equal(buf_text(&command), rows[i].command);
+		buf_done(&command);
+		assert_int_equal(json_object_del(status, "state"), 0);
+		drain_format_hook(pod, status, &command);
+		assert_int_equal(command.len, 0);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -143,6 +180,7 @@ int main(void)
 		cmocka_unit_test(test_merge),
 		cmocka_unit_test(test_version_of_etcd),
 		cmocka_unit_test(test_digest),
+		cmocka_unit_test(test_pre_stop_hooks),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

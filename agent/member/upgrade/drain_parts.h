@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What drain.c, drain_retry.c and drain_room.c share. */
+/* What the files of a drain share. */
 #ifndef PROMENADE_MEMBER_UPGRADE_DRAIN_PARTS_H
 #define PROMENADE_MEMBER_UPGRADE_DRAIN_PARTS_H
 
@@ -49,6 +49,10 @@ const json_t *drain_find_budget(const json_t *budgets, const json_t *pod) MUST_U
 
 /* How many disruptions a budget allows now; INT_MAX for NULL. */
 json_int_t drain_allowed_by(const json_t *budget) MUST_USE;
+
+/* Appends the shell command that runs the preStop hook of the container with this status, if it runs and has one. Pure. A failure
+ * sets ret->failed. */
+void drain_format_hook(const json_t *pod, const json_t *status, struct buf *ret);
 
 /* Adds a pod to a drain's record, with its state before the first eviction. budgets may be NULL.
  * Errors: -ENOMEM. */

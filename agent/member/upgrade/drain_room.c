@@ -1,21 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* Where a node's pods can go, which budgets cover them, and how they stop if they can go nowhere. */
+/* Where a node's pods can go, and which budgets cover them. */
 #include "member/upgrade/drain_parts.h"
 
 #include <limits.h>
 #include <string.h>
 
-#include "host/probe/probe.h"
-#include "host/systemd.h"
-#include "units/units.h"
-
 #define ROLE_TAINT "node-role.kubernetes.io/"
 /* Kubernetes sets these for a cordon and for a Node's conditions. */
 #define CONDITION_TAINT "node.kubernetes.io/"
-
-#define STOP_UNIT "promenade-stop-pods.service"
-#define STOP_LIST "run/promenade/containers"
-#define DEFAULT_GRACE_S 30
 
 struct room_search {
 	json_t *own; /* this machine's Node */
@@ -131,73 +123,4 @@ json_int_t drain_allowed_by(const json_t *budget)
 {
 	return budget ? json_integer_value(json_find(budget, "status.disruptionsAllowed"))
 		      : INT_MAX;
-}
-
-struct stop_list {
-	struct buf text; /* as stop-pods.sh reads it */
-	json_int_t grace_max_s;
-};
-
-static void add_containers(
-	struct buf *text, const json_t *statuses, int stage, json_int_t grace_s)
-{
-	for (size_t i = 0; i < json_array_size(statuses); i++) {
-		const char *id = strrchr(
-			json_text_at(json_array_get(statuses, i), "containerID"), '/');
-
-		/* The script searches for the ID, so a short one could match other processes. */
-		if (id && strlen(++id) == 64 && strspn(id, "0123456789abcdef") == 64)
-			buf_printf(text, "%d %s %" JSON_INTEGER_FORMAT "\n", stage, id,
-				grace_s);
-	}
-}
-
-/* Workloads stop first, while their sidecars, their storage and the node's daemons still run. */
-static int add_pod(void *context, const json_t *pod, struct err *err)
-{
-	struct stop_list *list = context;
-	const json_t *grace = json_find(pod, "spec.terminationGracePeriodSeconds");
-	json_int_t grace_s = grace ? json_integer_value(grace) : DEFAULT_GRACE_S;
-	const bool serves_others =
-		drain_is_storage(pod) ||
-		api_json_find(
-			json_find(pod, "metadata.ownerReferences"), "kind", "DaemonSet");
-
-	if (json_object_get(json_find(pod, "metadata.annotations"), DRAIN_STATIC_POD))
-		return 0;
-	if (grace_s > list->grace_max_s)
-		grace_s = list->grace_max_s;
-	add_containers(&list->text, json_find(pod, "status.containerStatuses"),
-		serves_others ? 2 : 1, grace_s);
-	add_containers(
-		&list->text, json_find(pod, "status.initContainerStatuses"), 2, grace_s);
-	return OOM_IF(list->text.failed, err);
-}
-
-static void stop_list_done(struct stop_list *list)
-{
-	buf_done(&list->text);
-}
-
-/*
- * kubelet's graceful node shutdown would not do. It makes the Node NotReady and ends its pods permanently.
- * Removing the resulting taint and creating new pods both need the admission webhooks that ran in those pods.
- * Here the pods stay bound to the node, and kubelet restarts their containers after the boot.
- */
-int drain_stop_at_shutdown(const struct drain_target *target, struct err *err)
-{
-	static const char *const start[] = {"start", STOP_UNIT, NULL};
-	struct stop_list list CLEANUP(stop_list_done) = {BUF_INIT, target->seconds};
-	struct env *env = target->env;
-
-	if (!probe_is_own_kernel(env) || !systemd_runs(env))
-		return 0;
-	TRY(api_each(
-		target->api, PATH(DRAIN_PODS_PATH, target->name), add_pod, &list, err));
-	TRY(env_write_run(env, STOP_LIST, &list.text, 0600, err));
-	TRY(env_write_run(env, "run/promenade/stop-pods",
-		BUF_OF(unit_text("stop-pods.sh")), 0600, err));
-	TRY(env_write_run(env, "run/systemd/system/" STOP_UNIT,
-		BUF_OF(unit_text(STOP_UNIT)), 0644, err));
-	return systemd_call(env, start, err);
 }

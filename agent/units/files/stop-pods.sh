@@ -1,6 +1,8 @@
 #!/bin/sh
 # Written by promenade. Stops the containers of the list $1, whose lines are: STAGE ID GRACE_SECONDS.
+# The script $1-ID, if it exists, is a container's preStop hook.
 set -u
+list=$1
 
 # The runtime puts a container's ID into the name of its cgroup.
 processes() { # ID
@@ -28,13 +30,26 @@ signal() { # ID SECONDS
 	done
 }
 
+# As kubelet does it: the hook's time counts against the grace period, but the container keeps two seconds.
+stop() { # ID SECONDS
+	grace=$2
+	if [ -f "$list-$1" ] && [ "$grace" -gt 0 ]; then
+		began=$(date +%s)
+		timeout --kill-after=1 "$grace" sh "$list-$1" >/dev/null || echo "the preStop hook of container $1 has failed with status $?"
+		grace=$((grace - $(date +%s) + began))
+		[ "$grace" -ge 2 ] || grace=2
+	fi
+	# Only the runtime knows an image's STOPSIGNAL, but not every OS has crictl. It also succeeds for
+	# an unknown container, as when it reaches containerd on a node whose pods run in Docker.
+	timeout $((grace + 10)) crictl stop --timeout "$grace" "$1"
+	signal "$1" "$grace"
+}
+
 for stage in 1 2; do
 	while read -r own id seconds; do
 		[ "$own" = $stage ] || continue
-		# Only the runtime knows an image's STOPSIGNAL, but not every OS has crictl. It also succeeds for
-		# an unknown container, as when it reaches containerd on a node whose pods run in Docker.
-		{ timeout $((seconds + 10)) crictl stop --timeout "$seconds" "$id"; signal "$id" "$seconds"; } </dev/null 2>/dev/null &
-	done <"$1"
+		stop "$id" "$seconds" </dev/null 2>/dev/null &
+	done <"$list"
 	wait
 	# The next stage may serve the volumes.
 	timeout 60 sync
