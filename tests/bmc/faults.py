@@ -135,6 +135,31 @@ def case_the_boot_server_does_not_shut_itself_down():
     assert not own.history and "belongs to this host" in own.said and other.history == ["shutdown", "Pxe"], (own.story, other.story)
 
 
+def add_by_mac(lab, macs, **more):
+    """A machine that has never booted. "OWN" stands for its own address."""
+    board = lab.add(**more)
+    own = "b0:7b:25:" + (0xabc000 + int(board.name[1:])).to_bytes(3, "big").hex(":")
+    board.macs, board.entry["match"] = macs and [mac.replace("OWN", own.upper().replace(":", "-")) for mac in macs], {"mac": own}
+    return board
+
+
+def case_a_machine_that_is_known_only_by_its_mac():
+    lab, unknown = Lab("https"), "b0:7b:25:00:00:01"
+    listed, unused = add_by_mac(lab, [unknown, "OWN"]), add_by_mac(lab, ["00:00:00:00:00:00", "Not Available"])
+    unlisted, off = add_by_mac(lab, None, EthernetInterfaces=bmc.link("/redfish/v1/Missing")), add_by_mac(lab, [unknown], is_on=False)
+    doubtful, neighbor = add_by_mac(lab, [unknown]), add_by_mac(lab, [off.entry["match"]["mac"]], is_on=False)
+    lab.run("netboot", listed, unused, unlisted, off, doubtful, neighbor)
+    assert all(board.history[-1:] == ["Pxe"] for board in (listed, unused, unlisted, off)), [board.story for board in lab.boards.values()]
+    assert not doubtful.history and f"lists the MAC address {unknown}, and not" in doubtful.said, doubtful.story
+    assert not neighbor.history and f"lists the MAC address of {off.name}" in neighbor.said, neighbor.story
+    for command in ("trust", "netboot"):
+        lab.run(command, doubtful, site=listed.name)
+    assert doubtful.history == ["shutdown", "Pxe"], doubtful.story
+    boards = [add_by_mac(lab, [unknown], fault=bmc.Fault(kind, at)) for kind in bmc.FAULTS for at in range(4, 8)]
+    lab.run("off", *boards)
+    assert all(board.has_failed and not board.history for board in boards), [board.story for board in boards]
+
+
 def case_guid_byte_orders():
     lab = Lab("ipmi")
     orders = (lambda own: own.bytes_le, lambda own: own.bytes, lambda own: own.bytes[::-1], lambda own: own.bytes_le[::-1])

@@ -45,6 +45,7 @@ class Board:
         self.uuid, self.quirk, self.is_on, self.system = system_uuid, quirk, is_on, system
         self.device, self.mode, self.history, self.requests, self.readers = "None", "UEFI", [], [], []
         self.fault, self.request_count, self.has_login, self.guid = None, 0, False, None
+        self.macs = None  # without a list of interfaces
         self.shutdown_reads, self.reads_left, self.refusal_gate, self.switched_off = 0, None, None, 0
 
     def take_request(self):
@@ -136,7 +137,11 @@ class Redfish(web.Handler):
         members = {"gpu-board": [f"{SYSTEMS}/GPUs", SYSTEM], "two-systems": [SYSTEM, f"{SYSTEMS}/Host.2"], "foreign-link": ["@127.0.0.1:1/redfish/"]}
         page = {"Members": [link(path) for path in members.get(board.quirk, [SYSTEM])]}
         before = {"Members@odata.nextLink": f"{SYSTEMS}?page=2"}
-        return {"/redfish/v1/": {"Systems": link(SYSTEMS)}, SYSTEMS: before if "pages" in board.quirk else page,
+        interfaces = {f"{SYSTEM}/NICs/{number}": {"PermanentMACAddress": None, "MACAddress": mac} for number, mac in enumerate(board.macs or ())}
+        if board.macs is not None:
+            system["EthernetInterfaces"] = link(f"{SYSTEM}/NICs")
+            interfaces[f"{SYSTEM}/NICs"] = {"Members": [link(path) for path in interfaces]}
+        return {**interfaces, "/redfish/v1/": {"Systems": link(SYSTEMS)}, SYSTEMS: before if "pages" in board.quirk else page,
                 f"{SYSTEMS}?page=2": before if board.quirk == "endless-pages" else page, f"{SYSTEMS}/GPUs": {"Boot": None},
                 SYSTEM: system, f"{SYSTEMS}/Host.2": {**system, "UUID": board.uuid[:-4] + "beef"}, f"{SYSTEM}/Next": {"Boot": boot}}
 

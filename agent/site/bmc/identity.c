@@ -242,22 +242,35 @@ static int fail_identity(
 		source, has_uuids ? known.uuid : known.serial);
 }
 
-/* For evidence that can be outdated or forged. `trust` dismisses it, and it then stays dismissed. */
-static int fail_unless_overruled(struct bmc *bmc, const char *source,
-	struct identity known, bool may_overrule, struct err *err)
+/* err has the conflict. `trust` dismisses it, and it then stays dismissed. */
+static int overrule(struct bmc *bmc, struct identity known, struct err *err)
 {
 	const char *name = bmc->machine->name;
-	int rc;
 
-	if (is_overruled(bmc->state, name, known))
-		return 0;
-	rc = fail_identity(bmc, source, known, err);
-	if (bmc->job != BMC_TRUST || !may_overrule)
-		return rc;
+	if (bmc->job != BMC_TRUST)
+		return err->code;
 	(void)fprintf(stderr, "warning: %s: trusted, although %s\n", name, err->text);
 	return OOM_IF(json_object_set(json_ensure(bmc->state, "overruled"),
 			      overruled_key(name, known).text, json_true()) < 0,
 		err);
+}
+
+/* For evidence that can be outdated or forged. */
+static int fail_unless_overruled(struct bmc *bmc, const char *source,
+	struct identity known, bool may_overrule, struct err *err)
+{
+	int rc;
+
+	if (is_overruled(bmc->state, bmc->machine->name, known))
+		return 0;
+	rc = fail_identity(bmc, source, known, err);
+	return may_overrule ? overrule(bmc, known, err) : rc;
+}
+
+/* When two BMCs exchange addresses, the first sign is a new key. A `trust` for that must not also accept the other machine. */
+static bool has_same_key(const struct bmc *bmc)
+{
+	return strcmp(json_find_text(bmc->state, "fault.code"), "BMC-KEY") != 0;
 }
 
 /* The BMC must not contradict its own machine, or fit another machine better. */
@@ -269,9 +282,6 @@ static int check_machines(struct bmc *bmc, struct err *err)
 		identity_in(find_own_report(reports, bmc->machine));
 	struct identity match = identity_in_match(bmc->machine), report;
 	const enum fit best = fit_of(bmc, (struct identity){bmc->uuid, bmc->serial});
-	/* When two BMCs exchange addresses, the first sign is a new key. A `trust` for that must not also accept the other machine. */
-	const bool may_overrule =
-		strcmp(json_find_text(bmc->state, "fault.code"), "BMC-KEY") != 0;
 	enum fit own = fit_of(bmc, match);
 
 	if (own == FIT_CONFLICT)
@@ -290,7 +300,7 @@ static int check_machines(struct bmc *bmc, struct err *err)
 		if (fit_of(bmc, report) > own)
 			TRY(fail_unless_overruled(bmc,
 				PATH("it is %s that has reported", other->name), report,
-				may_overrule, err));
+				has_same_key(bmc), err));
 	}
 	return fit_of(bmc, own_report) == FIT_CONFLICT
 		       ? fail_unless_overruled(bmc, "the machine itself has reported",
@@ -318,6 +328,58 @@ int bmc_check_other_bmcs(struct bmc *bmc, struct err *err)
 				identity_in(state), true, err));
 	}
 	return 0;
+}
+
+struct str_path bmc_normalize_mac(const char *text)
+{
+	struct str_path mac = str_path("%s", text);
+
+	for (char *at = mac.text; *at; at++)
+		*at = (char)(*at == '-' ? ':' : tolower((unsigned char)*at));
+	return mac;
+}
+
+/* "" if none is known. */
+static struct str_path mac_of(const struct cluster_machine *machine, const json_t *report)
+{
+	return bmc_normalize_mac(machine->match.present && machine->match.mac
+					 ? machine->match.mac
+					 : json_text_at(report, "mac"));
+}
+
+/* Many BMCs do not list add-in cards. A list that merely lacks the address therefore prevents only a shutdown. */
+int bmc_check_macs(struct bmc *bmc, struct err *err)
+{
+	const struct cluster_document *document = &bmc->site->document;
+	json_t *reports CLEANUP(json_done) = read_reports(bmc);
+	const struct str_path own =
+		mac_of(bmc->machine, find_own_report(reports, bmc->machine));
+	const char *mac = own.text;
+	const struct identity known = {"", mac};
+	const bool shuts_down = (bmc->job == BMC_OFF || bmc->job == BMC_NETBOOT) &&
+				strcmp(json_text_at(bmc->state, "power"), "off") != 0;
+	struct strlist macs CLEANUP(strlist_done) = STRLIST_INIT;
+	int rc = 0;
+
+	if (bmc->is_confirmed || !bmc->redfish || !*mac ||
+		is_overruled(bmc->state, bmc->machine->name, known))
+		return 0;
+	TRY(redfish_list_macs(bmc, &macs, err));
+	if (!macs.count || strlist_has(&macs, mac))
+		return 0;
+	for (size_t i = 0; i < document->machine_count && rc == 0; i++) {
+		const struct cluster_machine *other = &document->machines[i];
+
+		if (strlist_has(&macs, mac_of(other, find_report(reports, other)).text))
+			rc = bmc_fail(bmc, "BMC-IDENTITY", err,
+				"the BMC lists the MAC address of %s, and not %s",
+				other->name, mac);
+	}
+	if (rc == 0 && (shuts_down || bmc->job == BMC_TRUST))
+		rc = bmc_fail(bmc, "BMC-IDENTITY", err,
+			"the BMC lists the MAC address %s, and not %s; if that is an add-in card's, 'trust' accepts the BMC",
+			macs.items[0], mac);
+	return rc < 0 && has_same_key(bmc) ? overrule(bmc, known, err) : rc;
 }
 
 int bmc_check_same_machine(struct bmc *bmc, struct err *err)

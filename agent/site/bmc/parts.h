@@ -99,6 +99,9 @@ struct bmc_driver {
 
 extern const struct bmc_driver redfish_driver, ipmi_driver;
 
+/* Appends the MAC addresses that the BMC lists for the system that was read, normalized. Blocks. */
+int redfish_list_macs(struct bmc *bmc, struct strlist *ret, struct err *err) MUST_USE;
+
 /* Closes the connection; takes NULL. */
 void redfish_free(struct redfish *redfish);
 
@@ -162,6 +165,12 @@ int bmc_check_same_machine(struct bmc *bmc, struct err *err) MUST_USE;
 
 /* Fails if the BMC of another machine has the same identity, and nothing shows which entry is right. Reads all records. */
 int bmc_check_other_bmcs(struct bmc *bmc, struct err *err) MUST_USE;
+
+/* In lower case, and with colons for hyphens. */
+struct str_path bmc_normalize_mac(const char *text) MUST_USE;
+
+/* For a machine of which only a MAC address is known: fails if the BMC's list of interfaces points to another machine. Blocks. */
+int bmc_check_macs(struct bmc *bmc, struct err *err) MUST_USE;
 
 /* True if the identity that was read is that of the host on which this process runs. */
 bool bmc_is_this_host(const struct bmc *bmc) MUST_USE;

@@ -250,6 +250,7 @@ int bmc_act(struct bmc *bmc, struct err *err)
 	struct power_change change = shutdown_of(bmc);
 
 	TRY(bmc_check_other_bmcs(bmc, err));
+	TRY(bmc_check_macs(bmc, err));
 	if (bmc->job == BMC_ARM)
 		return driver_of(bmc)->select_network(bmc, BMC_SELECT_UNLESS_CHOSEN, err);
 	if (bmc->job == BMC_START) {

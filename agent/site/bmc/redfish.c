@@ -14,6 +14,7 @@
 #include "formats/json.h"
 #include "formats/json_text.h"
 #include "role/role_decode.h"
+#include "role/role_value.h"
 
 #define ANSWER_BYTES_MAX (1U << 20)
 #define REQUEST_MS 30000U
@@ -384,6 +385,39 @@ static int redfish_read(struct bmc *bmc, const char **ret, struct err *err)
 			      json_put(bmc->record, "vendor",
 				      json_text(PATH("%.60s", maker))) < 0,
 		err);
+}
+
+/* Lenovo lists the USB link to the BMC too, and an unused port can have an address of zeros. */
+static void add_mac(struct strlist *macs, const json_t *interface, const char *key)
+{
+	const struct str_path mac = bmc_normalize_mac(json_text_at(interface, key));
+
+	if (!value_mac(mac.text) && mac.text[strspn(mac.text, "0:")] &&
+		strcmp(json_text_at(interface, "Id"), "ToManager") != 0)
+		strlist_add(macs, mac.text);
+}
+
+/* A BMC that refuses the request has no such list, or needs a license for it. */
+int redfish_list_macs(struct bmc *bmc, struct strlist *ret, struct err *err)
+{
+	json_t *page CLEANUP(json_done) = NULL, *interface CLEANUP(json_done) = NULL;
+	const char *path = json_text_at(
+		json_object_get(bmc->redfish->system, "EthernetInterfaces"), LINK);
+	const json_t *members = NULL;
+	int rc = *path ? get(bmc, path, &page, err) : 0;
+
+	members = json_object_get(page, "Members");
+	for (size_t i = 0;
+		rc == 0 && i < json_array_size(members) && i < SEARCH_REQUESTS_MAX; i++) {
+		rc = get(bmc, json_text_at(json_array_get(members, i), LINK), &interface,
+			err);
+		add_mac(ret, interface, "PermanentMACAddress");
+		add_mac(ret, interface, "MACAddress");
+	}
+	if (bmc_has_fault(bmc, rc, "BMC-ERROR") &&
+		role_has_word("403 404 405 501", PATH("%ld", bmc->redfish->status)))
+		rc = 0;
+	return rc < 0 ? rc : OOM_IF(ret->failed, err);
 }
 
 /* Some BMCs require If-Match, and some refuse their own weak ETag. */

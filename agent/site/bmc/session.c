@@ -147,7 +147,10 @@ static int survey(struct bmc *bmc, struct err *err)
 	TRY(bmc_check_login(bmc, err));
 	TRY(bmc_read_power(bmc, err));
 	TRY(bmc_check_identity(bmc, err));
-	return bmc->job == BMC_TRUST ? bmc_check_other_bmcs(bmc, err) : 0;
+	if (bmc->job != BMC_TRUST)
+		return 0;
+	TRY(bmc_check_other_bmcs(bmc, err));
+	return bmc_check_macs(bmc, err);
 }
 
 /* The record is unlocked meanwhile, so that a person can switch the machine while watching it. */
