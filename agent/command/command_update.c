@@ -224,7 +224,8 @@ static int decide(struct node *node, const struct turn *turn, const struct offer
 		survey.facts.has_other_revision = strcmp(accepted, offered) != 0;
 	}
 	survey.facts.kured_is_told = fs_exists(node->env.run_fd, KURED_PATH);
-	if (offer && member_guard_role(&node->env, role, err) < 0)
+	if (offer && (member_guard_role(&node->env, role, err) < 0 ||
+			     site_guard_worker(&node->env, role, false, err) < 0))
 		survey.facts.answer = *err;
 	*ret = survey_decide(&node->env, &survey, role);
 	if (offer && ret->action == NEXT_TAKE_LOCK) {

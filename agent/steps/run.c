@@ -225,7 +225,7 @@ static int guard_member(struct run *run, struct err *err)
 {
 	const char *name = step_kind_name(STEP_KIND_CLUSTER);
 
-	if (run->context->steps->guard(run->context, err) == 0)
+	if (run->context->steps->guard(run->context, false, err) == 0)
 		return 0;
 	tell_end(run, REPORT_FAIL, name, "failed", err->text);
 	return err_wrap(err, "%s", name);
@@ -306,7 +306,7 @@ int run_preview(
 		int rc;
 
 		/* The refusal takes the place of step cluster, at the point where a run would end. */
-		if (i == writer && context->steps->guard(context, &why) < 0) {
+		if (i == writer && context->steps->guard(context, true, &why) < 0) {
 			struct step_report refusal = {.state = STEP_DONE};
 
 			refused = true;

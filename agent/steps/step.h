@@ -105,8 +105,8 @@ struct step_ops {
 /* The steps, and what the engine asks of the layer that knows the machine's cluster (member/steps/steps.h). */
 struct step_table {
 	const struct step_ops *const *ops; /* by enum step_kind */
-	/* Runs before the first step writes. */
-	int (*guard)(struct step_context *context, struct err *err);
+	/* Runs before the first step writes. In a preview it waits for nothing. */
+	int (*guard)(struct step_context *context, bool is_preview, struct err *err);
 	/* Runs before step install writes to a disk. */
 	int (*check_install)(
 		struct step_context *context, bool has_data, struct err *err);

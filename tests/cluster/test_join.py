@@ -554,6 +554,21 @@ class Join(unittest.TestCase):
         self.put_stale(worker, self.credential(worker.name, pki=pki), (pki / "ca.crt").read_text())
         self.check_wiped(worker, "sha256:")
 
+    def test_a_member_stays_until_the_other_cluster_answers(self):
+        """A boot server that has lost its site directory serves roles with a new CA for the same endpoint."""
+        worker, pki = self.worker(), self.other_pki()
+        worker.good("credential", self.serve_credential(self.credential(worker.name)))
+        before = worker.state()
+        other = {"secret": "credential", "url": self.provision.serve("/credential/other", 404), "pin": x509.pin(pki / "ca.crt"), "api": 1,
+                 "node": "engine: {name: none}, files: [{path: /etc/motd, content: new}]"}
+        for endpoint, wanted, text in ((self.cluster.endpoint, 1, "pins another CA than that of the cluster at its endpoint"),
+                                       ("https://127.0.0.1:1", 3, "stays in its cluster until")):
+            status, said = worker.join(**other, endpoint=endpoint)
+            self.assertEqual((status, worker.state()), (wanted, before), said)
+            self.assertIn(text, said)
+        said = worker.join(**other, endpoint=self.provision.url(""))[1]
+        self.assertTrue(worker.exists("etc/motd"), f"a server with another CA answers: {said}")
+
     def test_stale_garbage(self):
         worker = self.worker()
         self.put_stale(worker, "no certificate\n", (self.cluster.pki / "ca.crt").read_text())

@@ -167,11 +167,13 @@ class OldSite(unittest.TestCase):
         self.offer()
         self.assertIn("asks for no reboot", self.cp1.run("update"))
 
-    def test_4_a_cluster_that_only_an_earlier_release_has_served(self):
-        for name in ("first-day", "today"):
+    def test_4_a_cluster_without_a_revision(self):
+        """Somebody has deleted it, or only an earlier release has served the cluster."""
+        for name, has_history in (("first-day", True), ("first-day", False), ("today", True), ("today", False)):
             self.fleet.request("DELETE", f"{MAPS}/promenade-site")
             self.restore(name)
-            (self.site / "serve/https/history").unlink()
+            if not has_history:
+                (self.site / "serve/https/history").unlink()
             with self.serving():
                 if name == "today":
                     until("the cluster has a revision", lambda: self.fleet.request("GET", f"{MAPS}/promenade-site")[0] == 200)

@@ -20,6 +20,7 @@
 #include "member/identity/leave.h"
 #include "member/steps/cluster_parts.h"
 #include "member/steps/pod_files.h"
+#include "member/steps/site_guard.h"
 
 /* True when kubelet would run an etcd member here, whoever has set it up. */
 static bool has_member(const struct env *env)
@@ -174,11 +175,12 @@ static int check_inherited(const struct step_context *context, struct err *err)
 		disk->name, context->role->name, disk->inherited_hash);
 }
 
-int member_guard(struct step_context *context, struct err *err)
+int member_guard(struct step_context *context, bool is_preview, struct err *err)
 {
 	struct env *env = context->env;
 
 	TRY(check_inherited(context, err));
+	TRY(site_guard_worker(env, context->role, !is_preview, err));
 	if (!role_runs_control_plane(context->role) || leave_is_due(env, context->role))
 		return member_guard_role(env, context->role, err);
 	/* The refused machine still enters its OS, so step cluster must first keep etcd from starting

@@ -16,8 +16,8 @@ int member_guard_role(struct env *env, const struct role *role, struct err *err)
 
 /* The same, and the checks of hardware, address and etcd's data. Reads the target; after a change of
  * hardware or address it also asks the network, for some seconds. Errors: as above, and those of
- * cluster_control_plane_admit(). */
-int member_guard(struct step_context *context, struct err *err) MUST_USE;
+ * cluster_control_plane_admit() and site_guard_worker(). */
+int member_guard(struct step_context *context, bool is_preview, struct err *err) MUST_USE;
 
 /* 0 when the keys that all control planes share can be read from the target. Errors: E_EXISTS, naming
  * the first file that cannot, and where to get it. */

@@ -333,8 +333,8 @@ static void describe(const struct site *site, const struct marker *marker,
 
 enum verdict { VERDICT_UNKNOWN, VERDICT_CURRENT, VERDICT_OUTDATED };
 
-/* A site of another lineage may take over if it differs in nothing. A release without a history left no marker, so the cluster's
- * add-ons are the only evidence then. */
+/* A site of another lineage may take over if it differs in nothing. Without a marker, which somebody may have deleted and which
+ * earlier releases did not write, the cluster's add-ons are the only evidence. */
 static enum verdict judge(const struct history *history, const struct marker *marker,
 	const struct strlist *at_risk)
 {
@@ -371,11 +371,21 @@ static int note_verdict(const struct site *site, const struct lineage_query *que
 		if (history->head == marker->revision && marker->parts &&
 			!json_equal(marker->parts, marker->own_parts))
 			history->base = next_revision(history);
-		history->is_unverified = false;
+		history->is_unverified = marker->map != NULL;
 		ret->head = history->base;
 	}
 	ret->is_outdated = history->is_outdated;
 	return query->is_dry ? 0 : ledger_save(&ledger, err);
+}
+
+/* From now on, a missing marker proves nothing. */
+static int note_first_marker(const struct site *site, struct err *err)
+{
+	struct ledger ledger CLEANUP(ledger_done) = {.site = site, .lock = -1};
+
+	TRY(ledger_open(&ledger, err));
+	ledger.history.is_unverified = true;
+	return ledger_save(&ledger, err);
 }
 
 int lineage_compare(const struct site *site, const struct lineage_query *query,
@@ -394,10 +404,10 @@ int lineage_compare(const struct site *site, const struct lineage_query *query,
 	if (query->failure == -E_TLS)
 		other_cluster_warn(site, ret);
 	/* A cluster that cannot store the marker may need an add-on changed to recover, and the next round tries again. */
-	if (result.head && !query->is_dry)
-		IGNORE_RESULT(write_marker(
-			query->api, &marker, result.head, &(struct err)ERR_INIT));
-	return 0;
+	if (!result.head || query->is_dry ||
+		write_marker(query->api, &marker, result.head, &(struct err)ERR_INIT) < 0)
+		return 0;
+	return marker.map ? 0 : note_first_marker(site, err);
 }
 
 int lineage_check(const struct site *site, bool is_dry, struct buf *ret, struct err *err)
