@@ -20,7 +20,7 @@ int rig_execute(char *const *words, struct err *err)
 	if (!site_find_stock("qemu/rig_command.py", script) &&
 		!site_find_stock("../qemu/rig_command.py", script))
 		return err_set(err, E_NOT_FOUND,
-			"qemu/rig_command.py is not beside this program: install the package again");
+			"qemu/rig_command.py is not beside this program: install the package, or run build/promenade in the source tree");
 	if (!site_find_stock("vmlinuz", kernel))
 		return err_set(err, E_NOT_FOUND,
 			"the netboot kernel is not beside this program: install the package, or run 'make deb' in the source tree");

@@ -67,7 +67,7 @@ def create(rig: Rig, given: dict[str, Any], cache: Path) -> None:
 def resume(rig: Rig, given: dict[str, Any]) -> None:
     config = rig.load()
     for key, value in given.items():
-        if config.settings[key] != value:
+        if {**config.settings, "cache": config.cache}[key] != value:
             flag = "--no-internet" if key == "internet" else f"--{key.replace('_', '-')}"
             raise RigError(f"the rig '{rig.name}' exists with another {flag}: leave that flag out, choose another --name, "
                            f"or run '{rig.command('down')}' first", 2)
@@ -87,7 +87,7 @@ def run_up(rig: Rig, options: argparse.Namespace) -> None:
     given = {key: getattr(options, key) for key in DEFAULTS if getattr(options, key) is not None}
     with state.exclusive():
         if rig.exists():
-            resume(rig, given)
+            resume(rig, {**given, **({"cache": options.cache} if options.cache else {})})
         else:
             create(rig, given, Path(options.cache or downloads.default_cache()).absolute())
         if rig.supervisor_pid() is None:
@@ -185,7 +185,7 @@ def make_parser() -> argparse.ArgumentParser:
     up.add_argument("--version", help="of Kubernetes (default: that of 'promenade new')")
     up.add_argument("--no-internet", dest="internet", action="store_const", const=False, help="give the VMs no route out")
     up.add_argument("--like", type=os.path.abspath, metavar="FILE", help="rehearse the site of this cluster file")
-    up.add_argument("--cache", metavar="DIR", help="for downloads (default: ~/.cache/promenade/rig)")
+    up.add_argument("--cache", type=os.path.abspath, metavar="DIR", help="for downloads (default: ~/.cache/promenade/rig)")
     add("down", run_down, "remove a rig, with its VMs and their disks")
     add("list", run_list, "list the VMs of all rigs, or of one").add_argument("--json", action="store_true", help="print JSON")
     more = add("add", run_add, "add a VM, and wait until it is ready")

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """`promenade rig up --like`: a real site's configuration, without anything that reaches real systems or describes hardware."""
 import copy
+import json
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -21,6 +22,7 @@ REPLACED = "name endpoint resolveEndpoint"
 REPLACED_IN_MACHINE = "name role groups match bootstrap advertiseAddress"
 # The VMs cannot download from these URLs, and have other addresses than the real machines.
 UNREACHABLE = ("node.runtime", "cni.plugins", "node.kubelet.extraArgs.node-ip")
+DEFAULTS_BY_AGE = ("encryption", "audit", "addons.follow")
 COMPONENTS = ("etcd", "apiServer", "controllerManager", "scheduler")
 
 
@@ -34,6 +36,21 @@ class Rehearsal:
         if not text_at(self.document, "version"):
             raise RigError(f"'{path}' has no 'version', so there is no cluster to rehearse", 2)
         self.reduce()
+        self.take_defaults()
+
+    def take_defaults(self) -> None:
+        """Some defaults depend on the release that created the site, and the rig is a new site."""
+        unset = [path for path in DEFAULTS_BY_AGE if not text_at(self.document, path)]
+        try:
+            served = json.loads((self.site / "served.json").read_bytes())
+        except (FileNotFoundError, NotADirectoryError):
+            return
+        except (OSError, ValueError):
+            self.left_out += [f"the site's default for {path} ({self.site}/served.json cannot be read)" for path in unset]
+            return
+        for path in (path for path in unset if find(served, f"shared.{path}") is False):
+            above, _, key = path.rpartition(".")
+            cluster_file.merge(self.document, {above: {key: False}} if above else {key: False})
 
     def keep(self, parent: Any, prefix: str, kept: str, replaced: str = "") -> None:
         for key in list(parent) if isinstance(parent, dict) else ():

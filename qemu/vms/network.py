@@ -25,6 +25,7 @@ CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 TUNSETIFF, IFF_TAP, IFF_NO_PI = 0x400454ca, 0x2, 0x1000
 ROUTER_SOLICITATION, ROUTER_ADVERTISEMENT = 133, 134
 CONNECT_SECONDS = 5
+NOBODY = 65534
 
 
 def run(*words: str) -> None:
@@ -118,10 +119,11 @@ class Network:
 
 
 def environment_inside() -> dict[str, str]:
-    """A proxy on the host's loopback has another address there. skopeo would leave a cache in the user's home."""
+    """A proxy on the host's loopback has another address there. skopeo would leave a cache in the user's home, or in
+    /var/lib/containers unless it is told that it is rootless."""
     proxies = {name: re.sub(r"(?:^|(?<=[/@]))(localhost|127\.0\.0\.1)(?=[:/]|$)", state.HOST, value)
                for name, value in os.environ.items() if name.lower() == "https_proxy"}
-    return {**os.environ, **proxies, "XDG_DATA_HOME": "/run", "XDG_RUNTIME_DIR": "/run"}
+    return {**os.environ, **proxies, "XDG_DATA_HOME": "/run", "XDG_RUNTIME_DIR": "/run", "_CONTAINERS_ROOTLESS_UID": str(os.geteuid() or NOBODY)}
 
 
 def copy_stream(source: socket.socket, target: socket.socket) -> None:

@@ -202,8 +202,9 @@ def case_bad_input_and_failures():
     server.absent = "kubelet"
     has(rig("up", status=1), "the boot server has ended: Kubernetes has no release", "logs are in")
     has(rig("up", "--workers", "2", status=2), "exists with another --workers")
+    has(rig("up", "--cache", "elsewhere", status=2), "exists with another --cache")
     server.absent = "^$"
-    rig("up", "--no-wait")
+    rig("up", "--no-wait", "--cache", CACHE.relative_to(HOME))
     await_vms()
     has(rig("console", "cp-2", status=2), "no VM named 'cp-2', only cp-1")
     with open(RIGS / "default/lab.yaml", "a") as file:
@@ -225,6 +226,7 @@ def case_a_host_without_user_namespaces():
     has(rig("down", status=1), "run 'sudo promenade rig down'")
     rig("down", **sudo)
     assert_nothing_is_left()
+    assert not Path("/var/lib/containers").exists(), "skopeo's cache"
 
 
 REAL = f"""# The rack.
@@ -286,6 +288,7 @@ machines:
   - {name: b, role: null, groups+: [tuned], os: {install: null, root: {label: own}}, match: {serial: B}}
 """})
     stage.promenade("validate", "real.yaml")
+    os_tree.write(stage.WORK, {"real/served.json": json.dumps({"shared": {"audit": False, "encryption": True, "addons": {"follow": False}}})})
     rehearsal, copy = like.Rehearsal(stage.WORK / "real.yaml"), state.Rig("copy", stage.WORK / "copy")
     rehearsal.copy_to(copy)
     config = state.Config({"internet": False, "version": None, "firmware": "bios"}, "kvm", "",
@@ -293,6 +296,7 @@ machines:
     copy.cluster_file.write_text(cluster_file.format_file(rehearsal.document, "copy", config))
     stage.promenade("validate", copy.cluster_file)
     found = yaml.safe_load(copy.cluster_file.read_text())
+    assert (found["audit"], found["addons"], "encryption" in found) == (False, {"follow": False}, False), "the defaults of an older site"
     assert found["networking"] == {"podCIDR": "10.200.0.0/16", "serviceCIDR": "10.201.0.0/16"} and found["machines"][1]["groups"][0] == "tuned", found
 
 

@@ -98,7 +98,8 @@ def rehearsal(user):
     (user.home / "real/hello.yaml").write_text(json.dumps(PODS))
     (user.home / "real/lab.yaml").write_text(json.dumps({
         "version": user.version, "serve": {"nodeOS": True}, "backup": {"url": f"https://{REAL}/backups/"}, "manifests": [{"file": "hello.yaml"}],
-        "machines": [{"name": "r1", "advertiseAddress": "10.0.0.11", "match": {"serial": "A"}, "bmc": {"url": f"https://{REAL}"}}]}))
+        "machines": [{"name": "r1", "role": "control-plane", "advertiseAddress": "10.0.0.11", "match": {"serial": "A"},
+                      "bmc": {"url": f"https://{REAL}"}}]}))
     before = tree(user.home / "real")
     with socket.create_server((REAL, 443)) as real:
         user.rig("up --like real/lab.yaml")
