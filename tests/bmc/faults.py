@@ -157,7 +157,17 @@ def case_a_machine_that_is_known_only_by_its_mac():
     assert doubtful.history == ["shutdown", "Pxe"], doubtful.story
     boards = [add_by_mac(lab, [unknown], fault=bmc.Fault(kind, at)) for kind in bmc.FAULTS for at in range(4, 8)]
     lab.run("off", *boards)
-    assert all(board.has_failed and not board.history for board in boards), [board.story for board in boards]
+    assert all(board.fault.has_struck and board.has_failed and not board.history for board in boards), [board.story for board in boards]
+
+
+def case_a_list_of_interfaces_that_cannot_be_read():
+    """It prevents a shutdown until `trust`, and nothing else."""
+    lab = Lab("https")
+    boards = [add_by_mac(lab, ["OWN"], is_on=False, quirk=f"nics-{status}") for status in (400, 403, 500)]
+    for command, history in (("on", []), ("off", []), ("off", []), ("trust", []), ("off", ["shutdown"])):
+        lab.run(command, *boards)
+        for board in boards:
+            assert board.history == ["Hdd", *history] and board.has_failed == (command == "off" and not history), board.story
 
 
 def case_guid_byte_orders():

@@ -140,7 +140,8 @@ class Redfish(web.Handler):
         interfaces = {f"{SYSTEM}/NICs/{number}": {"PermanentMACAddress": None, "MACAddress": mac} for number, mac in enumerate(board.macs or ())}
         if board.macs is not None:
             system["EthernetInterfaces"] = link(f"{SYSTEM}/NICs")
-            interfaces[f"{SYSTEM}/NICs"] = {"Members": [link(path) for path in interfaces]}
+            interfaces[f"{SYSTEM}/NICs?page=2"] = {"Members": [link(path) for path in interfaces]}
+            interfaces[f"{SYSTEM}/NICs"] = {"Members": [link(f"{SYSTEM}/NICs/gone")], "Members@odata.nextLink": f"{SYSTEM}/NICs?page=2"}
         return {**interfaces, "/redfish/v1/": {"Systems": link(SYSTEMS)}, SYSTEMS: before if "pages" in board.quirk else page,
                 f"{SYSTEMS}?page=2": before if board.quirk == "endless-pages" else page, f"{SYSTEMS}/GPUs": {"Boot": None},
                 SYSTEM: system, f"{SYSTEMS}/Host.2": {**system, "UUID": board.uuid[:-4] + "beef"}, f"{SYSTEM}/Next": {"Boot": boot}}
@@ -191,6 +192,8 @@ class Redfish(web.Handler):
             board.has_login |= self.path != "/redfish/v1/" and fault not in ("lost", "late-error")
         if board.quirk == "stalls" and "POST" in board.requests[-2:-1] + board.requests[-4:-3] and self.command == "GET":
             return 503, "ServiceTemporarilyUnavailable"
+        if board.quirk.startswith("nics-") and "/NICs" in self.path:
+            return int(board.quirk[5:]), "GeneralError"
         if self.command == "GET":
             return (200, found) if (found := self.resources(board).get(self.path)) else (404, "ResourceMissingAtURI")
         return self.select(board, body["Boot"]) if self.command == "PATCH" else self.reset(board, body["ResetType"])

@@ -347,39 +347,50 @@ static struct str_path mac_of(const struct cluster_machine *machine, const json_
 					 : json_text_at(report, "mac"));
 }
 
-/* Many BMCs do not list add-in cards. A list that merely lacks the address therefore prevents only a shutdown. */
+/* Many BMCs do not list add-in cards. A list that merely lacks the address, or cannot be read, therefore prevents only a shutdown. */
 int bmc_check_macs(struct bmc *bmc, struct err *err)
 {
 	const struct cluster_document *document = &bmc->site->document;
 	json_t *reports CLEANUP(json_done) = read_reports(bmc);
 	const struct str_path own =
 		mac_of(bmc->machine, find_own_report(reports, bmc->machine));
-	const char *mac = own.text;
+	const char *mac = own.text, *owner = NULL;
 	const struct identity known = {"", mac};
-	const bool shuts_down = (bmc->job == BMC_OFF || bmc->job == BMC_NETBOOT) &&
-				strcmp(json_text_at(bmc->state, "power"), "off") != 0;
+	const bool needs_proof =
+		bmc->job == BMC_TRUST ||
+		((bmc->job == BMC_OFF || bmc->job == BMC_NETBOOT) &&
+			strcmp(json_text_at(bmc->state, "power"), "off") != 0);
 	struct strlist macs CLEANUP(strlist_done) = STRLIST_INIT;
 	int rc = 0;
 
 	if (bmc->is_confirmed || !bmc->redfish || !*mac ||
 		is_overruled(bmc->state, bmc->machine->name, known))
 		return 0;
-	TRY(redfish_list_macs(bmc, &macs, err));
-	if (!macs.count || strlist_has(&macs, mac))
+	rc = redfish_list_macs(bmc, &macs, err);
+	if (strlist_has(&macs, mac))
 		return 0;
-	for (size_t i = 0; i < document->machine_count && rc == 0; i++) {
+	if (rc < 0 && !bmc_has_fault(bmc, rc, "BMC-ERROR"))
+		return rc;
+	for (size_t i = 0; i < document->machine_count && !owner; i++) {
 		const struct cluster_machine *other = &document->machines[i];
 
 		if (strlist_has(&macs, mac_of(other, find_report(reports, other)).text))
-			rc = bmc_fail(bmc, "BMC-IDENTITY", err,
-				"the BMC lists the MAC address of %s, and not %s",
-				other->name, mac);
+			owner = other->name;
 	}
-	if (rc == 0 && (shuts_down || bmc->job == BMC_TRUST))
+	if (owner)
+		rc = bmc_fail(bmc, "BMC-IDENTITY", err,
+			"the BMC lists the MAC address of %s, and not %s", owner, mac);
+	else if (!needs_proof || (rc == 0 && !macs.count))
+		return 0;
+	else if (rc < 0)
+		rc = bmc_fail(bmc, "BMC-IDENTITY", err,
+			"the MAC address %s cannot be confirmed, because %s; 'trust' accepts the BMC",
+			mac, PATH("%s", err->text));
+	else
 		rc = bmc_fail(bmc, "BMC-IDENTITY", err,
 			"the BMC lists the MAC address %s, and not %s; if that is an add-in card's, 'trust' accepts the BMC",
 			macs.items[0], mac);
-	return rc < 0 && has_same_key(bmc) ? overrule(bmc, known, err) : rc;
+	return has_same_key(bmc) ? overrule(bmc, known, err) : rc;
 }
 
 int bmc_check_same_machine(struct bmc *bmc, struct err *err)

@@ -99,7 +99,8 @@ struct bmc_driver {
 
 extern const struct bmc_driver redfish_driver, ipmi_driver;
 
-/* Appends the MAC addresses that the BMC lists for the system that was read, normalized. Blocks. */
+/* Appends the MAC addresses that the BMC lists for the system that was read, normalized, also those before a failure.
+ * Blocks. */
 int redfish_list_macs(struct bmc *bmc, struct strlist *ret, struct err *err) MUST_USE;
 
 /* Closes the connection; takes NULL. */

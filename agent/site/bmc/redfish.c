@@ -31,6 +31,7 @@ struct redfish {
 	struct buf key, authorization;
 	struct strlist headers;
 	json_t *system;
+	bool may_be_forbidden; /* the login is known to work, so status 403 is not about it */
 	/* Of the last answer. */
 	long status;
 	char etag[128], causes[200];
@@ -176,6 +177,7 @@ static int fail_answer(
 			bmc, "BMC-EXPIRED", err, "the BMC requires a new password");
 	if (redfish->status == 401 ||
 		(redfish->status == 403 && strcmp(method, "GET") == 0 &&
+			!redfish->may_be_forbidden &&
 			!strstr(redfish->causes, "License")))
 		return bmc_fail(bmc, "BMC-LOGIN", err,
 			"the BMC has refused the login in line %zu of the password file",
@@ -397,27 +399,44 @@ static void add_mac(struct strlist *macs, const json_t *interface, const char *k
 		strlist_add(macs, mac.text);
 }
 
-/* A BMC that refuses the request has no such list, or needs a license for it. */
+/* What does not exist, or is not implemented, is empty. */
+static int get_optional(struct bmc *bmc, const char *path, json_t **ret, struct err *err)
+{
+	int rc;
+
+	bmc->redfish->may_be_forbidden = true;
+	rc = get(bmc, path, ret, err);
+	bmc->redfish->may_be_forbidden = false;
+	return bmc_has_fault(bmc, rc, "BMC-ERROR") &&
+			       role_has_word(
+				       "404 405 501", PATH("%ld", bmc->redfish->status))
+		       ? 0
+		       : rc;
+}
+
 int redfish_list_macs(struct bmc *bmc, struct strlist *ret, struct err *err)
 {
 	json_t *page CLEANUP(json_done) = NULL, *interface CLEANUP(json_done) = NULL;
 	const char *path = json_text_at(
 		json_object_get(bmc->redfish->system, "EthernetInterfaces"), LINK);
-	const json_t *members = NULL;
-	int rc = *path ? get(bmc, path, &page, err) : 0;
+	size_t requests = 0, i = 0;
+	json_t *member = NULL;
 
-	members = json_object_get(page, "Members");
-	for (size_t i = 0;
-		rc == 0 && i < json_array_size(members) && i < SEARCH_REQUESTS_MAX; i++) {
-		rc = get(bmc, json_text_at(json_array_get(members, i), LINK), &interface,
-			err);
-		add_mac(ret, interface, "PermanentMACAddress");
-		add_mac(ret, interface, "MACAddress");
+	for (; *path; path = json_text_at(page, "Members@odata.nextLink")) {
+		TRY(get_optional(bmc, path, &page, err));
+		requests += 1 + json_array_size(json_object_get(page, "Members"));
+		if (requests > SEARCH_REQUESTS_MAX)
+			return bmc_fail(bmc, "BMC-ERROR", err,
+				"the BMC's list of interfaces is too long");
+		json_array_foreach(json_object_get(page, "Members"), i, member)
+		{
+			TRY(get_optional(
+				bmc, json_text_at(member, LINK), &interface, err));
+			add_mac(ret, interface, "PermanentMACAddress");
+			add_mac(ret, interface, "MACAddress");
+		}
 	}
-	if (bmc_has_fault(bmc, rc, "BMC-ERROR") &&
-		role_has_word("403 404 405 501", PATH("%ld", bmc->redfish->status)))
-		rc = 0;
-	return rc < 0 ? rc : OOM_IF(ret->failed, err);
+	return OOM_IF(ret->failed, err);
 }
 
 /* Some BMCs require If-Match, and some refuse their own weak ETag. */
