@@ -44,8 +44,8 @@ for id in known foreign; do
         for _ in $(seq 200); do sleep 0.1; done' $id &
     until [ -s $id ]; do sleep 0.1; done
 done
-printf '2 foreign 1\n1 known 30\n' >list
-echo 'echo hook >>log; sleep 99' >list-foreign
+printf '2 foreign 1\n1 known 30\n1 gone 1\n' >list
+echo 'echo hook >>log; sleep 99' | tee list-foreign >list-gone
 PATH=$PWD:$PATH sh "$0" list
 """
 
@@ -491,7 +491,7 @@ class Turns(UpdateCase):
         folder = self.fleet.folder / "containers"
         folder.mkdir()
         subprocess.run([*namespace.new("mount"), "sh", "-ec", CONTAINERS, STOP_PODS], cwd=folder, check=True, timeout=60)
-        self.assertEqual((folder / "log").read_text().splitlines(),
+        self.assertEqual([line for line in (folder / "log").read_text().splitlines() if "gone" not in line],
                          ["crictl stop --timeout 30 known", "known QUIT", "hook", "crictl stop --timeout 2 foreign", "foreign TERM"])
 
     def test_3_other_nodes_are_closed(self):

@@ -148,10 +148,10 @@ static void test_pre_stop_hooks(void **state UNUSED)
 		{"cri-o", "{exec: {command: [quit]}}", "crictl exec 'abc' 'quit'"},
 		{"containerd", "{sleep: {seconds: 5}}", "sleep 5"},
 		{"containerd", "{httpGet: {port: admin, path: quit, scheme: HTTPS}}",
-			"curl --disable --insecure --globoff --noproxy '*' 'https://[fd00::5]:9000/quit'"},
+			"curl --disable --insecure --globoff --noproxy '*' --location --max-redirs 10 --connect-to '::[fd00::5]:' 'https://[fd00::5]:9000/quit'"},
 		{"containerd",
-			"{httpGet: {host: 10.0.0.1, port: 80, path: \"/'\", httpHeaders: [{name: A, value: b}, {name: \"@file\"}]}}",
-			"curl --disable --insecure --globoff --noproxy '*' --header 'A: b' 'http://10.0.0.1:80/'\\'''"},
+			"{httpGet: {host: 10.0.0.1, port: 80, path: \"/' a?b=%20\", httpHeaders: [{name: A, value: b}, {name: \"@file\"}]}}",
+			"curl --disable --insecure --globoff --noproxy '*' --location --max-redirs 10 --connect-to '::10.0.0.1:' --header 'A: b' 'http://10.0.0.1:80/%27%20a?b=%20'"},
 		{"containerd", "{tcpSocket: {port: 80}}", ""},
 	};
 

@@ -2,6 +2,7 @@
 /* Prepares the graceful stop of pods that can go nowhere else. stop-pods.sh carries it out. */
 #include "member/upgrade/drain_parts.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "host/probe/probe.h"
@@ -49,7 +50,7 @@ static void add_exec(struct buf *script, const json_t *command, const char *cont
 				json_string_value(json_array_get(command, i)), NULL});
 }
 
-/* Like kubelet, curl does not verify the pod's certificate. */
+/* Like kubelet, curl does not verify the pod's certificate, and no redirect leads it to another host. */
 static void add_request(struct buf *script, const json_t *request,
 	const json_t *container, const char *pod_address)
 {
@@ -58,14 +59,17 @@ static void add_request(struct buf *script, const json_t *request,
 	const char *host = *json_text_at(request, "host") ? json_text_at(request, "host")
 							  : pod_address;
 	const char *path = json_text_at(request, "path");
-	const bool is_ipv6 = strchr(host, ':') != NULL,
-		   is_tls = strcmp(json_text_at(request, "scheme"), "HTTPS") == 0;
+	const struct str_path address =
+		strchr(host, ':') ? str_path("[%s]", host) : str_path("%s", host);
+	const bool is_tls = strcmp(json_text_at(request, "scheme"), "HTTPS") == 0;
 
 	if (json_is_string(port))
 		port = json_object_get(api_json_find(json_object_get(container, "ports"),
 					       "name", json_string_value(port)),
 			"containerPort");
-	buf_add_str(script, "curl --disable --insecure --globoff --noproxy '*'");
+	buf_add_str(script,
+		"curl --disable --insecure --globoff --noproxy '*' --location --max-redirs 10 --connect-to");
+	add_word(script, (const char *[]){"::", address.text, ":", NULL});
 	for (size_t i = 0; i < json_array_size(headers); i++) {
 		const json_t *header = json_array_get(headers, i);
 
@@ -76,10 +80,16 @@ static void add_request(struct buf *script, const json_t *request,
 		add_word(script, (const char *[]){json_text_at(header, "name"), ": ",
 					 json_text_at(header, "value"), NULL});
 	}
-	add_word(script, (const char *[]){is_tls ? "https://" : "http://",
-				 is_ipv6 ? "[" : "", host, is_ipv6 ? "]" : "",
-				 PATH(":%" JSON_INTEGER_FORMAT, json_integer_value(port)),
-				 *path == '/' ? "" : "/", path, NULL});
+	buf_printf(script, " '%s://", is_tls ? "https" : "http");
+	add_escaped(script, address.text);
+	buf_printf(script, ":%" JSON_INTEGER_FORMAT "%s", json_integer_value(port),
+		*path == '/' ? "" : "/");
+	for (; *path; path++)
+		if (isgraph((unsigned char)*path) && *path != '\'')
+			buf_add(script, path, 1);
+		else
+			buf_printf(script, "%%%02X", (unsigned int)(unsigned char)*path);
+	buf_add_str(script, "'");
 }
 
 void drain_format_hook(const json_t *pod, const json_t *status, struct buf *ret)

@@ -33,12 +33,12 @@ signal() { # ID SECONDS
 # As kubelet does it: the hook's time counts against the grace period, but the container keeps two seconds.
 stop() { # ID SECONDS
 	grace=$2
-	if [ -f "$list-$1" ] && [ "$grace" -gt 0 ]; then
+	if [ -f "$list-$1" ] && [ "$grace" -gt 0 ] && [ -n "$(processes "$1")" ]; then
 		began=$(date +%s)
 		timeout --kill-after=1 "$grace" sh "$list-$1" >/dev/null || echo "the preStop hook of container $1 has failed with status $?"
 		grace=$((grace - $(date +%s) + began))
-		[ "$grace" -ge 2 ] || grace=2
 	fi
+	[ "$grace" -ge 2 ] || grace=2
 	# Only the runtime knows an image's STOPSIGNAL, but not every OS has crictl. It also succeeds for
 	# an unknown container, as when it reaches containerd on a node whose pods run in Docker.
 	timeout $((grace + 10)) crictl stop --timeout "$grace" "$1"
