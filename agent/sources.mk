@@ -63,7 +63,7 @@ SRC_check/nic := \
 	aer devlink devlink_text ethtool ethtool_text firmware nic_answers nic_counters nic_driver nic_errors \
 	nic_link nic_load nic_net nic_pci
 SRC_kube/api := \
-	api api_kind api_status call client delivery discovery enroll sealed shared_config token
+	api api_identify api_kind api_status call client delivery discovery enroll sealed shared_config token
 SRC_kube/assets := \
 	blueprint host_path kubelet_config kubelet_config_merge manifests objects params params_role preflight \
 	settings settings_apply settings_files settings_flagz

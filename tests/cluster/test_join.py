@@ -24,6 +24,7 @@ from worker import AGENT, FILES, SlowDoor, Worker, make_credential
 # The same agent: killed before a chosen effect, with another clock (tests/fake).
 FAULT, CLOCK = TOP / "build/host/promenade-fault", TOP / "build/host/promenade-boot"
 YEAR = 365 * 86400
+NOT_IN_CERTIFICATE = "localhost"
 PIN_NOBODY = "sha256:" + "12" * 32
 
 
@@ -562,10 +563,12 @@ class Join(unittest.TestCase):
         other = {"secret": "credential", "url": self.provision.serve("/credential/other", 404), "pin": x509.pin(pki / "ca.crt"), "api": 1,
                  "node": "engine: {name: none}, files: [{path: /etc/motd, content: new}]"}
         for endpoint, wanted, text in ((self.cluster.endpoint, 1, "pins another CA than that of the cluster at its endpoint"),
+                                       (f"https://{NOT_IN_CERTIFICATE}:{self.cluster.port}", 1, "pins another CA"),
                                        ("https://127.0.0.1:1", 3, "stays in its cluster until")):
             status, said = worker.join(**other, endpoint=endpoint)
             self.assertEqual((status, worker.state()), (wanted, before), said)
             self.assertIn(text, said)
+        self.provision.serve("/version", json.dumps({"gitVersion": self.cluster.version()}))
         said = worker.join(**other, endpoint=self.provision.url(""))[1]
         self.assertTrue(worker.exists("etc/motd"), f"a server with another CA answers: {said}")
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "kube/api/api.h"
+#include "kube/api/api_identify.h"
 #include "kube/pki/identity.h"
 #include "member/control/join_record.h"
 #include "member/identity/leave.h"
@@ -53,6 +54,7 @@ int site_guard_worker(
 	struct api *api CLEANUP(api_free) = NULL;
 	char version[API_VERSION_SIZE];
 	struct call_config call;
+	bool is_own = false;
 	int rc = 0;
 
 	if (!is_worker_of_other_cluster(env, role))
@@ -64,10 +66,16 @@ int site_guard_worker(
 		call.limits = (struct call_limits)CALL_LIMITS_ONCE;
 	TRY(api_new(env, &call, &api, err));
 	rc = api_get_version(api, version, err);
-	/* Another cluster is there, and the join checks that it is the role's. */
-	if (rc == -E_TLS)
-		return 0;
-	if (rc < 0 && rc != -E_UNAUTHORIZED && rc != -E_FORBIDDEN)
+	is_own = rc == 0 || rc == -E_UNAUTHORIZED || rc == -E_FORBIDDEN;
+	/* The own cluster's certificate is also rejected if it lacks the endpoint's name, or if the clock is wrong. */
+	for (size_t i = 0; rc == -E_TLS && !is_own && i < endpoints.count; i++) {
+		const enum api_owner owner = api_identify(env, &ca, endpoints.items[i]);
+
+		if (owner == API_OWNER_OTHER)
+			return 0; /* the join checks that it is the role's cluster */
+		is_own = owner == API_OWNER_OWN;
+	}
+	if (!is_own)
 		return err_wrap(err,
 			"this worker stays in its cluster until the one that its role names answers");
 	return err_set(err, E_EXISTS,
