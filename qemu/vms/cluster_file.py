@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """A rig's lab.yaml. Scalars stay YAML nodes, because PyYAML and Promenade read `1.30`, `0644` and `no` differently."""
 import json
+from pathlib import Path
 from typing import Any
 
 import yaml
@@ -50,7 +51,7 @@ def parse(data: bytes, name: str) -> yaml.MappingNode:
     try:
         return next(node for node in yaml.compose_all(data, LOADER) if isinstance(node, yaml.MappingNode))
     except (yaml.YAMLError, StopIteration) as error:
-        raise RigError(f"'{name}' is not a cluster file: {' '.join(str(error).split())}", 2) from error
+        raise RigError(f"'{name}' is not a cluster file: {' '.join(str(error).split()) or 'it has no keys'}", 2) from error
 
 
 def find(document: Any, path: str) -> Any:
@@ -111,18 +112,20 @@ def format_file(document: Document, name: str, config: Config) -> str:
     return f"{HEADER}{yaml.dump(document, Dumper=Dumper, sort_keys=False, allow_unicode=True, width=120)}machines:\n{machines}"
 
 
+def read_macs(path: Path) -> dict[str, str]:
+    """The MAC address by which each machine of the file is matched, or ""."""
+    machines = list_at(convert(parse(path.read_bytes(), str(path))), "machines")
+    return {text_at(one, "name"): text_at(one, "match.mac").lower() for one in machines}
+
+
 def append_machine(text: str, vm: Vm, config: Config, name: str) -> str:
     """Keeps the user's text. The line goes before a last machine that is a block map, whose end could be inside a scalar."""
-    root = parse(text.encode(), name)
-    document = convert(root)
-    entry = format_machine(vm, config)
-    machines = next((value for key, value in root.value if key.value == "machines"), None)
-    if isinstance(machines, yaml.SequenceNode) and vm.name in (text_at(one, "name") for one in document["machines"]):
-        return text
+    entry, newline = format_machine(vm, config), "\r\n" if "\r\n" in text else "\n"
+    machines = next((value for key, value in parse(text.encode(), name).value if key.value == "machines"), None)
     if not isinstance(machines, yaml.SequenceNode) or machines.flow_style or not machines.value:
         raise RigError(f"'machines' in '{name}' is not a block list: add this entry to it, and try again: {entry}")
     lines, last = text.splitlines(keepends=True), machines.value[-1]
     start = next(number for number in range(last.start_mark.line, -1, -1) if lines[number].lstrip().startswith("-"))
     end = last.end_mark.line + 1 if last.flow_style else start
     indent = lines[start][:lines[start].index("-")]
-    return "".join(lines[:end]).removesuffix("\n") + f"\n{indent}- {entry}\n" + "".join(lines[end:])
+    return "".join(lines[:end]).removesuffix(newline) + f"{newline}{indent}- {entry}{newline}" + "".join(lines[end:])

@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shlex
+import signal
 import subprocess
 import sys
 import uuid
@@ -136,6 +137,8 @@ def run_list(rig: Rig, options: argparse.Namespace) -> None:
 
 
 def run_add(rig: Rig, options: argparse.Namespace) -> None:
+    rig.load()
+    promenade("validate", rig.cluster_file)
     watcher = progress.Progress(rig)
     print(f"Added {rig.ask('add', role=options.role)}.", flush=True)
     if options.wait:
@@ -165,6 +168,12 @@ def disk_sizes(text: str) -> list[int]:
     return [number(16, 16384)(first), *map(number(1, 16384), rest)]
 
 
+def release(text: str) -> str:
+    if not re.fullmatch(r"v?[0-9]+\.[0-9]+\.[0-9]+\S*", text):
+        raise argparse.ArgumentTypeError(f"{text!r} is not a version such as 1.34.3")
+    return text
+
+
 def make_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="promenade rig", description="A Kubernetes cluster of VMs on this host.")
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
@@ -182,7 +191,7 @@ def make_parser() -> argparse.ArgumentParser:
     up.add_argument("--disks", type=disk_sizes, metavar="GIB[,GIB]...", help="of each VM; the first is for the OS (default: 32)")
     up.add_argument("--firmware", choices=list(host.FILES), help="default: bios")
     up.add_argument("--boot-order", choices=("network", "disk"), help="what the firmware tries first (default: network)")
-    up.add_argument("--version", help="of Kubernetes (default: that of 'promenade new')")
+    up.add_argument("--version", type=release, help="of Kubernetes (default: that of 'promenade new')")
     up.add_argument("--no-internet", dest="internet", action="store_const", const=False, help="give the VMs no route out")
     up.add_argument("--like", type=os.path.abspath, metavar="FILE", help="rehearse the site of this cluster file")
     up.add_argument("--cache", type=os.path.abspath, metavar="DIR", help="for downloads (default: ~/.cache/promenade/rig)")
@@ -208,8 +217,15 @@ def main() -> int:
     try:
         if sys.argv[1:2] == ["supervise"] and os.getpid() == 1:
             supervisor.main(Path(sys.argv[2]), os.environ["PROMENADE_PROGRAM"])
+        for ending in (signal.SIGTERM, signal.SIGHUP):
+            if signal.getsignal(ending) != signal.SIG_IGN:
+                signal.signal(ending, signal.default_int_handler)
         options = make_parser().parse_args()
         options.run(Rig("default" if options.name is None else options.name), options)
+        sys.stdout.flush()
+    except BrokenPipeError:
+        os.dup2(os.open(os.devnull, os.O_WRONLY), 1)  # Python flushes once more when it exits
+        return 128 + signal.SIGPIPE
     except (RigError, OSError) as error:
         hint = ": a rig that was started with sudo needs sudo" if isinstance(error, PermissionError) and not error.filename else ""
         print(f"promenade: {error}{hint}", file=sys.stderr)

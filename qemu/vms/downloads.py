@@ -68,12 +68,13 @@ def copy_site(site: Path, rig_site: Path) -> list[str]:
 
 
 def copy_input(source: Path, target: Path) -> None:
-    """Copies a file or directory that a cluster file names, without any site directory that is in it."""
+    """Copies a file or directory that a cluster file names, without broken links or any site directory that is in it."""
     def ignore(directory: str, names: list[str]) -> list[str]:
-        return [name for name in names if name == ".git" or os.path.lexists(f"{directory}/{name}/promenade-format")]
+        return [name for name in names if name == ".git" or not os.path.exists(f"{directory}/{name}")
+                or os.path.lexists(f"{directory}/{name}/promenade-format")]
 
     if source.is_dir():
-        shutil.copytree(source, target, ignore=ignore, copy_function=shutil.copyfile, ignore_dangling_symlinks=True)
+        shutil.copytree(source, target, ignore=ignore, copy_function=shutil.copyfile)
     else:
         shutil.copyfile(source, target)
     for path in (target, *target.rglob("*")):

@@ -20,8 +20,8 @@ INSTALL = "sshKeys userData keepImage trialSeconds generation"
 # The rig has its own.
 REPLACED = "name endpoint resolveEndpoint"
 REPLACED_IN_MACHINE = "name role groups match bootstrap advertiseAddress"
-# The VMs cannot download from these URLs, and have other addresses than the real machines.
-UNREACHABLE = ("node.runtime", "cni.plugins", "node.kubelet.extraArgs.node-ip")
+# The VMs cannot download from these URLs, and have another OS and other addresses than the real machines.
+UNREACHABLE = ("node.runtime", "cni.plugins", "node.kubelet.binary", "node.kubelet.extraArgs.node-ip")
 DEFAULTS_BY_AGE = ("encryption", "audit", "addons.follow")
 COMPONENTS = ("etcd", "apiServer", "controllerManager", "scheduler")
 
@@ -106,10 +106,14 @@ class Rehearsal:
         self.keep(document.get("update"), "update.", UPDATE)
         self.keep_ipv4("podCIDR")
         self.keep_ipv4("serviceCIDR")
+        for key in ("k8sServiceHost", "k8sServicePort"):
+            self.drop(document, "", f"addons.cilium.values.{key}")
         self.reduce_role(document.get("defaults"), "defaults.")
         groups = document["groups"] if isinstance(document.get("groups"), dict) else {}
         for name, group in groups.items():
-            self.has_workers |= find(group, "instances") is not None
+            if find(group, "instances") is not None:
+                self.has_workers = True
+                self.groups_by_role.setdefault(state.WORKER, [name])  # unless a listed worker is the model
             self.reduce_role(group, f"groups.{name}.", "role")
         memberships = {role: [group.value for group in list_at(model, "groups")] for role, model in models.items()}
         for machine in machines:

@@ -51,12 +51,12 @@ class Progress:
                     self.say(text.strip())
 
     def find_lack(self, vms: list[dict[str, Any]]) -> str:
-        """A VM that the user has switched off or unplugged is not waited for."""
+        """A VM that the user has switched off, unplugged or removed from the cluster file is not waited for."""
         for vm in vms:
             self.show(vm["name"], vm["state"], vm["text"] if vm["state"] != "ready" else "")
             if vm["state"] == "held" and vm["code"].startswith("E_"):
                 raise RigError(f"{vm['name']} cannot go on: {vm['text']}")
-        late = [vm for vm in vms if vm["state"] not in ("ready", "off") and vm["cable"] == "on"]
+        late = [vm for vm in vms if vm["state"] not in ("ready", "off", "unlisted") and vm["cable"] == "on"]
         if late:
             return "; ".join(f"{vm['name']} is not Ready ({vm['text'] or vm['state']})" for vm in late)
         if fault := str(self.rig.ask("dns")):
@@ -81,5 +81,7 @@ class Progress:
                     raise RigError(f"timed out after {limit} s: {lack}", 3)
                 time.sleep(POLL_SECONDS)
         except RigError as error:
+            if not rig.exists():
+                raise RigError(f"the rig '{rig.name}' has been removed") from error
             raise RigError(f"{error}\nThe logs are in {rig.logs}. '{rig.command('up')}' goes on, and '{rig.command('down')}' removes the rig.",
                            error.status) from error

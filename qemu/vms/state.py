@@ -97,7 +97,7 @@ def make_directory(path: Path, mode: int = 0o755) -> None:
 def write_file(path: Path, text: str) -> None:
     """Replaces the file atomically, and durably, because a rig outlives a crash of the host."""
     fresh = path.with_name(f".{path.name}.{os.getpid()}")
-    with open(os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW, 0o600), "w", encoding="utf-8") as file:
+    with open(os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW, 0o600), "w", encoding="utf-8", newline="") as file:
         file.write(text)
         file.flush()
         os.fsync(file.fileno())
@@ -190,14 +190,20 @@ class Rig:
                 os.close(process)
 
     def remove(self) -> None:
-        """Follows no link. rig.json goes first, so that `up` does not resume a part of the rig."""
-        if self.directory.is_symlink():
-            raise RigError(f"'{self.directory}' is a symbolic link, which no rig creates: move it away")
+        """Follows no link. rig.json goes first, so that `up` does not resume a part of the rig. The logs are created first and
+        removed last, so they mark what an interruption leaves."""
+        if self.directory.is_symlink() or (any(self.directory.glob("*")) and not (self.exists() or self.logs.is_dir())):
+            raise RigError(f"'{self.directory}' is not a rig's directory: move it away")
         if self.site.exists() and not os.access(self.site, os.W_OK):
             raise RigError(f"the rig '{self.name}' was started with sudo: run 'sudo {self.command('down')}'")
         self.stop()
         if self.directory.exists():
             (self.directory / "rig.json").unlink(missing_ok=True)
+            for path in (path for path in self.directory.iterdir() if path != self.logs):
+                if path.is_dir() and not path.is_symlink():
+                    shutil.rmtree(path)
+                else:
+                    path.unlink()
             shutil.rmtree(self.directory)
 
 

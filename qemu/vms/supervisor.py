@@ -6,6 +6,7 @@ import fcntl
 import json
 import os
 import re
+import select
 import signal
 import socket
 import subprocess
@@ -50,6 +51,15 @@ class Supervisor:
                 return vm
         raise RigError(f"the rig has no VM named {name!r}, only {', '.join(vm.name for vm in self.config.vms)}", 2)
 
+    def listed_names(self) -> dict[str, str]:
+        """The name that each VM has in the cluster file, where the user may have renamed or removed it."""
+        try:
+            macs = cluster_file.read_macs(self.rig.cluster_file)
+        except (RigError, OSError):
+            return {vm.name: vm.name for vm in self.config.vms}
+        by_mac = {mac: name for name, mac in macs.items()}
+        return {vm.name: by_mac.get(vm.mac, vm.name) for vm in self.config.vms if vm.mac in by_mac or vm.name in macs}
+
     # The boot server
 
     def follow_serve(self, serve: "subprocess.Popen[str]") -> None:
@@ -84,7 +94,7 @@ class Supervisor:
         """With the VM's name, so that a console can release only its own machine."""
         if (code := machine.CODE.search(line)) and self.serve and self.serve.stdin:
             with contextlib.suppress(OSError):
-                os.write(self.serve.stdin.fileno(), f"{vm.name} {code[1]}\n".encode())
+                os.write(self.serve.stdin.fileno(), f"{self.listed_names().get(vm.name, vm.name)} {code[1]}\n".encode())
 
     def read_view(self) -> dict[str, Any]:
         try:
@@ -162,12 +172,14 @@ class Supervisor:
 
     def do_status(self) -> dict[str, Any]:
         view = self.read_view() if self.is_serving else {}
-        seen, vms = {one["name"]: one for one in view.get("machines", ())}, []
+        seen, names, vms = {one["name"]: one for one in view.get("machines", ())}, self.listed_names(), []
         for vm in self.config.vms:
             is_on = vm.name in self.machines
             # What the cluster says of a Node may be from before the VM was switched on.
-            known = seen.get(vm.name, {})
+            known = seen.get(names.get(vm.name, vm.name), {})
             current = known if is_on and known.get("heard", 0) >= int(self.started[vm.name]) else {}
+            if vm.name not in names and not known:
+                current = {"state": "unlisted", "text": f"{self.rig.cluster_file} has no machine with the MAC address {vm.mac}"}
             vms.append({**state.describe(vm, is_on), "address": known.get("address", vm.address), "code": current.get("code", ""),
                         "state": current.get("state", "starting" if vm.power else "off"), "text": current.get("text", "")})
         faults = [*self.faults.values(), *([NO_UPLINK] if self.network.uplink.poll() is not None else [])]
@@ -176,18 +188,24 @@ class Supervisor:
         return {"vms": vms, "faults": faults}
 
     def do_dns(self) -> str:
-        addresses = {vm["name"]: vm["address"] for vm in self.do_status()["vms"] if vm["power"] == vm["cable"] == "on"}
+        names = self.listed_names()
+        addresses = {names.get(vm["name"], vm["name"]): vm["address"] for vm in self.do_status()["vms"] if vm["power"] == vm["cable"] == "on"}
         servers = self.api_addresses()
         if not servers:
             raise RigError(f"no control plane has both power and a cable: see '{self.rig.command('list')}'")
         return cluster.find_dns_fault(self.rig, servers[0], addresses)
 
     def do_add(self, role: str) -> str:
-        vm = Vm(role, 1 + sum(other.role == role for other in self.config.vms), str(uuid.uuid4()))
+        """An entry that the user has written for the new VM is kept."""
+        path = self.rig.cluster_file.resolve()
+        macs = cluster_file.read_macs(path)
+        vm = Vm(role, 1 + max((other.number for other in self.config.vms if other.role == role), default=0), str(uuid.uuid4()))
+        while vm.name in macs and vm.mac not in macs.values():
+            vm.number += 1
         if vm.number > state.LIMITS[role]:
             raise RigError(f"a rig has at most {state.LIMITS[role]} VMs with the role {role}", 2)
-        path = self.rig.cluster_file.resolve()
-        state.write_file(path, cluster_file.append_machine(path.read_text(encoding="utf-8"), vm, self.config, str(path)))
+        if vm.mac not in macs.values():
+            state.write_file(path, cluster_file.append_machine(path.read_bytes().decode(), vm, self.config, str(path)))
         self.config.vms.append(vm)
         self.rig.save(self.config)
         self.start_vms()
@@ -245,5 +263,8 @@ def main(directory: Path, program: str) -> None:
         control.listen()
         print("listening", flush=True)
         os.dup2(2, 1)
-        while True:
-            network.in_background(supervisor.answer, control.accept()[0])
+        # `down` could not find a rig whose directory somebody has deleted.
+        while os.fstat(lock.fileno()).st_nlink:
+            if select.select([control], [], [], 1)[0]:
+                network.in_background(supervisor.answer, control.accept()[0])
+        os._exit(0)

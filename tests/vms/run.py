@@ -4,6 +4,7 @@
 
 usage: run.py [PART OF A NAME]..."""
 import base64
+import contextlib
 import json
 import os
 import random
@@ -91,7 +92,11 @@ def supervisor_of(name="default"):
 
 
 def qemu_lines():
-    return [Path(f"/proc/{pid}/cmdline").read_text().replace("\0", " ") for pid, name in processes().items() if name.startswith("qemu")]
+    lines = []
+    for pid in (pid for pid, name in processes().items() if name.startswith("qemu")):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            lines.append(Path(f"/proc/{pid}/cmdline").read_text().replace("\0", " "))
+    return lines
 
 
 def vm_reaches(address, port, name="default"):
@@ -146,6 +151,20 @@ def case_a_rig_is_an_ordinary_site():
     assert len(server.asked) == asked and list(CACHE.glob("kubelet-*")), "the downloads are cached"
 
 
+def case_machines_are_renamed_and_removed():
+    set_up()
+    up("--workers", "2")
+    path = RIGS / "default/lab.yaml"
+    lines = [line for line in path.read_text().splitlines() if "worker-1" not in line]
+    path.write_bytes("\r\n".join([*lines, ""]).replace("name: worker-2", "name: worker-3").encode())
+    has(rig("add", "--no-wait"), "Added worker-4")
+    assert path.read_bytes().count(b"\r\n") == path.read_bytes().count(b"\n") == len(lines) + 1
+    until(lambda: [vm["name"] for vm in listed()["vms"] if vm["state"] == "unlisted"] == ["worker-1"], listed)
+    assert "worker-1 is not Ready" not in rig("up", "--timeout", "1", status=3)
+    shutil.rmtree(RIGS.parent, ignore_errors=True)
+    until(lambda: not qemu_lines(), "the VMs end with their directory")
+
+
 def case_rigs_run_side_by_side():
     set_up()
     with socket.create_server((INTERNET, 80)), socket.create_server(("127.0.0.1", 81)):
@@ -198,6 +217,12 @@ def case_bad_input_and_failures():
     has(rig("up", "--like", "none.yaml", status=None), "none.yaml.*No such file")
     has(rig("add", status=1), "there is no rig named 'default'")
     has(rig("up", "--help"), "--control-planes")
+    os_tree.write(RIGS, {"mine/notes": "not a rig"})
+    sh(f"chown -R {UID} '{HOME}'")
+    for command in ("up", "down"):
+        has(rig(command, "--name", "mine", status=1), "is not a rig's directory")
+    (RIGS / "mine/notes").unlink()
+    rig("down", "--name", "mine")
     assert_nothing_is_left()
     server.absent = "kubelet"
     has(rig("up", status=1), "the boot server has ended: Kubernetes has no release", "logs are in")
@@ -210,6 +235,8 @@ def case_bad_input_and_failures():
     with open(RIGS / "default/lab.yaml", "a") as file:
         file.write("regstries: []\n")
     until(lambda: "lab.yaml' is refused: " in rig("up", "--timeout", "1", status=None))
+    has(rig("add", status=2), "regstries")
+    assert list(switches()) == ["cp-1"]
 
 
 def case_a_host_without_user_namespaces():
@@ -255,7 +282,9 @@ machines:
 def case_a_rehearsal_touches_nothing_real():
     server, site = set_up(), Path("/var/lib/site")
     os_tree.write(site, {"lab.yaml": REAL, "secret/password": "throwaway\n", "bmc.secrets": "* admin throwaway\n",
-                         "manifests/a.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"})
+                         "shared/a.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"})
+    (site / "manifests").mkdir()
+    (site / "manifests/a.yaml").symlink_to("../shared/a.yaml")
     stage.promenade("serve", "--write", site / "lab.yaml")
     before, asked = tree(site), len(server.asked)
     with socket.create_server((INTERNET, 443)) as https, socket.socket(type=socket.SOCK_DGRAM) as ipmi:
@@ -298,6 +327,15 @@ machines:
     found = yaml.safe_load(copy.cluster_file.read_text())
     assert (found["audit"], found["addons"], "encryption" in found) == (False, {"follow": False}, False), "the defaults of an older site"
     assert found["networking"] == {"podCIDR": "10.200.0.0/16", "serviceCIDR": "10.201.0.0/16"} and found["machines"][1]["groups"][0] == "tuned", found
+
+
+def case_a_rehearsal_of_cloud_workers_with_their_own_kubelet():
+    os_tree.write(stage.WORK, {"real.yaml": json.dumps({
+        "version": "1.34.2", "addons": {"cilium": {"values": {"k8sServiceHost": "10.1.0.5"}}},
+        "defaults": {"node": {"kubelet": {"binary": "/usr/bin/kubelet"}}}, "groups": {"vms": {"instances": {}}}, "machines": [{"name": "a"}]})})
+    rehearsal = like.Rehearsal(stage.WORK / "real.yaml")
+    assert rehearsal.groups_by_role["worker"] == ["vms"]
+    assert {"defaults.node.kubelet.binary", "addons.cilium.values.k8sServiceHost"} <= set(rehearsal.left_out), rehearsal.left_out
 
 
 def case_a_machine_is_added_to_any_layout():
