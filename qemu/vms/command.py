@@ -180,7 +180,7 @@ def make_parser() -> argparse.ArgumentParser:
 
     def add(name: str, run: Callable[[Rig, argparse.Namespace], None], purpose: str) -> argparse.ArgumentParser:
         command = commands.add_parser(name, help=purpose, description=f"{purpose[0].upper()}{purpose[1:]}.", allow_abbrev=False)
-        command.add_argument("--name", help="the rig's name (default: default)")
+        command.add_argument("--name", help=f"the rig's name (default: {'all rigs' if name == 'list' else 'default'})")
         command.set_defaults(run=run)
         return command
 

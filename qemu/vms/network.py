@@ -26,6 +26,7 @@ TUNSETIFF, IFF_TAP, IFF_NO_PI = 0x400454ca, 0x2, 0x1000
 ROUTER_SOLICITATION, ROUTER_ADVERTISEMENT = 133, 134
 CONNECT_SECONDS = 5
 NOBODY = 65534
+BRIDGE_MAC = "52:54:00:72:ff:01"  # by default it is that of a port, and so can change when a VM is added
 
 
 def run(*words: str) -> None:
@@ -91,7 +92,7 @@ class Network:
                        "-netdev", "hubport,id=out,hubid=0,netdev=user", "-netdev", "hubport,id=in,hubid=0,netdev=tap"]
             self.uplink = outside.submit(subprocess.Popen, command, stdin=subprocess.DEVNULL, stdout=errors, stderr=errors,
                                          pass_fds=[tap.fileno()]).result()
-        for words in ("link set lo up", "link add br0 up type bridge", f"address add {state.SERVER}/24 dev br0", "link set uplink up",
+        for words in ("link set lo up", f"link add br0 up address {BRIDGE_MAC} type bridge", f"address add {state.SERVER}/24 dev br0", "link set uplink up",
                       f"address add {state.UPLINK}.15/24 dev uplink", f"route add default via {state.HOST}"):
             ip(words)
         self.set_forwarding(has_internet)

@@ -37,7 +37,7 @@ class Progress:
     def show(self, subject: str, state: str, text: str) -> None:
         """A new state is shown at once, and new details now and then."""
         last_state, last_text, when = self.shown.get(subject, ("", "", 0.0))
-        if state != last_state or (text != last_text and time.monotonic() > when + REPEAT_SECONDS):
+        if state != last_state or (text != last_text and (not last_text or time.monotonic() > when + REPEAT_SECONDS)):
             self.shown[subject] = state, text, time.monotonic()
             self.say(f"{subject}: {state}{': ' if text else ''}{text}")
 
@@ -53,9 +53,10 @@ class Progress:
     def find_lack(self, vms: list[dict[str, Any]]) -> str:
         """A VM that the user has switched off, unplugged or removed from the cluster file is not waited for."""
         for vm in vms:
-            self.show(vm["name"], vm["state"], vm["text"] if vm["state"] != "ready" else "")
             if vm["state"] == "held" and vm["code"].startswith("E_"):
                 raise RigError(f"{vm['name']} cannot go on: {vm['text']}")
+            # The boot server also calls a Node held that is merely slow, as on an emulated CPU.
+            self.show(vm["name"], vm["state"].replace("held", "waiting"), vm["text"] if vm["state"] != "ready" else "")
         late = [vm for vm in vms if vm["state"] not in ("ready", "off", "unlisted") and vm["cable"] == "on"]
         if late:
             return "; ".join(f"{vm['name']} is not Ready ({vm['text'] or vm['state']})" for vm in late)

@@ -180,6 +180,8 @@ class Supervisor:
             current = known if is_on and known.get("heard", 0) >= int(self.started[vm.name]) else {}
             if vm.name not in names and not known:
                 current = {"state": "unlisted", "text": f"{self.rig.cluster_file} has no machine with the MAC address {vm.mac}"}
+            elif is_on and not current:
+                current = {"text": "waiting for its firmware"}
             vms.append({**state.describe(vm, is_on), "address": known.get("address", vm.address), "code": current.get("code", ""),
                         "state": current.get("state", "starting" if vm.power else "off"), "text": current.get("text", "")})
         faults = [*self.faults.values(), *([NO_UPLINK] if self.network.uplink.poll() is not None else [])]
