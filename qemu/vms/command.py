@@ -97,7 +97,7 @@ def run_up(rig: Rig, options: argparse.Namespace) -> None:
         rig.ask("start")
     config = rig.load()
     if config.accel != "kvm":
-        print("KVM cannot be used, so the CPUs are emulated and the timeouts are longer. Expect 15 minutes or more.")
+        print("KVM cannot be used, so the CPUs are emulated and the timeouts are longer. Expect 12 minutes or more.")
     print(f"The cluster file is {rig.cluster_file}\n"
           f"The status page is {page_of(config)}, for the user 'operator' with the password in {rig.site}/page-password", flush=True)
     if options.wait:
