@@ -99,6 +99,11 @@ class Sole(Identity):
 
         self.assertIn(f"--register-with-taints={LABEL}:NoSchedule", self.cp1.read(FLAGS))
         self.assertNotIn("taints", self.w1.read(FLAGS))
+        with self.cp1.other_role() as role:
+            role["cluster"]["schedulableControlPlanes"] = True
+            self.cp1.apply()
+            self.assertNotIn("taints", self.cp1.read(FLAGS))
+        self.cp1.apply()
         self.fleet.api("PATCH", node, {"metadata": {"labels": {LABEL: None}}, "spec": {"taints": None}})
         self.assertEqual(marks(), (True, False))
         self.fleet.api("DELETE", node)

@@ -41,7 +41,7 @@ void control_plane_taints(const struct role *role, struct strlist *ret)
 	const json_t *taint;
 	size_t i;
 
-	if (!role_runs_control_plane(role))
+	if (!role_runs_control_plane(role) || role->cluster.schedulable)
 		return;
 	marks = make_marks(role);
 	json_array_foreach(
