@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: MIT
 """A cluster without a load balancer: cluster.controlPlanes and cluster.virtualAddress. And kubelet as the howto had it."""
+import concurrent.futures
 import copy
+import json
 import re
 import subprocess
 import unittest
+import uuid
 
 import fleet
 import images
@@ -37,7 +40,7 @@ def pack_kubelet(folder, release, program):
     return path
 
 
-class Hosts(fleet.FleetCase):
+class ByName(fleet.FleetCase):
     """On the machines of fleet.py. No server of names runs, so all join by the addresses."""
 
     @classmethod
@@ -47,7 +50,12 @@ class Hosts(fleet.FleetCase):
         one_address(cls.fleet.machines)
         for name, machine in cls.fleet.machines.items():
             machine.pods = ("etcd", "kube-apiserver")
+            cls.prepare(machine)
             setattr(cls, name, machine.join())
+
+    @staticmethod
+    def prepare(machine):
+        pass
 
     def asks(self, machine):
         """Real kubectl with the kubeconfig and the files of names that the machine has."""
@@ -59,6 +67,8 @@ class Hosts(fleet.FleetCase):
                                              "--kubeconfig", conf, "get", "--raw", f"/api/v1/nodes/{machine.name}"),
                               env={}, capture_output=True, timeout=120, check=False).returncode == 0
 
+
+class Hosts(ByName):
     def test_1_a_server_ends_and_a_machine_loses_power(self):
         self.assertEqual([servers_of(one)[0] for one in (self.cp1, self.cp2, self.cp3)], ["192.0.2.11", "192.0.2.12", "192.0.2.13"])
         first, second, _ = (self.fleet.machines[f"cp{address[-1]}"] for address in servers_of(self.w1))
@@ -117,6 +127,50 @@ class Hosts(fleet.FleetCase):
         self.assertIn("roll back the upgrade", w1.apply())
         self.assertEqual(w1.read(fleet.KUBELET), f"v{old.version}")
         self.assertIn("done: 0 step", w1.apply())
+
+
+class Subnet(ByName):
+    """In tests/suites-long: "A new subnet" of how-to/replace-hardware.md."""
+
+    @staticmethod
+    def prepare(machine):
+        """A Node knows its machine at another address by the system UUID, which kubelet reports."""
+        machine.uuid = str(uuid.uuid4())
+        machine.host.run("sh", "-ec", "cp -a /sys/class/net /run; mount -t tmpfs none /sys/class; mv /run/net /sys/class;"
+                         f"mkdir -p /sys/class/dmi/id; echo {machine.uuid} >/sys/class/dmi/id/product_uuid")
+
+    def test_all_move_with_their_data(self):
+        machines, precious = self.fleet.machines, "/api/v1/namespaces/default/configmaps"
+        self.fleet.api("POST", precious, {"metadata": {"name": "precious"}})
+        for name, machine in machines.items():
+            self.fleet.api("PATCH", f"/api/v1/nodes/{name}/status", {"status": {"nodeInfo": {"systemUUID": machine.uuid}}})
+        subprocess.run(["ip", "address", "add", "198.51.100.1/24", "dev", "br0"], check=True)
+        for machine in machines.values():
+            machine.stop()
+            machine.address = machine.address.replace("192.0.2.", "198.51.100.")
+            machine.host.run("sh", "-ec", f"ip address flush eth0; ip address add {machine.address}/24 dev eth0; ip route add default via 198.51.100.1")
+            machine.role["node"]["kubelet"]["extraArgs"]["node-ip"] = machine.address
+            if machine is not self.w1:
+                machine.role["cluster"].update(advertiseAddress=machine.address, recover={"id": 1, "on": "cp1"})
+        one_address(machines)
+        self.cp1.boot()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            early = pool.submit(self.cp2.boot)
+            until("cp2 is about to join", lambda: early.done() or self.cp2.exists("var/lib/etcd/promenade/aside/000001"))
+            self.cp1.await_api()
+            self.assertFalse(concurrent.futures.wait([early], 45).done, "it has joined before cp1's peer URL has changed")
+            self.cp1.run("etcd", "watch")  # promenade-move.service
+            self.assertIn("the recovered member's new peer URL", early.result())
+        self.cp2.promote()
+        for machine in (self.cp3, self.w1):
+            machine.boot()
+            machine.promote()
+        for machine in (self.cp1, self.cp2, self.cp3):
+            until(f"{machine.name} has the data", lambda machine=machine: self.fleet.request("GET", f"{precious}/precious", at=machine)[0] == 200)
+        members = json.loads(self.cp1.etcdctl("member", "list", "-w", "json"))["members"]
+        self.assertEqual(sorted((one["peerURLs"], one.get("isLearner")) for one in members),
+                         [([f"https://198.51.100.{number}:2380"], None) for number in (11, 12, 13)])
+        until("the worker reaches the API", lambda: self.asks(self.w1))
 
 
 class Rack(unittest.TestCase):

@@ -347,6 +347,37 @@ static int note_recovery(struct cp_join *join, struct err *err)
 	return env_write_record(env, RECORD_RECOVERED, &id, err);
 }
 
+/* True if the only member has one address for its clients, and another for its peers. */
+static bool is_moving(const struct etcd_members *members)
+{
+	const struct etcd_member *only = members->items;
+	char host[URL_SERVER_SIZE];
+
+	return members->count == 1 && only->peer_urls.count && only->client_urls.count &&
+	       !str_has_prefix(only->peer_urls.items[0],
+		       url_at_port(only->client_urls.items[0], "", host));
+}
+
+/* A machine that has moved during its recovery corrects its peer URL only after its OS has started. A member that joined before
+ * would look for it at the old address. The wait is no error, because the peers may have a network of their own. */
+static int await_move(struct cp_join *join, struct err *err)
+{
+	const struct control_plane_config *config = join->node.config;
+	struct wait wait = {.what = "the recovered member's new peer URL",
+		.since_ms = config->env->now_ms(),
+		.advice = "Look at promenade-move.service on that machine."};
+
+	wait.end_ms = wait.since_ms + 1000ULL * config->role->cluster.timeouts.etcd;
+	for (;;) {
+		struct etcd_members members CLEANUP(etcd_members_done) = {NULL, 0};
+
+		TRY(etcd_member_list(join->etcd, &members, err));
+		if (!is_moving(&members) || config->env->now_ms() >= wait.end_ms)
+			return 0;
+		env_wait(config->env, PAUSE_MS, &wait);
+	}
+}
+
 int cp_join_etcd(struct cp_join *join, struct err *err)
 {
 	const struct env *env = join->node.config->env;
@@ -358,6 +389,8 @@ int cp_join_etcd(struct cp_join *join, struct err *err)
 	if (!join->recovery)
 		TRY(find_etcd(join, err));
 	TRY(connect_etcd(join, err));
+	if (join->recovery)
+		TRY(await_move(join, err));
 	warn_of_version(join);
 	if (join->record.state == JOIN_NEW)
 		TRY(join_record_begin(env, &join->claim, err));
