@@ -118,6 +118,9 @@ void site_done(struct site *site);
 int site_find_link(const struct env *env, const struct cluster_document *document,
 	struct site_link *ret, struct err *err) MUST_USE;
 
+/* For a cluster that does not answer: appends a warning if no control plane is in the subnet of the site's link. */
+void site_warn_of_subnet(const struct site *site, struct buf *ret);
+
 /* A file that the document names: relative to the document, unless it is absolute. */
 void site_path_beside(const struct site *site, const char *name, char ret[PATH_MAX]);
 

@@ -147,3 +147,30 @@ int site_find_link(const struct env *env, const struct cluster_document *documen
 					  : "that of the default route";
 	return check_range(&document->serve, ret, err);
 }
+
+void site_warn_of_subnet(const struct site *site, struct buf *ret)
+{
+	const struct cluster_document *document = &site->document;
+	const struct cluster_machine *stranded = NULL;
+	char own[ADDRESS_TEXT_MAX];
+	size_t count = 0;
+
+	for (size_t i = 0; i < document->machine_count; i++) {
+		const struct cluster_machine *machine = &document->machines[i];
+		const char *address = machine->advertise_address;
+
+		if (holds(&site->link, address))
+			return;
+		if (address && !strchr(address, ':') && !machine->match.cloud && !count++)
+			stranded = machine;
+	}
+	if (!stranded || document->serve.relayed.count)
+		return;
+	address_format(&site->link.address, own);
+	buf_printf(ret,
+		"the cluster does not answer, and the advertiseAddress %s of %s is outside this host's subnet (%s/%u). If the subnet has changed, give %s, as \"A new subnet\" in how-to/replace-hardware.md describes",
+		stranded->advertise_address, stranded->name, own,
+		site->link.address.prefix_len,
+		count > 1 ? "each control plane a new advertiseAddress and add 'recover'"
+			  : "it a new advertiseAddress");
+}

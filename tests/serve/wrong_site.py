@@ -56,6 +56,19 @@ def case_the_site_is_missing():
     has(promenade("serve", "--new-cluster", DOCUMENT, status=1), "Starting over")
 
 
+def case_the_subnet_has_changed():
+    first, worker = pair()
+    write(first, worker)
+    promenade("serve", "--write", DOCUMENT)
+    (LAB / "cluster-exists").touch()
+    assert "subnet" not in promenade("serve", "--write", DOCUMENT)
+    DOCUMENT.write_text(DOCUMENT.read_text().replace("10.9.0.11", "192.0.2.11"))
+    with Serve() as serve, Browser() as browser:
+        browser.shows("advertiseAddress 192.0.2.11 of", "#needs")
+        has(serve.said(), "outside this host's subnet .* give it a new advertiseAddress")
+        promenade("serve", "--confirm", DOCUMENT)
+
+
 def case_the_cluster_answers_after_new_keys_were_generated():
     first, worker = pair()
     write(first, worker)

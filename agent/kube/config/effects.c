@@ -63,7 +63,7 @@ static const struct effect effects[] = {
 	{"role", EFFECT_REBOOT, false,
 		"a worker can become a control plane, but a control plane must leave first"},
 	{"advertiseAddress", EFFECT_NEXT_BOOT, true,
-		"only a sole control plane can move; any other must leave first"},
+		"only a sole control plane can move; any other must leave first, unless all move with 'recover'"},
 	{"os.install.disk.wwn os.install.disk.serial os.install.disk.byPath",
 		EFFECT_NEXT_BOOT, false,
 		"if this is not the disk that has the OS, the machine installs a new OS there, or is held"},

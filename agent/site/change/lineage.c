@@ -403,6 +403,9 @@ int lineage_compare(const struct site *site, const struct lineage_query *query,
 	}
 	if (query->failure == -E_TLS)
 		other_cluster_warn(site, ret);
+	else if (!query->is_dry &&
+		 (query->failure == -E_NET || query->failure == -E_TIMEOUT))
+		site_warn_of_subnet(site, ret);
 	/* A cluster that cannot store the marker may need an add-on changed to recover, and the next round tries again. */
 	if (!result.head || query->is_dry ||
 		write_marker(query->api, &marker, result.head, &(struct err)ERR_INIT) < 0)
@@ -434,7 +437,8 @@ int lineage_check(const struct site *site, bool is_dry, struct buf *ret, struct 
 int lineage_confirm(const struct site *site, struct err *err)
 {
 	struct ledger ledger CLEANUP(ledger_done) = {.site = site, .lock = -1};
-	struct buf warning CLEANUP(buf_done) = BUF_INIT;
+	struct buf warning CLEANUP(buf_done) = BUF_INIT,
+			   foreign CLEANUP(buf_done) = BUF_INIT;
 	json_t *served CLEANUP(json_done) = NULL, *given CLEANUP(json_done) = NULL;
 	struct history *history = &ledger.history;
 	int rc = 0;
@@ -455,7 +459,9 @@ int lineage_confirm(const struct site *site, struct err *err)
 	rc = lineage_check(site, false, &warning, err);
 	if (rc < 0)
 		return rc;
-	if ((rc == 0 && warning.len) || other_cluster_blocks(site, NULL))
+	if (rc == 0 && warning.len)
+		other_cluster_warn(site, &foreign);
+	if (foreign.len || other_cluster_blocks(site, NULL))
 		return err_set(err, E_TRUST,
 			"'%s' does not have the keys of the cluster, so nothing is confirmed. See \"If the site directory is lost\" in how-to/move-the-boot-server.md",
 			site->folder);

@@ -10,7 +10,8 @@
 int lineage_advance(const struct site *site, struct err *err) MUST_USE;
 
 /* Compares the site with its cluster. Returns 0 if the site is up to date, and stores its revision in the cluster. Returns 1 if it
- * is out of date. Appends a warning to ret in that case, and if another cluster answers. Errors: those of api_get(), errno. */
+ * is out of date. Appends a warning to ret in that case, if another cluster answers, and if the subnet seems to have changed.
+ * Errors: those of api_get(), errno. */
 int lineage_compare(const struct site *site, const struct lineage_query *query,
 	struct buf *ret, struct err *err) MUST_USE;
 
