@@ -186,6 +186,7 @@ static const struct fact_field top_fields[] = {
 	TEXT(struct facts, lease.hostname),
 	TEXT(struct facts, lease.domain),
 	FIELD(struct facts, lease.mtu, UINT),
+	FIELD(struct facts, lease.has_routes, BOOL),
 	TEXT(struct facts, lease.client_id),
 	TEXT(struct facts, instance.id),
 	TEXT(struct facts, instance.hostname),

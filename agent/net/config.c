@@ -213,6 +213,8 @@ int config_to_lease(const struct nlmsg_link *link, const struct net_config *conf
 	(void)str_copy(lease.hostname, sizeof(lease.hostname), config->hostname);
 	(void)str_copy(lease.domain, sizeof(lease.domain), config->domain);
 	lease.mtu = config->mtu;
+	for (size_t i = 0; i < config->route_count; i++)
+		lease.has_routes |= config->routes[i].destination.prefix_len != 0;
 	list_addresses(config->dns, config->dns_count, &lease.dns);
 	list_addresses(config->ntp, config->ntp_count, &lease.ntp);
 	if (lease.dns.failed || lease.ntp.failed) {

@@ -31,6 +31,10 @@ from testrig import commands, container, dnsmasq, namespace, tally, wait
 TOP = pathlib.Path(__file__).resolve().parents[2]
 MAC = "52:54:00:12:34:56"
 FIXED = "ip=192.0.2.33::192.0.2.1:255.255.255.0::eth0:off"
+CONTROL_PLANE = f"""node: {{kubelet: {{binary: /usr/bin/kubelet}}}}
+cluster: {{action: join, role: control-plane, version: "1.34.3", advertiseAddress: %s, endpoint: "https://192.0.2.2:6443",
+  caCertHashes: ["sha256:{"1" * 64}"], credential: {{url: "https://192.0.2.1/credential"}}}}
+"""
 WORK = "/mnt"  # a tmpfs there, seen by nobody else
 SUITE = "trixie"
 PACKAGES = ("systemd dbus dhcpcd-base isc-dhcp-client udhcpc ifupdown network-manager netplan.io "
@@ -295,7 +299,8 @@ class Rig:
         run("ip", "address", "add", "fd00:77::1/64", "dev", "srv", "nodad")
         run("ip", "link", "set", "srv", "up")
         self.leases = work / "leases"
-        self.processes.append(commands.start(*dnsmasq.command(*dhcpd, link="srv", leases=self.leases), log=work / "dnsmasq.log"))
+        self.dhcpd = commands.start(*dnsmasq.command(*dhcpd, link="srv", leases=self.leases), log=work / "dnsmasq.log")
+        self.processes.append(self.dhcpd)
         self.root = work / "root"
         (work / "run").mkdir()
         container.mount_overlay(root, work)
@@ -378,7 +383,7 @@ def set_up_os(rig, files, client):
 
 
 def attempt(name, tools, root, mode):
-    """None, or what is wrong. mode: pinned, fixed (address by ip=), ipv6 (DHCPv6 alone) or unpinned."""
+    """None, or what is wrong. mode: pinned, fixed (address by ip=), advertised (by a control plane), ipv6 (DHCPv6 alone) or unpinned."""
     manager, files, script, client, _ = SCENARIOS[name]
     with tempfile.TemporaryDirectory(dir=WORK) as tmp:
         rig = Rig(pathlib.Path(tmp), root, DHCPD6 if mode == "ipv6" else DHCPD)
@@ -386,7 +391,9 @@ def attempt(name, tools, root, mode):
             facts = rig.initramfs(tools[0], [FIXED] if mode == "fixed" else [])
             before = facts["address"].split("/")[0]
             set_up_os(rig, files, client)
-            said = rig.pin(tools[1], manager, facts) if mode != "unpinned" else ""
+            said = rig.pin(tools[1], manager, facts, CONTROL_PLANE % before if mode == "advertised" else "") if mode != "unpinned" else ""
+            if mode == "advertised":
+                rig.dhcpd.kill()
             rig.start_os(script)
             after = rig.wait_address("ens3", "-6" if mode == "ipv6" else "-4")
             leased = rig.leased()
@@ -442,7 +449,7 @@ def judge(mode, before, after, leased):
 def modes(name):
     if name in OWN:
         return ["own"]
-    return ["pinned", "fixed"] + (["unpinned"] if SCENARIOS[name][4] else []) + (
+    return ["pinned", "fixed"] + (["advertised"] if name in ("networkd", "networkmanager", "netplan", "ifupdown-dhcpcd") else []) + (["unpinned"] if SCENARIOS[name][4] else []) + (
         ["ipv6"] if SCENARIOS[name][0] != "ifupdown" else [])
 
 

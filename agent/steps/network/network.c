@@ -11,6 +11,7 @@
 
 #include "base/log.h"
 #include "formats/json.h"
+#include "net/address.h"
 #include "role/yaml.h"
 #include "steps/network/network_map.h"
 #include "steps/network/network_pin.h"
@@ -107,6 +108,11 @@ static void write_networkd(
 			pin->lease->mac);
 	else
 		map_add_networkd(&pin->map, pin->map.links, text);
+	if (pin->lease == &pin->os->fixed_lease && pin->lease->ntp.count) {
+		buf_add_str(text, "\n[Network]\nNTP=");
+		buf_add_list(text, &pin->lease->ntp, " ");
+		buf_add_str(text, "\n");
+	}
 	if (pin->mtu && !(link && link->mtu))
 		buf_printf(text, "\n[Link]\nMTUBytes=%u\n", pin->mtu);
 	add_networkd_duid(pin, text);
@@ -441,6 +447,25 @@ static bool names_address(const struct role *role)
 	return role->cluster.advertise_address != NULL;
 }
 
+/* True if the OS will have only this boot's lease, in whose subnet the control plane's address is not. */
+static bool is_stranded(const struct role *role, const struct os_network *os,
+	const struct node_address *address)
+{
+	struct address advertised, subnet;
+
+	if (!role->cluster.advertise_address || !address->certain ||
+		strcmp(address->address, os->lease->address) != 0 ||
+		!address_parse(role->cluster.advertise_address, &advertised) ||
+		!address_parse(os->lease->address, &subnet))
+		return false;
+	subnet.prefix_len = os->lease->prefix_len;
+	for (size_t i = 0; i < os->count; i++)
+		if (strcmp(os->links[i].address, role->cluster.advertise_address) == 0)
+			return false;
+	return advertised.family == subnet.family &&
+	       !address_in_prefix(&subnet, &advertised);
+}
+
 /* Writes into text what a person should know of the address that the node will have: that
  * it is not pinned, not certain, or another one; else "". */
 static int describe_address(
@@ -459,7 +484,12 @@ static int describe_address(
 	if (address.link)
 		(void)snprintf(place, sizeof(place), "'%s' line %u",
 			address.link->place.path, address.link->place.line);
-	if (lease->kind[0] && !address.certain && !names_address(context->role))
+	if (is_stranded(context->role, &os, &address))
+		(void)snprintf(text, ERR_TEXT_MAX,
+			"this control plane needs the address %s, but its link is in another subnet, with %s/%u. If the subnet has changed, change advertiseAddress: see \"A new subnet\" in how-to/replace-hardware.md",
+			context->role->cluster.advertise_address, lease->address,
+			lease->prefix_len);
+	else if (lease->kind[0] && !address.certain && !names_address(context->role))
 		(void)snprintf(text, ERR_TEXT_MAX,
 			"the installed OS has no %s '%s', which has the address %s in this boot: let the role's 'network' make one, or the OS's own configuration, and name the node's address as node-ip in node.kubelet.extraArgs",
 			lease->kind, lease->link, lease->address);

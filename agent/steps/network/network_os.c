@@ -352,7 +352,7 @@ static bool leaves_boot_link(const struct os_network *os)
 }
 
 /* Each link may have another manager. NetworkManager has those that no file names. */
-int os_network_read(
+static int read_managers(
 	const struct step_context *context, struct os_network *ret, struct err *err)
 {
 	enum fact_network_manager managers[PROBE_NETWORK_MANAGERS];
@@ -388,5 +388,35 @@ int os_network_read(
 		other = start;
 		break;
 	}
+	return 0;
+}
+
+/* etcd and the API server cannot follow a new lease, so a control plane's address becomes static. The OS keeps DHCP where that would
+ * cost it a route or its time servers, or where a static address cannot be added to its configuration. */
+static void fix_lease(const struct role *role, struct os_network *os)
+{
+	const struct fact_lease *lease = os->lease;
+	const char *advertised = role->cluster.advertise_address;
+	struct node_address fixed;
+
+	if (!advertised || strcmp(advertised, lease->address) != 0 ||
+		!str_has_prefix(lease->client_id, "01") || lease->has_routes ||
+		role->network.present ||
+		(lease->ntp.count && !role->ntp.count &&
+			os->manager != FACT_NETWORK_NETWORKD))
+		return;
+	os->fixed_lease = *lease;
+	*os->fixed_lease.client_id = '\0';
+	os->lease = &os->fixed_lease;
+	fixed = os_node_address(os);
+	if (!fixed.certain || strcmp(fixed.address, advertised) != 0)
+		os->lease = lease;
+}
+
+int os_network_read(
+	const struct step_context *context, struct os_network *ret, struct err *err)
+{
+	TRY(read_managers(context, ret, err));
+	fix_lease(context->role, ret);
 	return 0;
 }

@@ -58,7 +58,8 @@ struct os_link {
 struct os_network {
 	const struct env *env;
 	const struct facts *facts;
-	const struct fact_lease *lease;
+	const struct fact_lease *lease; /* that of the facts, or fixed_lease */
+	struct fact_lease fixed_lease;  /* a shallow copy, as if no server had given it */
 	enum fact_network_manager manager;
 	struct os_link *links; /* of networkd and netplan in the order in which networkd
 				  compares them; the first that matches counts */
