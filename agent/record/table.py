@@ -114,6 +114,7 @@ SITE = [
     Row("SITE_ADDONS", "addons/", PRIVATE, "various", "", "Downloaded manifests and charts, the rendered charts, and Helm."),
     Row("SITE_REGISTRIES", "registries/", PRIVATE, "various", "", "`registries`, in the formats of skopeo and Helm."),
     Row("SITE_SNAPSHOT", "served.json", PRIVATE, "JSON", "", "The cluster file as it was last served, for `promenade plan`."),
+    Row("SITE_SUBNET", "cluster-subnet", PUBLIC, "one value", "", "The boot server's address and prefix length when a control plane was last in its subnet."),
     Row("SITE_VERSION", "cluster-version", PUBLIC, "one value", "", "The minor version of Kubernetes that all control planes were last known to run."),
     Row("SITE_REVISIONS", "revisions.json", PRIVATE, "JSON", "", "The recent revisions of each role."),
     Row("SITE_APPLIED", "applied.json", PRIVATE, "JSON", "", "The revision that each machine last applied."),

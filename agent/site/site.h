@@ -118,7 +118,10 @@ void site_done(struct site *site);
 int site_find_link(const struct env *env, const struct cluster_document *document,
 	struct site_link *ret, struct err *err) MUST_USE;
 
-/* For a cluster that does not answer: appends a warning if no control plane is in the subnet of the site's link. */
+/* Remembers the subnet of the site's link if a control plane is in it. Errors: errno. */
+int site_record_subnet(const struct site *site, struct err *err) MUST_USE;
+
+/* For a cluster that does not answer: appends a warning if the site's link has left the subnet of the control planes. */
 void site_warn_of_subnet(const struct site *site, struct buf *ret);
 
 /* A file that the document names: relative to the document, unless it is absolute. */

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "record/record.h"
 #include "site/site.h"
 
 /* How well a link fits; the best one is taken. */
@@ -148,29 +149,60 @@ int site_find_link(const struct env *env, const struct cluster_document *documen
 	return check_range(&document->serve, ret, err);
 }
 
+/* The first control plane in the link's subnet, or NULL. */
+static const struct cluster_machine *find_control_plane(
+	const struct cluster_document *document, const struct site_link *link)
+{
+	for (size_t i = 0; i < document->machine_count; i++)
+		if (holds(link, document->machines[i].advertise_address))
+			return &document->machines[i];
+	return NULL;
+}
+
+int site_record_subnet(const struct site *site, struct err *err)
+{
+	char own[ADDRESS_TEXT_MAX];
+	struct str_path line;
+
+	/* A site that is only inspected has a link without a name. */
+	if (!*site->link.name || !find_control_plane(&site->document, &site->link))
+		return 0;
+	address_format(&site->link.address, own);
+	line = str_path("%s/%u\n", own, site->link.address.prefix_len);
+	return site_put(site, RECORD_SITE_SUBNET, BUF_OF(line.text), err);
+}
+
+static bool read_earlier_subnet(const struct site *site, struct site_link *ret)
+{
+	char line[64], *slash = NULL;
+	uint64_t prefix_len = 0;
+
+	if (fs_read_line(site->fd, RECORD_SITE_SUBNET, line, sizeof(line)) == 0)
+		slash = strchr(line, '/');
+	if (!slash)
+		return false;
+	*slash = '\0';
+	if (!address_parse(line, &ret->address) ||
+		!str_to_u64(slash + 1, 32, &prefix_len))
+		return false;
+	ret->address.prefix_len = (unsigned int)prefix_len;
+	return true;
+}
+
 void site_warn_of_subnet(const struct site *site, struct buf *ret)
 {
-	const struct cluster_document *document = &site->document;
 	const struct cluster_machine *stranded = NULL;
+	struct site_link earlier = {.name = ""};
 	char own[ADDRESS_TEXT_MAX];
-	size_t count = 0;
 
-	for (size_t i = 0; i < document->machine_count; i++) {
-		const struct cluster_machine *machine = &document->machines[i];
-		const char *address = machine->advertise_address;
-
-		if (holds(&site->link, address))
-			return;
-		if (address && !strchr(address, ':') && !machine->match.cloud && !count++)
-			stranded = machine;
-	}
-	if (!stranded || document->serve.relayed.count)
+	if (!find_control_plane(&site->document, &site->link) &&
+		read_earlier_subnet(site, &earlier))
+		stranded = find_control_plane(&site->document, &earlier);
+	if (!stranded)
 		return;
 	address_format(&site->link.address, own);
 	buf_printf(ret,
-		"the cluster does not answer, and the advertiseAddress %s of %s is outside this host's subnet (%s/%u). If the subnet has changed, give %s, as \"A new subnet\" in how-to/replace-hardware.md describes",
+		"the cluster does not answer, and the advertiseAddress %s of %s is no longer in this host's subnet (%s/%u). If the subnet has changed, give each control plane a new advertiseAddress, and add 'recover' if there are several: see \"A new subnet\" in how-to/replace-hardware.md",
 		stranded->advertise_address, stranded->name, own,
-		site->link.address.prefix_len,
-		count > 1 ? "each control plane a new advertiseAddress and add 'recover'"
-			  : "it a new advertiseAddress");
+		site->link.address.prefix_len);
 }

@@ -4,7 +4,7 @@ import json
 import shutil
 
 from browser import Browser
-from stage import DOCUMENT, LAB, WORK, Machine, Serve, has, pair, promenade, until, write
+from stage import DOCUMENT, LAB, WORK, Machine, Serve, has, pair, promenade, sh, until, write
 from testrig import web, x509
 
 WAY_BACK = "a Kubernetes API answers at https://10.9.0.11:6443, .* \"If the site directory is lost\""
@@ -62,11 +62,11 @@ def case_the_subnet_has_changed():
     promenade("serve", "--write", DOCUMENT)
     (LAB / "cluster-exists").touch()
     assert "subnet" not in promenade("serve", "--write", DOCUMENT)
-    DOCUMENT.write_text(DOCUMENT.read_text().replace("10.9.0.11", "192.0.2.11"))
-    with Serve() as serve, Browser() as browser:
-        browser.shows("advertiseAddress 192.0.2.11 of", "#needs")
-        has(serve.said(), "outside this host's subnet .* give it a new advertiseAddress")
-        promenade("serve", "--confirm", DOCUMENT)
+    sh("ip address flush boot; ip address add 192.0.2.1/24 dev boot")
+    has(promenade("serve", "--write", DOCUMENT), "advertiseAddress 10.9.0.11 of .* is no longer in this host's subnet .192.0.2.1/24")
+    promenade("serve", "--confirm", DOCUMENT)
+    (LAB / "cluster-subnet").unlink()
+    assert "subnet" not in promenade("serve", "--write", DOCUMENT), "a boot server may always have been in another subnet"
 
 
 def case_the_cluster_answers_after_new_keys_were_generated():

@@ -394,6 +394,8 @@ int lineage_compare(const struct site *site, const struct lineage_query *query,
 	struct marker marker CLEANUP(marker_done) = {.map = NULL};
 	struct history result = {.head = 0};
 
+	if (!query->is_dry)
+		TRY(site_record_subnet(site, err));
 	if (query->api)
 		TRY(read_marker(site, query, &marker, err));
 	TRY(note_verdict(site, query, &marker, &result, err));
