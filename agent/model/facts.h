@@ -91,7 +91,7 @@ struct fact_lease {
 	char hostname[256];
 	char domain[256];
 	unsigned int mtu; /* 0: not given */
-	bool has_routes;  /* other than the default route */
+	bool has_routes;  /* other than one default route through its own subnet */
 	/* What the DHCP server knows the machine by, as hex: option 61 as it was sent; of
 	 * DHCPv6 "ff", the IAID and the DUID (RFC 4361). "": no server gave the address. */
 	char client_id[128];

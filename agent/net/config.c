@@ -213,8 +213,10 @@ int config_to_lease(const struct nlmsg_link *link, const struct net_config *conf
 	(void)str_copy(lease.hostname, sizeof(lease.hostname), config->hostname);
 	(void)str_copy(lease.domain, sizeof(lease.domain), config->domain);
 	lease.mtu = config->mtu;
-	for (size_t i = 0; i < config->route_count; i++)
-		lease.has_routes |= config->routes[i].destination.prefix_len != 0;
+	lease.has_routes =
+		config->route_count > 1 ||
+		(config->route_count && config->address.family == AF_INET &&
+			!(gateway && address_in_prefix(&config->address, gateway)));
 	list_addresses(config->dns, config->dns_count, &lease.dns);
 	list_addresses(config->ntp, config->ntp_count, &lease.ntp);
 	if (lease.dns.failed || lease.ntp.failed) {

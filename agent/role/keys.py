@@ -459,8 +459,8 @@ ROLE = [
         applies if the OS uses DHCP for the NIC or does not configure it. The OS's static addresses, routes, DNS
         servers, MTU, bonds, bridges and VLANs are kept. A static address on the NIC becomes the address of kubelet and
         the control plane. If the configuration does not determine the address, kubelet detects it; for a control plane,
-        see `cluster.advertiseAddress`. If that is the address of the lease, the OS gets it as a static address, unless it
-        would lose a route or a time server of the lease."""),
+        see `cluster.advertiseAddress`. If that is the address of the lease, and the OS has plain DHCP from systemd-networkd
+        or netplan, the address becomes static. The lease is then not renewed, so reserve the address."""),
     Key("node.installAgent", BOOL.default(True), "install_agent", "Installs the agent and its units in the OS."),
     Key("node.sysctl", map_of(SYSCTL_KEY, LINE, 256, "integer"), "sysctl", """
         Sysctls in addition to those that pods need. Integers need no quotes."""),

@@ -449,7 +449,7 @@ def judge(mode, before, after, leased):
 def modes(name):
     if name in OWN:
         return ["own"]
-    return ["pinned", "fixed"] + (["advertised"] if name in ("networkd", "networkmanager", "netplan", "ifupdown-dhcpcd") else []) + (["unpinned"] if SCENARIOS[name][4] else []) + (
+    return ["pinned", "fixed"] + (["advertised"] if name in ("networkd", "netplan") else []) + (["unpinned"] if SCENARIOS[name][4] else []) + (
         ["ipv6"] if SCENARIOS[name][0] != "ifupdown" else [])
 
 

@@ -452,6 +452,7 @@ static bool is_stranded(const struct role *role, const struct os_network *os,
 	const struct node_address *address)
 {
 	struct address advertised, subnet;
+	size_t connected = 0;
 
 	if (!role->cluster.advertise_address || !address->certain ||
 		strcmp(address->address, os->lease->address) != 0 ||
@@ -460,9 +461,11 @@ static bool is_stranded(const struct role *role, const struct os_network *os,
 		return false;
 	subnet.prefix_len = os->lease->prefix_len;
 	for (size_t i = 0; i < os->count; i++)
-		if (strcmp(os->links[i].address, role->cluster.advertise_address) == 0)
+		if (*os->links[i].address)
 			return false;
-	return advertised.family == subnet.family &&
+	for (size_t i = 0; i < os->facts->nic_count; i++)
+		connected += os->facts->nics[i].carrier == 1;
+	return connected <= 1 && advertised.family == subnet.family &&
 	       !address_in_prefix(&subnet, &advertised);
 }
 

@@ -47,6 +47,10 @@ static const struct rule networkd[] = {/* systemd.network(5) */
 	{"DHCP*", "ClientIdentifier", FLAG(identified), "^mac"},
 	{"DHCP*", "ClientIdentifier", FLAG(pinned), "mac"},
 	{"DHCP*", "DUID*", FLAG(identified), NULL},
+	{"DHCP*", "Route*", FLAG(selective), NULL},
+	{"DHCP*", "UseDNS", FLAG(selective), NULL},
+	{"DHCP*", "UseGateway", FLAG(selective), NULL},
+	{"DHCP*", "UseRoutes", FLAG(selective), NULL},
 	{"DHCP*", "IAID", FLAG(identified), NULL}, {NULL, NULL, 0, NULL}};
 
 static const struct rule keyfile[] = {/* nm-settings-keyfile(5) */
@@ -391,8 +395,26 @@ static int read_managers(
 	return 0;
 }
 
-/* etcd and the API server cannot follow a new lease, so a control plane's address becomes static. The OS keeps DHCP where that would
- * cost it a route or its time servers, or where a static address cannot be added to its configuration. */
+/* True if a static address, gateway and DNS servers can replace the lease without any other change. Only systemd-networkd takes
+ * them in addition to the OS's own settings, and a static default route would outrank that of another link. */
+static bool is_plain(const struct role *role, const struct os_network *os)
+{
+	const bool keeps_time = !os->lease->ntp.count || role->ntp.count;
+
+	for (size_t i = 0; i < os->count; i++) {
+		const struct os_link *link = &os->links[i];
+
+		if (link->selective || link->renderer == FACT_NETWORK_NETWORKMANAGER ||
+			(link->other && link->present && (link->dhcp || *link->address)))
+			return false;
+	}
+	return !role->network.present && !os->lease->has_routes &&
+	       (os->manager == FACT_NETWORK_NETWORKD ||
+		       (os->manager == FACT_NETWORK_NETPLAN && keeps_time &&
+			       os->renderer != FACT_NETWORK_NETWORKMANAGER));
+}
+
+/* etcd and the API server cannot follow a new lease, so a control plane's address becomes static. */
 static void fix_lease(const struct role *role, struct os_network *os)
 {
 	const struct fact_lease *lease = os->lease;
@@ -400,10 +422,7 @@ static void fix_lease(const struct role *role, struct os_network *os)
 	struct node_address fixed;
 
 	if (!advertised || strcmp(advertised, lease->address) != 0 ||
-		!str_has_prefix(lease->client_id, "01") || lease->has_routes ||
-		role->network.present ||
-		(lease->ntp.count && !role->ntp.count &&
-			os->manager != FACT_NETWORK_NETWORKD))
+		!str_has_prefix(lease->client_id, "01") || !is_plain(role, os))
 		return;
 	os->fixed_lease = *lease;
 	*os->fixed_lease.client_id = '\0';

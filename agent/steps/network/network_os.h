@@ -39,16 +39,17 @@ struct os_link {
 	bool more;             /* has other addresses, routes, DNS servers or commands */
 	bool identified;       /* DHCP: a person chose another client identifier or MAC */
 	bool pinned;           /* DHCP: a person chose the MAC, as we do */
-	bool mine;             /* is the boot link, by its MAC or name */
-	bool other;            /* is another link, or for another kind of machine */
-	bool present;          /* and that one is in the machine */
-	bool listed;           /* has names: those of several lines add up */
-	bool named;            /* is of one name, so that no other link can be it */
-	bool partial;          /* depends on more than MAC and name */
-	bool idle;             /* is not brought up */
-	bool doubtful;         /* the manager may leave it to another program */
-	bool port;             /* belongs to a bond or bridge */
-	bool virtual;          /* is no NIC: a bond, a bridge, a VLAN */
+	bool selective; /* DHCP: a person chose how its routes or DNS servers are used */
+	bool mine;      /* is the boot link, by its MAC or name */
+	bool other;     /* is another link, or for another kind of machine */
+	bool present;   /* and that one is in the machine */
+	bool listed;    /* has names: those of several lines add up */
+	bool named;     /* is of one name, so that no other link can be it */
+	bool partial;   /* depends on more than MAC and name */
+	bool idle;      /* is not brought up */
+	bool doubtful;  /* the manager may leave it to another program */
+	bool port;      /* belongs to a bond or bridge */
+	bool virtual;   /* is no NIC: a bond, a bridge, a VLAN */
 	bool above; /* is a VLAN, perhaps of the boot link, which needs no address then */
 	/* netplan: networkd or NetworkManager, whichever configures it; NONE: the default */
 	enum fact_network_manager renderer;

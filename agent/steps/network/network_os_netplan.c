@@ -84,6 +84,7 @@ static int take_definition(struct os_network *os, const struct tree_node *node,
 	link->virtual = !ethernet || strcmp(node->key, "lo") == 0;
 	link->mtu |= tree_child(node, "mtu") != NULL;
 	link->more |= tree_child(node, "routes") || tree_child(node, "nameservers");
+	link->selective |= tree_child(node, "dhcp4-overrides") != NULL;
 	if (dhcp)
 		link->dhcp = is_true(dhcp);
 	link->partial |= tree_child(match, "driver") != NULL;
