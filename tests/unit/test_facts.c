@@ -93,7 +93,8 @@ static void reads_what_it_renders(void **state)
 				   "lease.prefix_len=24\n"
 				   "lease.dns.0=192.0.2.2\n"
 				   "lease.dns.1=192.0.2.3\n"
-				   "lease.mtu=1500\n";
+				   "lease.mtu=1500\n"
+				   "lease.has_routes=false\n";
 	struct facts facts CLEANUP(facts_done) = parse(text);
 	struct buf again CLEANUP(buf_done) = BUF_INIT;
 
@@ -167,7 +168,7 @@ static void every_field_makes_the_round(void **state)
 	assert_memory_equal(again.swaps, facts.swaps, sizeof(*facts.swaps));
 	assert_memory_equal(&again.target, &facts.target, sizeof(facts.target));
 	/* The members of the structs of facts.h, counted there. */
-	assert_int_equal(seed - 5, 120);
+	assert_int_equal(seed - 5, 121);
 }
 
 static void refuse(const char *text, size_t len, const char *word)
