@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import time
 
 from architecture import Arm, install_package, start_upstream
 from artifacts import ARTIFACTS, role_of
@@ -218,19 +217,20 @@ def case_a_registry_that_limits_its_rate_is_left_alone():
     script, log = WORK / "bin/skopeo", WORK / "limited"
     script.parent.mkdir()
     script.write_text(f"""#!/bin/sh
-        case "$*" in *mirror.example*) [ -e {WORK}/lifted ] || {{ echo >>{log}; echo 'level=fatal msg="toomanyrequests: slow down"'; exit 1; }}; esac
+        case "$*" in *mirror.example*) cut -d ' ' -f 1 /proc/uptime >>{log}
+            [ -e {WORK}/lifted ] || {{ echo 'level=fatal msg="toomanyrequests: slow down"'; exit 1; }}; esac
         exec /usr/bin/skopeo "$@"\n""")
     script.chmod(0o755)
     env = {**os.environ, "PATH": f"{script.parent}:{os.environ['PATH']}"}
     keys = {**FETCHING, "manifests": pod("mirror.example/a:1", "mirror.example/b:1", "cdn.example/c:1")}
     write(*pair(), **keys)
     has(promenade("serve", "--write", DOCUMENT, env=env), "pull mirror.example/a:1 themselves: .*toomanyrequests", "pull mirror.example/b:1 themselves")
-    assert log.read_text() == "\n" and "image-cdn.example_c_1.tar" in images_of("w1")
+    assert len(log.read_text().split()) == 1 and "image-cdn.example_c_1.tar" in images_of("w1")
     with Serve(env=env) as serve:
         serve.says("b:1 themselves")
-        began = time.monotonic()
         serve.takes(*pair(), Machine("w2", 22), **keys)
         serve.settle()
-        assert log.read_text() == "\n\n" or time.monotonic() > began + 14, "a save does not end the back-off"
         (WORK / "lifted").touch()
         until(lambda: sum("mirror.example" in name for name in images_of("w2")) == 2)
+    _, refused, again, *_ = map(float, log.read_text().split())
+    assert again - refused > 14, "neither the other image nor a save ends the back-off"

@@ -169,7 +169,7 @@ function downloads({ clusterFile = {}, progress }) {
     return [];
   return [make("li", { id: "progress", class: "cause waiting" }, make("b", { class: "count" }, "\u2193"),
     make("div", {}, make("p", {}, make("b", {}, "Downloading. "),
-      isPending ? "The saved cluster file takes effect when its downloads and charts are ready." : "Nothing waits for these files."),
+      isPending ? "The saved cluster file takes effect when its downloads and charts are ready." : "The cluster file is in effect meanwhile."),
       progress && make("p", {}, `${progress.done} of ${progress.total} files, ${(progress.bytes / 2 ** 20).toFixed(1)} MiB written`)))];
 }
 
