@@ -8,6 +8,7 @@ import socket
 import ssl
 import struct
 import tempfile
+import time
 from typing import Any
 
 import yaml
@@ -60,6 +61,20 @@ def resolves(server: str, name: str) -> bool:
         client.sendto(identifier + struct.pack("!5H", 0x100, 1, 0, 0, 0) + labels + b"\0" + struct.pack("!2H", 1, 1), (server, 53))
         answer = client.recv(4096)
     return len(answer) > 12 and answer[:2] == identifier and answer[3] & 15 == 0 and answer[6:8] != b"\0\0"
+
+
+def find_stale_node(rig: Rig, api: str, started: dict[str, float]) -> str:
+    """After a power cut, a Node stays Ready until the cluster notices. Returns "" if each Node has been Ready since its VM started."""
+    try:
+        nodes = get(rig, api, "/api/v1/nodes").get("items", [])
+    except (OSError, ValueError, http.client.HTTPException):
+        return "the API server does not answer"
+    heartbeats = {node["metadata"]["name"]: one.get("lastHeartbeatTime") or "" for node in nodes
+                  for one in node["status"].get("conditions", ()) if (one["type"], one["status"]) == ("Ready", "True")}
+    for name, since in started.items():
+        if heartbeats.get(name, "") <= time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(since)):
+            return f"the kubelet of {name} has not reported since it was switched on"
+    return ""
 
 
 def find_dns_fault(rig: Rig, api: str, addresses: dict[str, str]) -> str:

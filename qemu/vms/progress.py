@@ -60,8 +60,8 @@ class Progress:
         late = [vm for vm in vms if vm["state"] not in ("ready", "off", "unlisted") and vm["cable"] == "on"]
         if late:
             return "; ".join(f"{vm['name']} is not Ready ({vm['text'] or vm['state']})" for vm in late)
-        if fault := str(self.rig.ask("dns")):
-            self.show("DNS", "waiting", fault)
+        if fault := str(self.rig.ask("probe")):
+            self.show("cluster", "waiting", fault)
             time.sleep(DNS_SECONDS)
         return fault
 

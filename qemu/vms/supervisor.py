@@ -189,13 +189,15 @@ class Supervisor:
             faults.append(f"'{self.rig.cluster_file}' is refused: {view['clusterFile']['text']}")
         return {"vms": vms, "faults": faults}
 
-    def do_dns(self) -> str:
+    def do_probe(self) -> str:
+        """What the cluster still lacks when the boot server sees all Nodes Ready, or ""."""
         names = self.listed_names()
-        addresses = {names.get(vm["name"], vm["name"]): vm["address"] for vm in self.do_status()["vms"] if vm["power"] == vm["cable"] == "on"}
+        ready = {names.get(vm["name"], vm["name"]): vm for vm in self.do_status()["vms"] if vm["state"] == "ready" and vm["cable"] == "on"}
         servers = self.api_addresses()
         if not servers:
             raise RigError(f"no control plane has both power and a cable: see '{self.rig.command('list')}'")
-        return cluster.find_dns_fault(self.rig, servers[0], addresses)
+        return (cluster.find_stale_node(self.rig, servers[0], {name: self.started[vm["name"]] for name, vm in ready.items()})
+                or cluster.find_dns_fault(self.rig, servers[0], {name: vm["address"] for name, vm in ready.items()}))
 
     def do_add(self, role: str) -> str:
         """An entry that the user has written for the new VM is kept."""
@@ -243,7 +245,7 @@ class Supervisor:
             try:
                 request = json.loads(connection.makefile("rb").readline())
                 action = request.pop("action")
-                with contextlib.nullcontext() if action == "dns" else self.lock:
+                with contextlib.nullcontext() if action == "probe" else self.lock:
                     answer = {"result": getattr(self, f"do_{action}")(**request)}
             except (RigError, OSError, ValueError) as error:
                 answer = {"error": str(error), "status": getattr(error, "status", 1)}
