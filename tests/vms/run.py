@@ -27,7 +27,7 @@ sys.path += [str(TOP / "tests/serve"), str(TOP / "qemu")]
 import runner  # noqa: E402
 import stage  # noqa: E402
 from stage import has, processes, sh, tree, until  # noqa: E402
-from vms import cluster_file, like, state  # noqa: E402
+from vms import cluster, cluster_file, like, state  # noqa: E402
 
 # The rig has a /run of its own, so these are elsewhere.
 PROGRAMS, HOME = Path("/var/lib/programs"), Path("/var/lib/home/a, user")
@@ -336,6 +336,13 @@ def case_a_rehearsal_of_cloud_workers_with_their_own_kubelet():
     rehearsal = like.Rehearsal(stage.WORK / "real.yaml")
     assert rehearsal.groups_by_role["worker"] == ["vms"]
     assert {"defaults.node.kubelet.binary", "addons.cilium.values.k8sServiceHost"} <= set(rehearsal.left_out), rehearsal.left_out
+
+
+def case_a_node_that_was_ready_before_its_power_cut():
+    """whole.py has a real API server."""
+    ready = {"type": "Ready", "status": "True", "lastHeartbeatTime": "1970-01-01T00:01:00Z"}
+    cluster.get = lambda *_: {"items": [{"metadata": {"name": "a"}, "status": {"conditions": [ready]}}, {"metadata": {"name": "b"}, "status": {}}]}
+    assert [bool(cluster.find_stale_node(None, "", started)) for started in ({"a": 59}, {"a": 60.5}, {"b": 0})] == [False, True, True]
 
 
 def case_a_machine_is_added_to_any_layout():
