@@ -31,7 +31,7 @@ int history_parse(const struct buf *text, struct history *ret)
 
 	(void)find_number(text, "base", &ret->base);
 	ret->is_outdated = find_number(text, "outdated", &ret->cluster);
-	ret->is_unverified = find_number(text, "unverified", &unverified);
+	ret->expects_marker = find_number(text, "unverified", &unverified);
 	TRY(record_values(text, "revision", &ret->later));
 	ret->head = ret->base;
 	for (size_t i = 0; i < ret->later.count; i++)
@@ -48,7 +48,7 @@ void history_format(const struct history *history, struct buf *ret)
 			buf_printf(ret, "revision=%s\n", history->later.items[i]);
 	if (history->is_outdated)
 		buf_printf(ret, "outdated=%" PRIu64 "\n", history->cluster);
-	if (history->is_unverified)
+	if (history->expects_marker)
 		buf_add_str(ret, "unverified=1\n");
 	ret->failed |= history->later.failed;
 }

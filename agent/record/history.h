@@ -17,7 +17,7 @@ struct history {
 	uint64_t head;        /* the current revision; 0 if the text was not a history */
 	uint64_t cluster;     /* with is_outdated: the cluster's revision, or 0 */
 	bool is_outdated;     /* `serve` has seen that the cluster is ahead */
-	bool is_unverified;   /* a cluster without a revision may be ahead of the site */
+	bool expects_marker;  /* a cluster without a revision may be ahead of the site */
 };
 
 /* Skips lines that it does not know. The caller history_done()s ret. Errors: -ENOMEM. */

@@ -21,7 +21,7 @@ static void includes_its_base_and_its_revisions(void **state UNUSED)
 			BUF_OF("later=key\nbase=10\nrevision=20\nrevision=30"), &history),
 		0);
 	assert_int_equal(history.head, 30);
-	assert_false(history.is_outdated || history.is_unverified);
+	assert_false(history.is_outdated || history.expects_marker);
 	for (uint64_t revision = 0; revision < 40; revision++)
 		assert_int_equal(history_includes(&history, revision),
 			revision <= 10 || revision == 20 || revision == 30);
@@ -61,7 +61,7 @@ static void any_text_survives_a_rewrite(void **state UNUSED)
 		assert_int_equal(second.head, first.head);
 		assert_int_equal(second.cluster, first.cluster);
 		assert_int_equal(second.is_outdated, first.is_outdated);
-		assert_int_equal(second.is_unverified, first.is_unverified);
+		assert_int_equal(second.expects_marker, first.expects_marker);
 		assert_true(history_includes(&second, first.head));
 		assert_false(history_includes(&second, first.head + 1));
 	}

@@ -379,16 +379,17 @@ int bmc_check_macs(struct bmc *bmc, struct err *err)
 	}
 	if (owner)
 		rc = bmc_fail(bmc, "BMC-IDENTITY", err,
-			"the BMC lists the MAC address of %s, and not %s", owner, mac);
+			"the BMC lists the MAC address of %s, and not %s; correct bmc.url",
+			owner, mac);
 	else if (!needs_proof || (rc == 0 && !macs.count))
 		return 0;
 	else if (rc < 0)
 		rc = bmc_fail(bmc, "BMC-IDENTITY", err,
-			"the MAC address %s cannot be confirmed, because %s; 'trust' accepts the BMC",
+			"the MAC address %s cannot be confirmed, because %s; check bmc.url, and if it is right, run 'bmc trust'",
 			mac, PATH("%s", err->text));
 	else
 		rc = bmc_fail(bmc, "BMC-IDENTITY", err,
-			"the BMC lists the MAC address %s, and not %s; if that is an add-in card's, 'trust' accepts the BMC",
+			"the BMC lists the MAC address %s, and not %s; check bmc.url, and if the machine boots from an add-in card, run 'bmc trust'",
 			macs.items[0], mac);
 	return has_same_key(bmc) ? overrule(bmc, known, err) : rc;
 }

@@ -189,7 +189,7 @@ int lineage_advance(const struct site *site, struct err *err)
 		return 0;
 	/* If add-ons are edited together with the upgrade from a release without a history, the edit explains a difference. */
 	if (!history->head)
-		history->is_unverified = !has_edited_addons(before, after);
+		history->expects_marker = !has_edited_addons(before, after);
 	strlist_printf(&history->later, "%" PRIu64, next_revision(history));
 	return ledger_save(&ledger, err);
 }
@@ -343,7 +343,7 @@ static enum verdict judge(const struct history *history, const struct marker *ma
 				       json_equal(marker->parts, marker->own_parts)
 			       ? VERDICT_CURRENT
 			       : VERDICT_OUTDATED;
-	if (!history->is_unverified)
+	if (!history->expects_marker)
 		return VERDICT_CURRENT;
 	if (!at_risk)
 		return VERDICT_UNKNOWN;
@@ -371,7 +371,7 @@ static int note_verdict(const struct site *site, const struct lineage_query *que
 		if (history->head == marker->revision && marker->parts &&
 			!json_equal(marker->parts, marker->own_parts))
 			history->base = next_revision(history);
-		history->is_unverified = marker->map != NULL;
+		history->expects_marker = marker->map != NULL;
 		ret->head = history->base;
 	}
 	ret->is_outdated = history->is_outdated;
@@ -384,7 +384,7 @@ static int note_first_marker(const struct site *site, struct err *err)
 	struct ledger ledger CLEANUP(ledger_done) = {.site = site, .lock = -1};
 
 	TRY(ledger_open(&ledger, err));
-	ledger.history.is_unverified = true;
+	ledger.history.expects_marker = true;
 	return ledger_save(&ledger, err);
 }
 
@@ -470,6 +470,6 @@ int lineage_confirm(const struct site *site, struct err *err)
 	TRY(ledger_open(&ledger, err));
 	history->head = MAX(history->head, history->cluster);
 	history->base = next_revision(history);
-	history->is_outdated = history->is_unverified = false;
+	history->is_outdated = history->expects_marker = false;
 	return ledger_save(&ledger, err);
 }
