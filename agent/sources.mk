@@ -28,7 +28,7 @@ SRC_model/disk := \
 SRC_record := \
 	format history record
 SRC_host := \
-	borrow credential env firmware machine_key mount nic_name os_run policy policy_read sysfs systemd tpm
+	borrow credential env firmware machine_key mount nic_name os_run policy policy_json policy_read sysfs systemd tpm
 SRC_host/kexec := \
 	arm64 device_tree
 SRC_host/module := \
@@ -68,7 +68,7 @@ SRC_kube/assets := \
 	blueprint host_path kubelet_config kubelet_config_merge manifests objects params params_role preflight \
 	settings settings_apply settings_files settings_flagz
 SRC_kube/config := \
-	advice effects overlay overlay_update registry vault
+	advice cost effects overlay overlay_update registry vault
 SRC_kube/etcd := \
 	data_dir etcd etcd_files etcd_json etcd_lock etcd_member
 SRC_kube/images := \
@@ -117,6 +117,8 @@ SRC_member/identity := \
 	leave move reclaim
 SRC_member/kubelet := \
 	kubelet kubelet_unit prerequisites
+SRC_member/live := \
+	addresses health live restarts rollout
 SRC_member/running := \
 	leases processes restart rotation self_host
 SRC_member/steps := \
@@ -144,7 +146,7 @@ SRC_site/ask := \
 SRC_site/bmc := \
 	console control identity ipmi login passwords power proof redfish session tend
 SRC_site/change := \
-	change flag_table flags judge kubeadm lineage revisions snapshot version
+	change flag_table flags judge kubeadm lineage node_changes revisions rollouts snapshot version
 SRC_site/cloud := \
 	enrollment
 SRC_site/publish := \
@@ -159,6 +161,8 @@ SRC_site/seal := \
 	seal seal_follow
 SRC_site/serve := \
 	certificates commands machine_list servers watch
+SRC_command/live := \
+	command_addresses update_live
 SRC_command/os := \
 	command_report_os settle_os
 SRC_site/store := \
@@ -173,8 +177,8 @@ FOLDERS := \
 	net net/ipv6 net/wire fetch fetch/artifact fetch/unpack report check check/log check/nic kube/api \
 	kube/assets kube/config kube/etcd kube/images kube/pki steps steps/containers steps/edit steps/install steps/kernel \
 	steps/network steps/root steps/swap member/bootstrap member/cloud member/config member/control member/data member/etcd \
-	member/identity member/kubelet member/running member/steps member/upgrade member/worker pid1 boot site \
+	member/identity member/kubelet member/live member/running member/steps member/upgrade member/worker pid1 boot site \
 	site/addons site/adopt site/ask site/bmc site/change site/cloud site/publish site/rack site/render site/seal site/serve \
-	site/store command/os command
+	site/store command/live command/os command
 # What only the operator's machine runs. The netboot image has command/operator_absent.c in its place.
 OPERATOR := site/% command/command_convert.o command/command_new.o command/command_render.o command/command_seal.o command/command_serve.o

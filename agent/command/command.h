@@ -17,6 +17,7 @@ struct options {
 	const char *out;           /* --out FILE or NULL */
 	const char *ca;            /* --ca FILE or NULL */
 	bool system_cas;           /* those of the system beside them */
+	bool is_frequent;          /* a service that reads no disk and sends no event */
 	const char *role;          /* ROLE or NULL */
 	const char *cluster;       /* --cluster FILE or NULL */
 	const char *key;           /* --key FILE or NULL */
@@ -30,8 +31,9 @@ struct options {
 	bool force;
 	bool retry; /* of update */
 	bool json, svg;
-	bool renew;                                            /* --renew */
-	bool write, watch, install, ask, confirm, new_cluster; /* of serve */
+	bool renew; /* --renew */
+	bool write, watch, install, ask, confirm,
+		new_cluster; /* of serve; watch also of update */
 };
 
 /* Returns an error, which main() prints, or an exit status (design.md#exit-status) that needs no further message. */
@@ -76,6 +78,9 @@ command_run command_seal;
 /* Reports whether the network reaches anything, and takes a new configuration back that does
  * not. Blocks until something answers. */
 command_run command_network;
+
+/* Follows the addresses of the control planes, and a worker's own. */
+command_run command_addresses;
 
 /* Judges an upgrade after its boot, and finishes it or goes back. Blocks. */
 command_run command_settle;

@@ -12,4 +12,7 @@
  * backup_make() and backup_upload(). */
 int etcd_have_backup(struct service *service, int64_t age_s, struct err *err) MUST_USE;
 
+/* An update that fails again and again must not push all older backups out. */
+#define ETCD_RECENT_BACKUP_S 3600
+
 #endif

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "command/service.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdarg.h>
+#include <sys/file.h>
 
 #include "base/fs.h"
 #include "base/log.h"
@@ -10,7 +13,7 @@
 #include "host/systemd.h"
 #include "member/config/agreement.h"
 #include "member/config/secrets.h"
-#include "member/steps/settings.h"
+#include "member/live/live.h"
 #include "record/format.h"
 
 #define DRAIN_MS 10000U
@@ -58,7 +61,9 @@ static int open_service(
 	TRY(check_identity(node->env.target_fd, err));
 	TRY(read_role(node, options, err));
 	/* These commands have no use for the role as it was served, and keep only the effective one. */
-	TRY(settings_keep(&node->env, &node->role, err));
+	TRY(live_make_effective(&node->env, &node->role, err));
+	if (options->is_frequent)
+		return 0;
 	TRY(probe_machine(&node->env, &node->facts, err));
 	TRY(report_new(&node->env, &service->report, err));
 	report_set_facts(service->report, &node->facts, node->role.name);
@@ -100,6 +105,21 @@ int service_run(const struct options *options, const char *step, service_work *w
 		service_tell(&service, REPORT_FAIL, "%s", err->text);
 	deliver(&service);
 	return rc < 0 ? err_exit_status(rc) : service.status;
+}
+
+int service_try_lock(const struct service *service)
+{
+	struct str_path directory = str_path(RECORD_ROLE);
+	int fd = -1, rc = 0;
+
+	/* The files in it are replaced. */
+	(void)fs_go_up(directory.text);
+	fd = fs_open(service->node.env.target_fd, directory.text, O_DIRECTORY);
+	if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) == 0)
+		return fd;
+	rc = -errno;
+	fd_close(&fd);
+	return rc;
 }
 
 void service_tell(

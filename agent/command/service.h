@@ -28,6 +28,9 @@ typedef int service_work(
 int service_run(const struct options *options, const char *step, service_work *work,
 	struct err *err) MUST_USE;
 
+/* Takes the lock that lets one service at a time change the machine. Returns its descriptor, -EWOULDBLOCK or another -errno. */
+int service_try_lock(const struct service *service) MUST_USE;
+
 /* Tells the log, the journal of `promenade status` and whoever gets the events. */
 void service_tell(struct service *service, enum report_result result, const char *fmt,
 	...) PRINTF(3, 4);

@@ -49,12 +49,19 @@ static void take_property(char *line, struct systemd_unit *ret)
 	if (!value)
 		return;
 	*value++ = '\0';
+	if (strcmp(line, "ActiveState") == 0 || strcmp(line, "SubState") == 0) {
+		ret->starting |= strcmp(value, "activating") == 0;
+		ret->failed |= strcmp(value, "failed") == 0 ||
+			       str_has_prefix(value, "auto-restart");
+	}
 	if (strcmp(line, "LoadState") == 0)
 		ret->loaded = strcmp(value, "loaded") == 0;
 	else if (strcmp(line, "ActiveState") == 0)
 		ret->running = strcmp(value, "active") == 0 ||
 			       strcmp(value, "activating") == 0 ||
 			       strcmp(value, "reloading") == 0;
+	else if (strcmp(line, "NRestarts") == 0)
+		ret->restarts = (unsigned int)strtoul(value, NULL, 10);
 	else if (strcmp(line, "Job") == 0)
 		ret->queued = value[0] && strcmp(value, "0") != 0;
 	else if (strcmp(line, "NeedDaemonReload") == 0)
@@ -71,7 +78,7 @@ int systemd_look(
 	struct env *env, const char *unit, struct systemd_unit *ret, struct err *err)
 {
 	const char *const words[] = {"show",
-		"--property=LoadState,ActiveState,Job,NeedDaemonReload,InactiveExitTimestampMonotonic,ConditionResult,ConditionTimestampMonotonic",
+		"--property=LoadState,ActiveState,SubState,NRestarts,Job,NeedDaemonReload,InactiveExitTimestampMonotonic,ConditionResult,ConditionTimestampMonotonic",
 		"--", unit, NULL};
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 	char *rest;

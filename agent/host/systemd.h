@@ -12,13 +12,16 @@
 
 /* A unit as systemd has it now (org.freedesktop.systemd1(5), Unit Objects). */
 struct systemd_unit {
-	bool loaded;  /* it exists and is not masked */
-	bool running; /* active, or on its way there */
-	bool queued;  /* a job for it waits: it will run */
-	bool stale;   /* its files have changed since they were read */
-	bool unfit;   /* its conditions did not hold (systemd.unit(5), Condition...=) */
-	uint64_t judged_us; /* CLOCK_MONOTONIC when they were looked at */
-	uint64_t began_us;  /* of its last start, or of the last that a condition skipped;
+	bool loaded;   /* it exists and is not masked */
+	bool running;  /* active, or on its way there */
+	bool queued;   /* a job for it waits: it will run */
+	bool stale;    /* its files have changed since they were read */
+	bool unfit;    /* its conditions did not hold (systemd.unit(5), Condition...=) */
+	bool starting; /* not active yet */
+	bool failed;   /* or waiting to be restarted */
+	unsigned int restarts; /* automatic ones, since it was last started on request */
+	uint64_t judged_us;    /* CLOCK_MONOTONIC when they were looked at */
+	uint64_t began_us; /* of its last start, or of the last that a condition skipped;
 			       0: not in this boot */
 };
 

@@ -21,6 +21,7 @@ static const char *const kind_names[STEP_KIND_COUNT] = {
 	[STEP_KIND_DISKS] = "disks",
 	[STEP_KIND_SLOT] = "slot",
 	[STEP_KIND_IDENTITY] = "identity",
+	[STEP_KIND_SSH_KEYS] = "ssh-keys",
 	[STEP_KIND_BOOT_ENTRY] = "boot-entry",
 	[STEP_KIND_SETTINGS] = "settings",
 	[STEP_KIND_LEAVE] = "leave",
@@ -64,6 +65,12 @@ static const char *const network_names[] = {
 const char *step_kind_name(enum step_kind kind)
 {
 	return kind < STEP_KIND_COUNT ? kind_names[kind] : "?";
+}
+
+bool plan_runs(const struct plan *plan, enum step_kind kind)
+{
+	_Static_assert(STEP_KIND_COUNT <= 64, "plan.live has a bit for each step");
+	return !plan->live || (plan->live >> kind & 1);
 }
 
 static int check_architecture(
@@ -415,6 +422,8 @@ static void add_os_steps(const struct facts *facts, const struct role *role,
 
 	if (plan->install.disk)
 		add_new_os(facts, role, plan);
+	if (end == PLAN_END_LIVE && role->os.install.present)
+		add_step(plan, STEP_KIND_SSH_KEYS, "who may log in");
 	if (role->os.disk_count)
 		add_step(plan, STEP_KIND_DISKS, "%zu rule(s) for data disks",
 			role->os.disk_count);

@@ -28,7 +28,8 @@ enum step_kind {
 	STEP_KIND_ROOT,    /* find, fsck, mount the installed OS */
 	STEP_KIND_GROW, /* with identity and boot-entry: once on an OS that was installed */
 	STEP_KIND_IDENTITY,
-	STEP_KIND_MIRROR, /* adds the second disk */
+	STEP_KIND_SSH_KEYS, /* the part of identity that a running machine can change */
+	STEP_KIND_MIRROR,   /* adds the second disk */
 	STEP_KIND_BOOT_ENTRY,
 	STEP_KIND_DISKS,    /* os.disks */
 	STEP_KIND_SETTINGS, /* says which settings of the role a member does not apply */
@@ -64,6 +65,8 @@ enum step_kind {
 	STEP_KIND_COUNT
 };
 
+#define STEP_BIT(name) (1ULL << STEP_KIND_##name)
+
 /* One step. reason is the decision in one line for people. Strings of role and facts are
  * borrowed: both must outlive the plan. */
 struct step {
@@ -79,14 +82,17 @@ struct plan {
 	struct install_choice install; /* its disk is NULL without step install */
 	enum role_pivot pivot;         /* how the machine enters its OS, when complete */
 	bool as_is;                    /* plan_enter(): nothing is written to the OS */
+	uint64_t
+		live; /* for a live change: STEP_BIT() of each step that may run; otherwise 0 */
 	bool complete; /* false: ends at root, plan again when the target is known */
 };
 
 /* How a run ends. */
 enum plan_end {
-	PLAN_END_FILES,   /* --root DIR: nothing runs there */
-	PLAN_END_PIVOT,   /* initramfs: into the installed OS, which is found first */
-	PLAN_END_SERVICES /* "/": it runs already */
+	PLAN_END_FILES,    /* --root DIR: nothing runs there */
+	PLAN_END_PIVOT,    /* initramfs: into the installed OS, which is found first */
+	PLAN_END_SERVICES, /* "/": it runs already */
+	PLAN_END_LIVE /* a live change, which restarts units by itself (member/live/live.h) */
 };
 
 /* Fills ret. Decides; reads nothing. next is NULL until the installed OS is known.
@@ -130,6 +136,9 @@ bool plan_belongs_to(const struct facts *facts, const struct fact_disk *disk,
 
 /* True when file systems here have the name, whether or not plan_find_root() refuses them. */
 bool plan_sees_root(const struct facts *facts, const struct role_root *root) MUST_USE;
+
+/* False for a step that a live change leaves to the next boot. */
+bool plan_runs(const struct plan *plan, enum step_kind kind) MUST_USE;
 
 /* "kernel", "nic", ...; the name of the step in logs, journal and events. */
 const char *step_kind_name(enum step_kind kind) MUST_USE;

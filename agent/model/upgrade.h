@@ -7,6 +7,14 @@
 
 #include "base/err.h"
 
+/* The ConfigMap in kube-system that is the cluster's lock, and its annotations (member/live/rollout.h). */
+#define LOCK_NAME "promenade-turns"
+#define LOCK_COLLECTION "/api/v1/namespaces/kube-system/configmaps"
+#define LOCK_PATH LOCK_COLLECTION "/" LOCK_NAME
+#define LOCK_ROLES "promenade/roles" /* `serve` changes this when any role changes */
+#define LOCK_CHANGES                                                                     \
+	"promenade/changes" /* which machines have passed a live change since */
+
 enum upgrade_state {
 	UPGRADE_NONE,
 	UPGRADE_BEGUN,  /* files of both versions may be in place */
@@ -43,7 +51,8 @@ enum upgrade_action {
 	NEXT_FINISH,         /* delete the copy, and upgrade the cluster's add-ons */
 	NEXT_TAKE_LOCK,      /* then drain the node and reboot */
 	NEXT_END_LOCK, /* uncordon the node and store `lock`; `why` may explain it */
-	NEXT_AWAIT_KURED
+	NEXT_AWAIT_KURED,
+	NEXT_APPLY /* take the lock, and apply the role to the running machine */
 };
 
 /* What happens to the slots of the node OS, in addition to the action. */

@@ -25,6 +25,11 @@ enum report_kind { REPORT_KIND_START, REPORT_KIND_PROGRESS, REPORT_KIND_FAIL };
 /* The "code" of report_fallback(). */
 #define REPORT_FALLBACK "FALLBACK"
 
+/* The event "promenade/revision" has the start of effect_revision() of the role that a running machine has, or one of these. */
+#define REPORT_REVISION_UNKNOWN "unknown"
+#define REPORT_REVISION_EARLIER                                                          \
+	"earlier" /* than that of the served role, and unchanged */
+
 struct report;
 
 /* A reporter that keeps events until report_open(). Borrows env. Caller report_free()s.

@@ -395,7 +395,8 @@ ROLE = [
     Key("os.install.growToGiB", GIB, "grow_to_gib", """
         The last partition grows to at most this size. Default: to the end of the disk."""),
     Key("os.install.sshKeys", list_of(SSH_KEY, 64), "ssh_keys", """
-        SSH public keys for root. Each netboot updates these keys and keeps root's other keys."""),
+        SSH public keys for root. Each netboot updates these keys, and with
+        `update.onChange` each save does. Root's other keys stay."""),
     Key("os.install.userData", CONTENT, "user_data", """
         User-data that the image's cloud-init reads on first boot. Default: the agent gives cloud-init no data source."""),
     Key("os.disks", maps("role_data_disk", 64), "disks", """
@@ -471,6 +472,9 @@ ROLE = [
     Key("node.files[].mode", MODE.default(None), "mode", """
         The file's permissions. Setting them makes root the owner. Default: an existing file's mode and owner, or
         `"0644"`."""),
+    Key("node.files[].restart", list_of(UNIT, 16), "restart", """
+        With `update.onChange`, a running machine restarts these units when the entry is added, changed or removed.
+        Default: the machine reboots.""", since=4),
     Key("node.units", maps("role_unit", 256), "units", """
         systemd units, with unique names.
 
@@ -479,6 +483,8 @@ ROLE = [
     Key("node.units[].content", CONTENT, "content", "The unit file. Default: the OS's own unit."),
     Key("node.units[].enable", BOOL, "enable", "Enables the unit, like `systemctl enable`."),
     Key("node.units[].mask", BOOL, "mask", "Masks the unit, like `systemctl mask`. Excludes `content` and `enable: true`."),
+    Key("node.units[].restart", list_of(UNIT, 16), "restart", """
+        As for `node.files`; usually the unit itself. A unit that no longer exists, or is no longer enabled, is stopped.""", since=4),
     Key("node.kubelet", map_with("role_kubelet", present=True), "kubelet", """
         kubelet's unit and configuration. Default: neither is written."""),
     Key("node.kubelet.binary", WORD_PATH.required(), "binary", "The path of kubelet."),
@@ -499,7 +505,7 @@ ROLE = [
         kubelet.kubernetes.io, and kubernetes.io/hostname, /os, /arch, topology.kubernetes.io/zone, /region and their
         older names. Others, such as node-role.kubernetes.io, are rejected."""),
     Key("node.kubelet.taints", list_of(TAINT, 32), "taints", """
-        Taints that the Node registers with. The effect is NoSchedule, PreferNoSchedule or NoExecute."""),
+        The Node's taints. The effect is NoSchedule, PreferNoSchedule or NoExecute."""),
     Key("node.kubeProxy", map_with(), None, "kube-proxy on this machine.", since=3),
     Key("node.kubeProxy.config", ANY_MAP, "kube_proxy_config", """
         Fields of a KubeProxyConfiguration. A bootstrap applies them to the whole cluster. `promenade serve` applies later
@@ -556,7 +562,7 @@ ROLE = [
     Key("cluster.controlPlanes", list_of(ADDRESS, 16), "control_planes", """
         The addresses of all control planes, for a cluster without a load balancer. */etc/hosts* resolves the `endpoint`
         name to these addresses, and clients fail over between them. `endpoint` must use port 6443 and a name that no
-        machine has."""),
+        machine has. A running node keeps the list up to date from the cluster."""),
     Key("cluster.virtualAddress", map_with("role_virtual_address"), "virtual_address", """
         A virtual API address for external clients. The installed OS's keepalived assigns it to a control plane whose
         API server is ready. The control planes need `advertiseAddress` and a shared link that allows VRRP multicast."""),
@@ -631,24 +637,31 @@ ROLE = [
         does not count."""),
     Key("cluster.update", map_with("role_update", present=True), "update", """
         Enables automatic updates; `{}` is enough. The machine polls for its role. If the version or the node OS differs, or
-        `generation` is higher, the machine takes the reboot lock, drains its node and reboots."""),
-    Key("cluster.update.everyMinutes", number(1, 10080).default(30), "every_minutes", "The average polling interval."),
+        `generation` is higher, the machine takes the reboot lock, drains its node and reboots. With `onChange`, it follows other
+        changes too."""),
+    Key("cluster.update.everyMinutes", number(1, 10080).default(30), "every_minutes", "The average polling interval. With `onChange`, polling is only a fallback."),
     Key("cluster.update.generation", number(0, 2**31 - 1).default(0), "generation", """
         Raise it to reboot with the current role, or to retry a failed update. Some changes are never applied;
         `promenade plan` says which."""),
     Key("cluster.update.onChange", BOOL, "on_change", """
-        The machine also reboots for every other change that needs a reboot, without a higher `generation`.""", since=3),
+        The machine follows every change within seconds, without a higher `generation`. It reboots only if the change
+        needs that.""", since=3),
     Key("cluster.update.atOnce", number(1, 1000).default(1), "at_once", """
-        How many workers may hold the reboot lock at once. A control plane always holds it alone."""),
+        How many workers may reboot or restart a component at once. A control plane does so alone. A live change without a
+        restart has no such limit."""),
     Key("cluster.update.drainSeconds", number(0, 86400).default(300), "drain_seconds", """
         The drain timeout, after which the machine keeps running without a reboot. Before evicting any pod, it waits up
         to the same time for PodDisruptionBudgets to allow all evictions. 0 reboots without a drain and ignores
         PodDisruptionBudgets."""),
     Key("cluster.update.fleetLock", URL, "fleet_lock", """
-        A FleetLock server that grants the reboot lock, instead of `atOnce`. Default: a ConfigMap in the cluster."""),
+        A FleetLock server that grants the reboot lock, instead of `atOnce`. Default: a ConfigMap in the cluster, which live
+        changes always use."""),
     Key("cluster.update.group", DNS_NAME, "group", "The machine's FleetLock group. Default: `default`."),
     Key("cluster.update.kured", BOOL, "kured", """
         Once it holds the lock, the machine creates /run/reboot-required, and kured drains and reboots it."""),
+    Key("cluster.policy", map_with(), None, """
+        With `update.onChange`, a running machine replaces its copy of the policy with this file. `promenade serve` sets this.""", since=4),
+    *source("cluster.policy", "policy", "The file's URL."),
     Key("cluster.backup", map_with("role_backup"), "backup", """
         etcd snapshots. Even without this key, each control plane takes snapshots, verifies them with a test restore,
         and keeps them in */var/lib/promenade/etcd/backups*."""),
@@ -673,8 +686,8 @@ ROLE = [
         Skips two checks of the restored data: that the CA matches `caCertHashes`, and, on a new disk, that the networks
         match the role."""),
     Key("cluster.schedulableControlPlanes", BOOL, "schedulable", """
-        A control plane registers without its NoSchedule taint, so ordinary pods run on it. For a Node that exists already, use
-        `kubectl taint`. `promenade serve` defaults to `true` for a new cluster of one machine.""", since=3),
+        A control plane has no NoSchedule taint, so ordinary pods run on it. Without `update.onChange`, this applies only when
+        its Node registers. `promenade serve` defaults to `true` for a new cluster of one machine.""", since=3),
     Key("cluster.selfHosted", BOOL, "self_hosted", """
         Runs the API server, controller manager and scheduler as DaemonSets that you can edit with `kubectl`. Static
         pods stand in after kubelet starts and whenever the DaemonSets are not serving. Needs Kubernetes 1.22 or later."""),

@@ -4,7 +4,7 @@
 #include "role/cluster_keys.h"
 #include "role/role_fields.h"
 
-const unsigned int role_schema = 3;
+const unsigned int role_schema = 4;
 
 static const struct field_section map_match = {.fields = (const struct field[]){
 	{.key = "uuid", .type = FIELD_TEXT, .check = value_uuid, .lower = true, .offset = offsetof(struct role_match, uuid)},
@@ -155,6 +155,7 @@ static const struct field_section map_node_files = {.fields = (const struct fiel
 	{.key = "path", .type = FIELD_TEXT, .check = value_path, .required = true, .offset = offsetof(struct role_file, path)},
 	{.key = "content", .type = FIELD_TEXT, .check = value_content, .hidden = true, .lines = true, .scope = ROLE_SLIP_FILE, .required = true, .offset = offsetof(struct role_file, content)},
 	{.key = "mode", .type = FIELD_MODE, .offset = offsetof(struct role_file, mode)},
+	{.key = "restart", .type = FIELD_TEXTS, .check = value_unit, .max = 16, .since = 4, .offset = offsetof(struct role_file, restart)},
 	{.key = NULL}}, .item_size = sizeof(struct role_file)};
 
 static const struct field_section map_node_units = {.fields = (const struct field[]){
@@ -162,6 +163,7 @@ static const struct field_section map_node_units = {.fields = (const struct fiel
 	{.key = "content", .type = FIELD_TEXT, .check = value_content, .hidden = true, .lines = true, .scope = ROLE_SLIP_FILE, .offset = offsetof(struct role_unit, content)},
 	{.key = "enable", .type = FIELD_BOOL, .offset = offsetof(struct role_unit, enable)},
 	{.key = "mask", .type = FIELD_BOOL, .offset = offsetof(struct role_unit, mask)},
+	{.key = "restart", .type = FIELD_TEXTS, .check = value_unit, .max = 16, .since = 4, .offset = offsetof(struct role_unit, restart)},
 	{.key = NULL}}, .item_size = sizeof(struct role_unit)};
 
 static const struct field_section map_node_kubelet = {.fields = (const struct field[]){
@@ -459,6 +461,11 @@ static const struct field_section map_cluster_update = {.fields = (const struct 
 	{.key = "kured", .type = FIELD_BOOL, .offset = offsetof(struct role_update, kured)},
 	{.key = NULL}}, .has_present = true};
 
+static const struct field_section map_cluster_policy = {.fields = (const struct field[]){
+	{.key = "url", .type = FIELD_TEXT, .check = value_url, .hidden = true, .max = 8, .required = true, .offset = offsetof(struct role_cluster, policy.url)},
+	{.key = "sha256", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .required = true, .offset = offsetof(struct role_cluster, policy.sha256)},
+	{.key = NULL}}};
+
 static const struct field_section map_cluster_backup = {.fields = (const struct field[]){
 	{.key = "url", .type = FIELD_TEXT, .check = value_url_https, .hidden = true, .offset = offsetof(struct role_backup, url)},
 	{.key = "encrypt", .type = FIELD_BOOL, .since = 3, .offset = offsetof(struct role_backup, encrypt)},
@@ -520,6 +527,7 @@ static const struct field_section map_cluster = {.fields = (const struct field[]
 	{.key = "keys", .type = FIELD_CHOICE, .absent = ROLE_KEYS_ECDSA_P256, .choices = (const struct field_choice[]){{"ecdsa-p256", ROLE_KEYS_ECDSA_P256}, {"rsa-2048", ROLE_KEYS_RSA_2048}, {NULL, 0}}, .offset = offsetof(struct role_cluster, keys)},
 	{.key = "timeouts", .type = FIELD_SECTION, .section = &map_cluster_timeouts, .offset = offsetof(struct role_cluster, timeouts)},
 	{.key = "update", .type = FIELD_SECTION, .section = &map_cluster_update, .offset = offsetof(struct role_cluster, update)},
+	{.key = "policy", .type = FIELD_SECTION, .since = 4, .section = &map_cluster_policy},
 	{.key = "backup", .type = FIELD_SECTION, .section = &map_cluster_backup, .offset = offsetof(struct role_cluster, backup)},
 	{.key = "recover", .type = FIELD_SECTION, .section = &map_cluster_recover, .offset = offsetof(struct role_cluster, recover)},
 	{.key = "schedulableControlPlanes", .type = FIELD_BOOL, .since = 3, .offset = offsetof(struct role_cluster, schedulable)},

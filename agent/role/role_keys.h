@@ -119,6 +119,7 @@ struct role_file {
 	char *path; /* node.files[].path */
 	char *content; /* node.files[].content */
 	unsigned int mode; /* node.files[].mode */
+	struct strlist restart; /* node.files[].restart */
 };
 
 struct role_unit {
@@ -126,6 +127,7 @@ struct role_unit {
 	char *content; /* node.units[].content */
 	bool enable; /* node.units[].enable */
 	bool mask; /* node.units[].mask */
+	struct strlist restart; /* node.units[].restart */
 };
 
 struct role_kubelet {
@@ -353,6 +355,7 @@ struct role_cluster {
 	enum role_keys keys; /* cluster.keys */
 	struct role_timeouts timeouts; /* cluster.timeouts */
 	struct role_update update; /* cluster.update */
+	struct role_source policy; /* url and sha256 */
 	struct role_backup backup; /* cluster.backup */
 	struct role_recover recover; /* cluster.recover */
 	bool schedulable; /* cluster.schedulableControlPlanes */

@@ -85,6 +85,7 @@ struct site {
 	json_t *os_images; /* results of site_artifact(); a changed serve.image counts only for a new document */
 	struct cluster_params params;
 	struct effect version_change; /* see site/change/version.h; no note: as usual */
+	char policy_digest[65];       /* of RECORD_SITE_LIVE_POLICY, or "" */
 	bool keeps_version;           /* the roles have another version than the file */
 	bool has_cluster; /* it is known to exist, even if that could not be recorded */
 	bool has_chosen_images; /* for the parameters that all of those roles share */

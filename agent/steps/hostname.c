@@ -287,6 +287,45 @@ static void put_endpoint(
 	}
 }
 
+/* A pod with hostNetwork, such as kube-proxy, has a copy of the file from its start. The copy is bind-mounted, so it is
+ * overwritten in place, and padded instead of truncated. */
+static void update_pods(const struct env *env, const struct role *role)
+{
+	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+
+	IGNORE_RESULT(
+		fs_glob(env->target_fd, "/var/lib/kubelet/pods/*/etc-hosts", &paths));
+	for (size_t i = 0; i < paths.count; i++) {
+		struct buf text CLEANUP(buf_done) = BUF_INIT,
+				out CLEANUP(buf_done) = BUF_INIT;
+		struct edits ignored CLEANUP(edits_done) = EDITS_INIT;
+
+		if (fs_read(env->target_fd, paths.items[i], HOSTS_BYTES_MAX, &text,
+			    NULL) < 0 ||
+			!strstr(buf_text(&text), ENDPOINT_MARK))
+			continue;
+		put_endpoint(role, buf_text(&text), &ignored, &out);
+		while (!out.failed && out.len < text.len)
+			buf_add_str(&out, "\n");
+		if (!out.failed && strcmp(buf_text(&out), buf_text(&text)) != 0)
+			(void)fs_write_setting(
+				env->sys, env->target_fd, paths.items[i], out.bytes);
+	}
+}
+
+int hostname_set_control_planes(struct env *env, const struct role *role, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT, out CLEANUP(buf_done) = BUF_INIT;
+	struct edits edits CLEANUP(edits_done) = {.step = step_hostname_ops.name};
+
+	TRY(fs_read(env->target_fd, HOSTS, HOSTS_BYTES_MAX, &text, err));
+	put_endpoint(role, buf_text(&text), &edits, &out);
+	/* First, because the next call compares only /etc/hosts with the cluster. */
+	update_pods(env, role);
+	edits_add_file(&edits, HOSTS, &out, 0644, "the control planes");
+	return edits_apply(env, &edits, err);
+}
+
 int hostname_control_planes(
 	const struct env *env, const char *endpoint, struct strlist *ret)
 {

@@ -124,10 +124,25 @@ static bool is_wanted(const struct step_context *context, const struct strlist *
 		       fs_exists(context->env->target_fd, CLIENT_NODE));
 }
 
+static bool waits_for_boot(
+	const struct step_context *context, const struct made_thing *thing)
+{
+	const char *engine = engine_name(context->role->node.engine);
+
+	for (enum step_kind kind = 0; kind < STEP_KIND_COUNT; kind++)
+		if (strcmp(step_kind_name(kind), thing->step) == 0)
+			return !plan_runs(context->plan, kind);
+	return context->plan->live && !(engine && strcmp(engine, thing->step) == 0);
+}
+
 /* A rollback needs the earlier binaries and images, and the files that the earlier flags may name. */
 static bool outlasts_trial(const struct step_context *context,
 	const struct made_thing *thing, struct leftovers *ret)
 {
+	/* The rollback of a live change writes all other files again. */
+	if (context->plan->live)
+		return !plan_runs(context->plan, STEP_KIND_STATE) &&
+		       strcmp(thing->step, step_images_ops.name) == 0;
 	if (!context->plan->next.upgrades ||
 		role_has_word(
 			"hostname network registries sysctl time units", thing->step))
@@ -247,6 +262,8 @@ static int find_leftovers(
 		role[0] = '-';
 	else if (context->plan->next.upgrades)
 		role[1] = '-';
+	if (context->plan->live)
+		role[plan_runs(context->plan, STEP_KIND_STATE) ? 2 : 3] = '-';
 	ret->settled = !made.count || (strcmp(made.settled, role) == 0 &&
 					      !made_needs_migration(context->env, &made));
 	if (ret->settled)
@@ -255,6 +272,7 @@ static int find_leftovers(
 	for (size_t i = 0; i < made.count;) {
 		const struct made_thing *thing = next_thing(context->env, &made, &i);
 		int rc = is_wanted(context, &wanted, thing) ||
+					 waits_for_boot(context, thing) ||
 					 outlasts_trial(context, thing, ret)
 				 ? 1
 				 : take_back(context, &made, thing, ret, err);
@@ -303,7 +321,8 @@ static int apply_others(struct step_context *context, struct err *err)
 			context->steps->ops[context->plan->steps[i].kind];
 		struct edits edits CLEANUP(edits_done) = EDITS_INIT;
 
-		if (!ops->compute || ops->path)
+		if (!ops->compute || ops->path ||
+			!plan_runs(context->plan, context->plan->steps[i].kind))
 			continue;
 		TRY(step_compute(context, ops, &edits, err));
 		TRY(edits_apply(context->env, &edits, err));

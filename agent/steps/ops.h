@@ -26,6 +26,7 @@ extern const struct step_ops step_cni_ops;
 extern const struct step_ops step_images_ops;
 extern const struct step_ops step_network_ops;
 extern const struct step_ops step_files_ops;
+extern const struct step_ops step_ssh_keys_ops;
 extern const struct step_ops step_registries_ops;
 extern const struct step_ops step_units_ops;
 extern const struct step_ops step_hostname_ops;
@@ -38,5 +39,8 @@ extern const struct step_ops step_report_ops;
 extern const struct step_ops step_pivot_ops;
 
 extern const struct step_ops step_mirror_ops, step_disks_ops, step_slot_ops;
+
+/* True if root's authorized_keys has a key from an earlier role that this role lacks. */
+bool ssh_keys_are_revoked(const struct env *env, const struct role *role) MUST_USE;
 
 #endif

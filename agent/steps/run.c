@@ -243,7 +243,11 @@ int run_plan(struct run *run, size_t from, struct err *err)
 
 		if (verdict.refused && !is_gate(run->context->steps->ops[step->kind]))
 			break;
-		if (i == (writer > from ? writer : from) && writer < plan->count)
+		if (!plan_runs(plan, step->kind))
+			continue;
+		/* A live change was checked before it took the lock, and nothing may prevent its rollback. */
+		if (i == (writer > from ? writer : from) && writer < plan->count &&
+			!plan->live)
 			TRY(guard_member(run, err));
 		rc = run_step(run, step, &verdict, err);
 		if (rc < 0)

@@ -19,7 +19,7 @@
 #include "units/units.h"
 
 /* Beside the role's units and those of units/table.c. */
-#define OWN_SERVICES 4
+#define OWN_SERVICES 5
 
 /* A unit and the file that it reads when it starts. */
 struct service {
@@ -94,8 +94,11 @@ static int list_services(
 	TRY(OOM_IF(!ret->items, err));
 	add_service(ret, "systemd-modules-load.service",
 		"/etc/modules-load.d/promenade.conf");
+	if (context->role->cluster.update.on_change)
+		add_service(ret, SYSCTL_UNIT, "/etc/sysctl.d/90-promenade.conf");
 	add_service(ret, "systemd-sysctl.service", "/etc/sysctl.d/90-promenade.conf");
-	ret->items[0].at_once = ret->items[1].at_once = true;
+	for (size_t i = 0; i < ret->count; i++)
+		ret->items[i].at_once = true;
 	TRY(add_engine(ret, context->env, node->engine, err));
 	add_own(ret, context, true);
 	for (size_t i = 0; i < node->unit_count; i++)

@@ -36,6 +36,28 @@ static int add_role_of_version(
 	return rc == -ENOENT ? 0 : rc;
 }
 
+/* The accepted role may have values that only the next netboot applies (member/live/live.h). */
+static int add_role_of_boot(
+	const struct step_context *context, struct edits *edits, struct err *err)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	const int fd = context->env->target_fd;
+
+	if (!context->plan->live) {
+		if (!context->is_stale)
+			edits_add_absent(
+				edits, RECORD_ROLE_OF_BOOT, "the whole role is applied");
+		edits_add_absent(edits, RECORD_LIVE, "this replaces the live change");
+		edits_add_absent(
+			edits, RECORD_INTERRUPTIONS, "this replaces the live change");
+	} else if (!fs_exists(fd, RECORD_ROLE_OF_BOOT)) {
+		TRY(record_read(fd, RECORD_ROLE, &text, err));
+		edits_add_record(edits, RECORD_ROLE_OF_BOOT, &text,
+			"the role of the last netboot");
+	}
+	return 0;
+}
+
 /* A role without serial leaves the recorded serial as it is: else an older role that has one
  * would be accepted after it. */
 static uint64_t add_serial(const struct step_context *context, struct edits *edits)
@@ -100,6 +122,7 @@ static int state_compute(struct step_context *context, struct edits *ret, struct
 	TRY(add_role_of_version(context, ret, err));
 	buf_add(&text, context->role_text, context->role_len);
 	TRY(add_revision(context, &text, ret, err));
+	TRY(add_role_of_boot(context, ret, err));
 	edits_add_record(ret, RECORD_ROLE, &text, "the accepted role");
 	return add_proof(context, &text, add_serial(context, ret), ret, err);
 }

@@ -5,6 +5,7 @@
  * file stays, because a person has put it there, and each boot warns of it.
  */
 
+#include "steps/edit/own_units.h"
 #include "steps/kernel/kernel_parts.h"
 #include "steps/ops.h"
 
@@ -125,6 +126,7 @@ static int sysctl_compute(
 	add_lines(ret, SYSCTL_PATH, &keys, "kernel parameters");
 	add_lines(ret, ALLOWED_PATH, &allowed, "loads modules that the OS blocks");
 	add_lines(ret, MODULES_PATH, &modules, "modules loaded at boot");
+	edits_add_units(ret, context->env, context->role, STEP_KIND_SYSCTL, NULL);
 	return OOM_IF(sysctl_list_undone(context->env, &keys,
 			      node->engine != ROLE_ENGINE_NONE, &ret->warnings) < 0,
 		err);

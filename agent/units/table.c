@@ -12,6 +12,18 @@ static bool has_updates(const struct role *role)
 	return role->cluster.update.present;
 }
 
+static bool follows_changes(const struct role *role)
+{
+	return role->cluster.update.on_change;
+}
+
+/* A control plane's own address never changes while it runs. */
+static bool has_changing_addresses(const struct role *role)
+{
+	return role->cluster.action != ROLE_CLUSTER_NONE &&
+	       (role->cluster.control_planes.count || !role_runs_control_plane(role));
+}
+
 static bool has_virtual_address(const struct role *role)
 {
 	return role->cluster.virtual_address.address;
@@ -62,6 +74,14 @@ const struct unit unit_table[] = {
 		.why = "asks for the role"},
 	{"promenade-update.timer", STEP_KIND_TIMER, has_updates, "cluster.update",
 		.wanted_by = TIMERS, .start = UNIT_START_KEEP_RUNNING},
+	{"set-sysctls.sh", STEP_KIND_SYSCTL, follows_changes,
+		"remembers and restores earlier values", .path = RECORD_SET_SYSCTLS},
+	{SYSCTL_UNIT, STEP_KIND_SYSCTL, follows_changes, "update.onChange",
+		.wanted_by = "sysinit.target"},
+	{"promenade-addresses.service", STEP_KIND_AGENT, has_changing_addresses,
+		.why = "follows changed addresses"},
+	{"promenade-addresses.timer", STEP_KIND_AGENT, has_changing_addresses,
+		"twice a minute", .wanted_by = TIMERS, .start = UNIT_START_ONCE},
 	{"promenade-etcd.service", STEP_KIND_AGENT, role_runs_control_plane,
 		.why = "looks after etcd"},
 	{"promenade-etcd.timer", STEP_KIND_AGENT, role_runs_control_plane, "each hour",

@@ -14,6 +14,7 @@
 #define MOVE_UNIT "promenade-move.service"
 #define PROMOTE_UNIT "promenade-promote.service"
 #define SETTLE_UNIT "promenade-settle.service"
+#define SYSCTL_UNIT "promenade-sysctl.service"
 #define TRIAL_UNIT "promenade-network.service"
 #define VIRTUAL_ADDRESS_CONFIG "/etc/keepalived/promenade.conf"
 

@@ -16,7 +16,7 @@ HEADER = "# The cluster file of a rig, which follows your edits while it runs. A
 
 # Go is some fifteen times slower on an emulated CPU. A controller that loses its lease starts again and lists everything, from
 # which the API server does not recover. What kubelet measures every ten seconds by default takes half of such a CPU.
-EMULATED = {"timeouts": {"api": 3600, "certificate": 1200, "etcd": 1200}, "probes": {"factor": 12},
+EMULATED = {"timeouts": {"api": 3600, "certificate": 1200, "etcd": 1200, "ready": 3600}, "probes": {"factor": 12},
             "leases": {"durationSeconds": 630, "renewDeadlineSeconds": 600, "retryPeriodSeconds": 30}}
 EMULATED_CMDLINE = "console=ttyS0 quiet no_timer_check mitigations=off norandmaps highres=off"
 EMULATED_NODE = {"kubelet": {"extraArgs": {"housekeeping-interval": "60s", "node-status-update-frequency": "30s"}}}

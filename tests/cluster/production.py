@@ -280,6 +280,10 @@ class Story:
             assert "missing at boot" in (said := one.call("promenade", "update")) and logins.read_text() == before, said
 
     def long_a_bad_flag_rolls_back_and_stops_the_rollout(self):
+        """By reboots. test_live_system.py has the same with onChange."""
+        for one in self.nodes.values():
+            one.call("systemctl", "stop", "promenade-update.timer", "promenade-update.service")
+        self.file["update"].update(onChange=False, generation=1)
         self.file["apiServer"] = {"extraArgs": {"no-such-flag": True}}
         self.file["groups"]["big"]["node"]["kubelet"]["config"] = {"maxPods": "many"}
         self.change("These need a reboot: ")

@@ -92,9 +92,9 @@ class Machine(fleet.Machine):
     def apply(self, agent=AGENT, **how):
         return super().apply(agent, **how)
 
-    def start(self):
+    def start(self, script=INIT, identity=None):
         (self.folder / "boot_id").write_text(f"{uuid.uuid4()}\n")
-        self.os = container.Container(self.host, self.root, self.fleet.mac, script=INIT)
+        self.os = container.Container(self.host, self.root, identity or self.fleet.mac, script=script)
 
     def call(self, *words):
         """Runs a command in the OS, which must succeed. Returns what it has said."""

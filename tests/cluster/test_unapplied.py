@@ -183,6 +183,8 @@ class Unapplied(fleet.FleetCase):
 
     def test_2_keys(self):
         for key, value in UNAPPLIED_KEYS.items():
+            if key.endswith(("labels", "taints", "schedulableControlPlanes")):  # test_live.py: onChange applies them
+                continue
             with self.subTest(key):
                 self.change(key, value)
                 self.finish_round()

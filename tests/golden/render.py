@@ -106,7 +106,7 @@ def case_files(folder):
     secrets = {f"pki/{part}" for part in PARTS} | {
         "admin.conf", "credentials/cp-01.json", "credentials/cp-02.json", "credentials/worker-01.pem", "pki/defaults", "pki/encryption.key"}
     (sealed,) = (path for path in files if path.startswith("secrets/"))
-    expected = secrets | {f"{schema}roles/{name}.yaml" for schema in ("", "schema/2/") for name in ("cp-01", "cp-02", "worker-01")} | {
+    expected = secrets | {f"{schema}roles/{name}.yaml" for schema in ("", "schema/2/", "schema/3/") for name in ("cp-01", "cp-02", "worker-01")} | {
         sealed, "keys-issued", ".gitignore", "promenade-format", "review/objects.yaml", "review/kubelet-config.yaml"} | {
         f"review/cp-01/etc/kubernetes/manifests/{name}.yaml"
         for name in ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")}

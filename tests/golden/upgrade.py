@@ -30,7 +30,13 @@ RULES = [
      lambda r: r.moment == "offer" and r.state in ("none", "failed") and r.situation.endswith("settings"),
      lambda r: (r.action == "take-lock") == (r.lock == "kept")),
     ("a failed drain is not repeated", lambda r: "failed-drain" in r.situation and r.lock != "reboots",
-     lambda r: r.action != "take-lock"),
+     lambda r: r.action not in ("take-lock", "apply")),
+    ("a live change needs onChange, the installed version and no other trial", lambda r: r.action == "apply",
+     lambda r: r.situation in ("1.33.1 live on-change", "1.33.1 live on-change copy", "1.33.1 live on-change rolled-back")
+     and r.state in ("none", "failed")),
+    ("neither a boot nor an update repeats a live change that has failed", lambda r: r.state == "failed" and "rolled-back" in r.situation,
+     lambda r: r.action in ("keep", "refuse")),
+    ("settle leaves an interrupted live change alone", lambda r: "interrupted" in r.situation, lambda r: r.action == "nothing"),
     ("only a working node proves an upgrade", lambda r: r.state != r.next_state == "proven", lambda r: "confirmed" in r.situation),
 ]
 

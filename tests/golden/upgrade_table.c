@@ -17,31 +17,36 @@ static const char *const states[] = {UPGRADE_STATE_NAMES};
 static const char *const locks[] = {TURN_STATE_NAMES};
 static const char *const actions[] = {"nothing", "refuse", "join", "stay", "keep",
 	"begin", "resume", "test-node", "record-verdict", "roll-back", "finish",
-	"take-lock", "end-lock", "await-kured"};
+	"take-lock", "end-lock", "await-kured", "apply"};
 
 static const struct moment {
 	const char *name;
-	const char *situations[16]; /* each begins with the role's version */
+	const char *situations[24]; /* each begins with the role's version */
 } moments[] = {
 	[UPGRADE_AT_BOOT] = {"boot",
 		{OLD, NEW, "1.34.2", (OLD " copy"), (NEW " copy"), "1.34.2 copy",
 			(OLD " copy running"), "1.34.2 running", "1.34.2 denied",
 			"1.34.2 renews-etcd", (NEW " newcomer"), (NEW " newcomer denied"),
 			(NEW " newcomer kubeconfig denied"), (OLD " leave-due"),
-			(OLD " settings")}},
+			(OLD " settings"), (OLD " on-change rolled-back")}},
 	[UPGRADE_AT_STALE_BOOT] = {"stale-boot",
 		{OLD, (NEW " copy"), "1.34.2", (OLD " leave-due"),
 			(OLD " leave-due leaving"), (OLD " has-left")}},
 	[UPGRADE_AT_SETTLE] = {"settle",
 		{OLD, NEW, (NEW " copy"), (NEW " same-boot"), (NEW " confirmed"),
-			(NEW " denied"), (NEW " other-text")}},
+			(NEW " denied"), (NEW " other-text"), (NEW " interrupted")}},
 	[UPGRADE_AT_TIMER] = {"timer", {OLD, (OLD " same-boot")}},
 	[UPGRADE_AT_OFFER] = {"offer",
 		{OLD, NEW, "1.34.2", "1.34.2 denied", (OLD " generation"),
 			(OLD " leave-due"), (NEW " kured"), (OLD " settings"),
 			(OLD " revision"), (OLD " settings on-change"),
 			(OLD " revision on-change"), (NEW " failed-drain"),
-			(OLD " failed-drain"), (OLD " leave-due failed-drain")}},
+			(OLD " failed-drain"), (OLD " leave-due failed-drain"),
+			(OLD " live"), (OLD " live on-change"),
+			(OLD " live on-change copy"),
+			(OLD " live on-change failed-drain"),
+			(OLD " live on-change generation"),
+			(OLD " live on-change rolled-back"), (NEW " live on-change")}},
 };
 
 static const char *shown(const char *state)
@@ -75,7 +80,8 @@ static void print_row(size_t moment, size_t state, size_t lock, const char *situ
 			{.kubernetes = NEW}, .role = NEW, .boot = "1",
 			.reason = "NotReady"},
 		.lock = {(enum turn_state)lock, NEW, OLD, .boot = "1"},
-		.has_copy = HAS("copy")};
+		.has_copy = HAS("copy"),
+		.has_live_change = HAS("interrupted")};
 	struct upgrade_facts facts = {(enum upgrade_moment)moment,
 		{.joined = !HAS("newcomer"),
 			.has_kubeconfig = HAS("kubeconfig"),
@@ -85,9 +91,9 @@ static void print_row(size_t moment, size_t state, size_t lock, const char *situ
 			.role_version = OLD},
 		.boot = {HAS("same-boot") ? '1' : '2'}, .leave_is_due = HAS("leave-due"),
 		.has_other_settings = HAS("settings"),
-		.has_other_revision = HAS("revision"), .has_left = HAS("has-left"),
-		.is_running = HAS("running"), .renews_etcd = HAS("renews-etcd"),
-		.kured_is_told = HAS("kured"),
+		.has_other_revision = HAS("revision"), .is_live = HAS("live"),
+		.has_left = HAS("has-left"), .is_running = HAS("running"),
+		.renews_etcd = HAS("renews-etcd"), .kured_is_told = HAS("kured"),
 		.has_answer = HAS("denied") || HAS("confirmed")};
 	struct upgrade_next next;
 
@@ -97,6 +103,10 @@ static void print_row(size_t moment, size_t state, size_t lock, const char *situ
 		(void)str_copy(facts.member.kubernetes, sizeof(NEW), NEW);
 	if (state == UPGRADE_PROVEN)
 		(void)str_copy(facts.member.role_version, sizeof(NEW), NEW);
+	if (HAS("rolled-back")) {
+		records.upgrade.to = records.upgrade.from;
+		(void)str_copy(records.upgrade.role, sizeof(records.upgrade.role), OLD);
+	}
 	if (HAS("other-text"))
 		(void)str_copy(records.lock.role, sizeof(records.lock.role), "other");
 	if (HAS("denied"))

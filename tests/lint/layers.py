@@ -47,7 +47,7 @@ USERS = {
     "libkmod.h": ("host/module/",),
     "blkid/": ("host/probe/block",),
     "jansson.h": ("formats/", "crypto/jws", "check/", "kube/", "report/", "site/", "member/", "role/yaml", "role/tree/kube_yaml",
-                  "steps/containers/engine", "steps/network/network_map",
+                  "steps/containers/engine", "steps/network/network_map", "host/policy_json",
                   "host/probe/probe_instance"),
 }
 # What pure folders may not touch: descriptors, clock, environment (sys/mount.h is there for its flags).

@@ -13,7 +13,7 @@ AGENT = pathlib.Path("agent")
 text_of = runpy.run_path("agent/units/embed.py")["text_of"]
 FILES = {path.name: text_of(path) for path in sorted((AGENT / "units/files").iterdir())}
 # A hole that is not listed is filled with a path.
-SAMPLES = {"pause": "45", "jitter": "30", "has_role": "", "ca_option": "", "containerd": "", "docker": "",
+SAMPLES = {"first": "60", "watch": " --watch", "pause": "45", "jitter": "30", "has_role": "", "ca_option": "", "containerd": "", "docker": "",
            "options": " --snapshotter native"}
 STUB = "[Service]\nExecStart=/sample\n"
 

@@ -8,7 +8,7 @@ import shutil
 
 from artifacts import role_of
 from stage import BARE, DOCUMENT, LAB, TOP, WORK, pair, promenade, save
-from testrig import os_tree, upstream
+from testrig import commands, os_tree, upstream
 from testrig.addon_keys import ADDON_KEYS
 from testrig.unapplied_keys import INSTALL_KEYS, UNAPPLIED_KEYS
 
@@ -104,6 +104,22 @@ def boot_plan(install):
     return promenade("plan", "role.yaml", "--facts", TOP / "tests/golden/plan/install-installed/facts")
 
 
+def check_costs(line, rebooted, before, after):
+    """Each machine must come to plan's answer from its two roles, by the code that `promenade update` decides with."""
+    named = re.match(r"\S* \((.*?)\)", line[3])
+    for path in (path for path in before if path.parent == LAB / "roles" and path.suffix == ".yaml" and path in after):
+        (WORK / "before.yaml").write_bytes(before[path])
+        cost = commands.run(TOP / "build/host/golden/role_cost", WORK / "before.yaml", path).split()[0]
+        is_named = named and path.stem in named[1].replace("group ", "").split(", ")
+        if path.stem in rebooted or line[1] not in ("restart", "drain", "live"):
+            allowed = ["reboot" if path.stem in rebooted else "none"]
+        elif line[1] == "live":
+            allowed = ["live"] if is_named and not line[2].startswith(("bmc", "match", "bootstrap", "groups", "instances", "node.kubeProxy")) else ["live", "none"]
+        else:
+            allowed = [line[1] if is_named else "none"]
+        assert cost in allowed, f"{path.stem}: {cost}, but {line[0]}"
+
+
 def check_key(file, place, path, value):
     if context := next((keys for start, keys in CONTEXTS.items() if path.startswith(start)), None):
         for key, inner in context.items():
@@ -116,11 +132,15 @@ def check_key(file, place, path, value):
         assert all(REFUSED[path] in promenade(*words, DOCUMENT, status=2) for words in (["plan"], ["serve", "--write"])) and served() == before
         return
     plan = promenade("plan", DOCUMENT)
-    line = re.search(rf"(?m)^(live|reboot|next boot|not applied) +({'new machines' if path == 'name' and place(file) is not file else re.escape(path)})\b(.*)", plan)
+    line = re.search(rf"(?m)^(live|restart|drain|reboot|next boot|not applied) +({'new machines' if path == 'name' and place(file) is not file else re.escape(path)})\b(.*)", plan)
     assert line and "does not know" not in plan and line[0] in serve(file), plan
     revisions, files = served()
     listed = re.search(r"These need a reboot: (.*?)\. ", plan)
-    assert {name for name in before[0] if before[0][name] != revisions[name]} == set(listed[1].replace("group ", "").split(", ") if listed else []), plan
+    rebooted = set(listed[1].replace("group ", "").split(", ") if listed else [])
+    if file["update"].get("onChange"):
+        check_costs(line, rebooted, before[1], files)
+        return
+    assert {name for name in before[0] if before[0][name] != revisions[name]} == rebooted, plan
     if line[1] == "live" and path.startswith(("addons", "images", "manifests", "node")) and path not in UNSERVED:
         assert path in ADDON_KEYS or f"defaults.{path}" in ADDON_KEYS, plan
     elif line[1] in ("live", "next boot"):
@@ -165,3 +185,15 @@ def case_of_a_machine():
 def case_of_a_group():
     keys = [one for one in leaves(SCHEMA["$defs"]["groups"]) if one[0].startswith(("instances", "node.kubelet.config"))]
     check_all(keys, lambda file: file["groups"]["b"], groups={"b": {"instances": {}}})
+
+
+def case_of_the_cluster_with_on_change():
+    """Only these sections have keys with another answer then."""
+    sections = ("update", "registries", "apiServer", "controllerManager", "scheduler", "etcd", "audit", "backup", "images", "schedulable", "selfHosted")
+    keys = [one for one in leaves(SCHEMA) if one[0].startswith(sections) and one[0] != "update.onChange"]
+    check_all(keys, lambda file: file, update={"onChange": True})
+
+
+def case_of_a_machine_with_on_change():
+    keys = [one for one in leaves(SCHEMA["properties"]["machines"]["items"]) if one[0].startswith(("node", "ntp", "os.install.sshKeys"))]
+    check_all(keys, lambda file: file["machines"][-1], update={"onChange": True})

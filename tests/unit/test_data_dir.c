@@ -138,7 +138,7 @@ static void upgrade_and_rollback_follow(void **state)
 	put(root, "first/member/used", "");
 	put(root, "var/lib/etcd/member/stale", "");
 	strlist_add(&files, "/" POD_PATH);
-	assert_int_equal(upgrade_begin(&root->env, &files, &record, &err), 0);
+	assert_int_equal(upgrade_begin(&root->env, &files, true, &record, &err), 0);
 	assert_true(fs_exists(root->env.target_fd, UPGRADE_ETCD "/used"));
 	assert_false(fs_exists(root->env.target_fd, UPGRADE_ETCD "/stale"));
 	/* The operator restores a snapshot during the trial. */

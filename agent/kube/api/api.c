@@ -219,6 +219,8 @@ static int take_events(void *context, const void *bytes, size_t len, struct err 
 			return err_set(err, E_CONFLICT, "the watch of '%s' has expired",
 				watch->path);
 		watch->visit(watch->context, event);
+		if (watch->is_done)
+			return err_errno(err, ECANCELED, "watch '%s'", watch->path);
 		unread->len -= taken;
 		memmove(unread->bytes, end + 1, unread->len + 1);
 	}
@@ -227,9 +229,12 @@ static int take_events(void *context, const void *bytes, size_t len, struct err 
 
 int api_watch(struct api *api, struct api_watch *watch, struct err *err)
 {
+	const struct str_path list = str_path("%s?%s", watch->path,
+		watch->name ? PATH("fieldSelector=metadata.name%%3D%s&", watch->name)
+			    : "");
 	const struct str_path query = str_path(
-		"%s?watch=1&allowWatchBookmarks=true&timeoutSeconds=20&resourceVersion=%s",
-		watch->path, watch->version);
+		"%swatch=1&allowWatchBookmarks=true&timeoutSeconds=%u&resourceVersion=%s",
+		list.text, watch->seconds, watch->version);
 	const struct call call = {.method = "GET",
 		.path = query.text,
 		.once = true,
@@ -239,11 +244,11 @@ int api_watch(struct api *api, struct api_watch *watch, struct err *err)
 
 	/* A stream gets a single attempt, so another request first selects a server that answers. */
 	TRY(caller_run(api->caller,
-		&(struct call){.method = "GET", .path = PATH("%s?limit=1", watch->path)},
+		&(struct call){.method = "GET", .path = PATH("%slimit=1", list.text)},
 		NULL, err));
 	rc = caller_run(api->caller, &call, NULL, err);
 	secret_done(&watch->unread);
-	return rc;
+	return watch->is_done ? 0 : rc;
 }
 
 int api_each(struct api *api, const char *path,

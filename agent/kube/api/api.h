@@ -135,10 +135,13 @@ struct api_watch {
 		[API_RESOURCE_VERSION_SIZE]; /* where to start; each event advances it */
 	void (*visit)(void *context, json_t *event);
 	void *context;
-	struct buf unread; /* private */
+	const char *name;     /* of the only object to watch, or NULL */
+	unsigned int seconds; /* must be less than the client's request_ms */
+	bool is_done;         /* visit() sets this to end the watch */
+	struct buf unread;    /* private */
 };
 
-/* Hands over events as they arrive, for 20 seconds. Errors: as api_get(); E_CONFLICT if the collection must be listed again. */
+/* Hands over events as they arrive, for watch->seconds. Errors: as api_get(); E_CONFLICT if the collection must be listed again. */
 int api_watch(struct api *api, struct api_watch *watch, struct err *err) MUST_USE;
 
 #endif

@@ -359,6 +359,9 @@ int cluster_control_plane_upgrade(struct step_context *context,
 
 	TRY(make_config(context, &config, &address, err));
 	TRY(control_plane_params(&node, err));
+	/* For new certSANs, because step cluster does not run. */
+	if (context->plan->live)
+		TRY(control_plane_renew(&config, err));
 	if (record->state == UPGRADE_BEGUN && !upgrade_is_of_settings(record))
 		TRY(upgrade_control_plane(&node, record, err));
 	return pod_settings_update(&node, err);

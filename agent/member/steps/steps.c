@@ -15,6 +15,7 @@ static const struct step_ops *const ops[STEP_KIND_COUNT] = {
 	[STEP_KIND_DISKS] = &step_disks_ops,
 	[STEP_KIND_SLOT] = &step_slot_ops,
 	[STEP_KIND_IDENTITY] = &step_identity_ops,
+	[STEP_KIND_SSH_KEYS] = &step_ssh_keys_ops,
 	[STEP_KIND_BOOT_ENTRY] = &step_boot_entry_ops,
 	[STEP_KIND_SETTINGS] = &step_settings_ops,
 	[STEP_KIND_LEAVE] = &step_leave_ops,

@@ -95,7 +95,7 @@ static int check_cordon(struct api *api, const char *name, struct err *err)
 		err, E_NOT_YET, "somebody has uncordoned the node during the drain");
 }
 
-static bool stays(const json_t *pod)
+bool drain_skips(const json_t *pod)
 {
 	const json_t *metadata = json_object_get(pod, "metadata");
 	const json_t *owners = json_object_get(metadata, "ownerReferences");
@@ -145,7 +145,7 @@ static int collect_pod(void *pods, const json_t *pod, struct err *err)
 		strcmp(json_find_text(pod, "status.phase"), "Pending") == 0 ||
 		strcmp(json_text_at(ready, "status"), "False") == 0;
 
-	if (stays(pod))
+	if (drain_skips(pod))
 		return 0;
 	return OOM_IF(
 		json_array_append_new(pods, json_pack("{s:O, s:b}", "metadata",

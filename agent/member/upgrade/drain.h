@@ -34,10 +34,17 @@ struct drain_target {
  * has uncordoned the node meanwhile; those of api_patch(); errno. */
 int drain_node(const struct drain_target *target, struct err *err) MUST_USE;
 
+/* Returns 1 if a pod that a drain would evict no longer matches the Node's labels, so that a restarted kubelet would fail it.
+ * Errors: those of api_each(). */
+int drain_find_misfit(const struct drain_target *target, struct err *err) MUST_USE;
+
 /* Succeeds unless a drain for this role has evicted pods in this boot, and nothing has changed since
  * that could let another drain succeed. Changes nothing in the cluster. Blocks for a few calls. Errors:
  * E_TIMEOUT naming the pod that is in the way; those of api_each(); errno. */
 int drain_check_retry(const struct drain_target *target, struct err *err) MUST_USE;
+
+/* True if a drain has begun in this boot, and has not been forgotten. */
+bool drain_is_recorded(const struct env *env) MUST_USE;
 
 /* Deletes the record of the last drain, unless that drain was for except_role, which may be NULL.
  * Errors: errno. */

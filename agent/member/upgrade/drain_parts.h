@@ -30,6 +30,9 @@ int drain_find_room(const struct drain_target *target, struct err *err) MUST_USE
 int drain_list_pods(
 	const struct drain_target *target, json_t *pods, struct err *err) MUST_USE;
 
+/* True for a pod that a drain leaves alone. */
+bool drain_skips(const json_t *pod) MUST_USE;
+
 /* True for a pod that serves the volumes of other pods. */
 bool drain_is_storage(const json_t *pod) MUST_USE;
 

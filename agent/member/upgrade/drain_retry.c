@@ -183,6 +183,11 @@ static int check_blocker(const struct drain_target *target, json_t *record,
 		err);
 }
 
+bool drain_is_recorded(const struct env *env)
+{
+	return fs_exists(env->run_fd, DRAIN_RECORD);
+}
+
 int drain_check_retry(const struct drain_target *target, struct err *err)
 {
 	json_t *record CLEANUP(json_done) = NULL, *pods CLEANUP(json_done) = json_array();

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "fetch/artifact/artifact.h"
+#include "member/live/live.h"
 #include "member/steps/settings.h"
 #include "member/upgrade/survey.h"
 #include "record/record.h"
@@ -215,6 +216,7 @@ int version_choose(struct env *env, const struct role *role, const struct buf *t
 	if (is_stale) {
 		free(cluster->leave.ca_cert_hash);
 		cluster->leave = (struct role_leave){.present = false};
+		TRY(live_adjust_accepted(env, cluster, err));
 	}
 	/* The cluster is asked at the endpoint that stays in effect. */
 	if (!ret->next.leaves)

@@ -80,7 +80,13 @@ static bool wants_other_version(const struct input *in)
 /* Settings that can keep a node from starting go through the same trial as a version. */
 static bool wants_trial(const struct input *in)
 {
-	return in->facts->has_other_settings || wants_other_version(in);
+	/* So does any role whose live change has failed, and a boot then keeps the previous settings. */
+	const bool has_failed = in->upgrade->state == UPGRADE_FAILED &&
+				in->role->cluster.update.on_change &&
+				upgrade_is_of_settings(in->upgrade) &&
+				strcmp(in->upgrade->role, in->facts->role) == 0;
+
+	return in->facts->has_other_settings || has_failed || wants_other_version(in);
 }
 
 static int check_role(const struct input *in, struct err *err)
@@ -129,7 +135,9 @@ static int check_upgrade(const struct input *in, struct err *err)
 		(last->state != UPGRADE_FAILED || in->has_copy))
 		return err_set(err, E_NOT_YET, "the upgrade to %s is not finished: %s",
 			last->to.kubernetes,
-			last->state == UPGRADE_PROVEN
+			last->state == UPGRADE_PROVEN ||
+					(last->state == UPGRADE_TRIAL &&
+						in->facts->moment == UPGRADE_AT_OFFER)
 				? "see 'journalctl -u " SETTLE_UNIT "'"
 				: "one boot takes it back, and the next one goes on");
 	*err = in->facts->answer;
@@ -151,7 +159,7 @@ static enum upgrade_action keep(
 	const bool is_etcd = wanted && etcd && strcmp(wanted, in->kubernetes) == 0;
 	char asked[128] = "another kubelet";
 
-	if (in->facts->has_other_settings && !wants_other_version(in)) {
+	if (wants_trial(in) && !wants_other_version(in)) {
 		(void)snprintf(next->why.text, sizeof(next->why.text),
 			"this machine keeps the previous settings of its Kubernetes components: %s",
 			strcmp(why, NOT_IDLE) == 0 ? "reboot it to apply the new ones"
@@ -244,9 +252,14 @@ static enum upgrade_action at_boot(struct input *in, struct upgrade_next *next)
 		/* Step cluster comes later, and may recover from the copy of etcd's data. */
 		const bool needs_copy =
 			snapshot && str_is_beneath(snapshot, RECORD_UPGRADE_COPY);
+		/* After a live rollback, the last good role does not show that the server still has the bad one. */
+		const bool stops_rollout = is_stale && in->lock->state == TURN_KEPT &&
+					   in->upgrade->state == UPGRADE_FAILED &&
+					   in->role->cluster.update.on_change;
 
-		next->state =
-			action == NEXT_KEEP || needs_copy ? UPGRADE_FAILED : UPGRADE_NONE;
+		next->state = action == NEXT_KEEP || needs_copy || stops_rollout
+				      ? UPGRADE_FAILED
+				      : UPGRADE_NONE;
 	}
 	return action;
 }
@@ -291,6 +304,8 @@ static enum upgrade_action at_settle(struct input *in, struct upgrade_next *next
 {
 	const struct upgrade_facts *facts = in->facts;
 
+	if (in->records->has_live_change) /* `promenade update` resolves it */
+		return NEXT_NOTHING;
 	switch (in->upgrade->state) {
 	case UPGRADE_BEGUN:
 		(void)err_set(&next->why, E_VERIFY,
@@ -342,6 +357,36 @@ static enum upgrade_action at_timer(struct input *in, struct upgrade_next *next)
 	return NEXT_END_LOCK;
 }
 
+static bool can_apply_live(const struct input *in)
+{
+	const struct upgrade_facts *facts = in->facts;
+
+	return facts->is_live && in->role->cluster.update.on_change &&
+	       in->role->cluster.version && facts->member.joined &&
+	       !(in->upgrade->state == UPGRADE_FAILED && in->has_copy);
+}
+
+static enum upgrade_action apply_live(const struct input *in, struct upgrade_next *next)
+{
+	const struct upgrade_record *last = in->upgrade;
+	const struct err *drain = &in->facts->failed_drain;
+
+	next->lock = in->lock->state;
+	if (last->state == UPGRADE_FAILED && strcmp(last->role, in->facts->role) == 0)
+		return refuse(next, E_VERIFY,
+			PATH("it rolled back this change, and tries again when the role changes: %s",
+				last->reason));
+	if (last->state != UPGRADE_NONE && last->state != UPGRADE_FAILED)
+		return refuse(next, E_NOT_YET,
+			"its last update is not finished: see 'journalctl -u " SETTLE_UNIT
+			"'");
+	if (drain->code)
+		return refuse(next, -drain->code, drain->text);
+	next->lock = TURN_BEGUN;
+	(void)str_copy(next->lock_role, sizeof(next->lock_role), in->facts->role);
+	return NEXT_APPLY;
+}
+
 /* A new generation gets no reboot while the role's version would be refused. */
 static enum upgrade_action at_offer(struct input *in, struct upgrade_next *next)
 {
@@ -352,13 +397,14 @@ static enum upgrade_action at_offer(struct input *in, struct upgrade_next *next)
 	const bool upgrades = !facts->leave_is_due && wants_trial(in);
 	const bool updates_os =
 		!facts->leave_is_due && upgrade_wants_os(in->records, in->role);
+	const bool needs_boot = updates_os || wants_other_version(in) ||
+				facts->leave_is_due || facts->answer.code ||
+				update->generation > facts->generation;
 	const bool is_due =
 		update->present &&
-		(updates_os || wants_other_version(in) ||
-			(upgrades && in->lock->state == TURN_KEPT) ||
-			(update->on_change && (upgrades || facts->has_other_revision)) ||
-			facts->leave_is_due || facts->answer.code ||
-			update->generation > facts->generation);
+		(needs_boot || (upgrades && in->lock->state == TURN_KEPT) ||
+			(update->on_change && (upgrades || facts->has_other_revision ||
+						      facts->is_live)));
 
 	if (of_role == TURN_KEPT && updates_os && in->records->slots.phase == SLOT_FAILED)
 		return refuse(next, E_VERIFY,
@@ -366,11 +412,14 @@ static enum upgrade_action at_offer(struct input *in, struct upgrade_next *next)
 				in->records->slots.reason));
 	if (of_role == TURN_KEPT)
 		return refuse(next, E_VERIFY,
-			"it rolled back this change, and keeps the reboot lock so that no other machine follows: correct the cluster file or role, or raise update.generation to try again");
+			PATH("it rolled back this change (%.250s), and keeps the reboot lock so that no other machine follows: correct the cluster file or role, or raise update.generation to try again",
+				in->upgrade->reason));
 	if (of_role == TURN_MISSED && is_due)
 		return refuse(next, E_VERIFY, MISSED);
 	if (of_role == TURN_REBOOTS && update->kured && facts->kured_is_told)
 		return NEXT_AWAIT_KURED;
+	if (!needs_boot && can_apply_live(in))
+		return apply_live(in, next);
 	next->lock = TURN_NONE;
 	if (!is_due)
 		return NEXT_END_LOCK;

@@ -16,8 +16,9 @@ struct upgrade_records {
 	struct upgrade_record upgrade;
 	struct turn_note lock;
 	struct slots_state slots;
-	unsigned int slot; /* the one that is mounted; 0 without slots */
-	bool has_copy;     /* UPGRADE_FILES exists */
+	unsigned int slot;    /* the one that is mounted; 0 without slots */
+	bool has_copy;        /* UPGRADE_FILES exists */
+	bool has_live_change; /* RECORD_LIVE exists */
 };
 
 enum upgrade_moment {
@@ -35,7 +36,8 @@ struct upgrade_facts {
 	char boot[ENV_BOOT_ID_SIZE]; /* the ID of this boot */
 	bool leave_is_due;           /* see member/identity/leave.h */
 	bool has_other_settings; /* the static pods or kubelet's configuration are not as the role asks */
-	bool has_other_revision; /* effect_revision() of an offered role differs from that of the last good one */
+	bool has_other_revision; /* an offered role differs from the last good one in a way that needs a reboot */
+	bool is_live; /* it differs, and only in ways that need none (member/live/live.h) */
 	bool has_left;
 	bool is_running;         /* kubelet or etcd */
 	bool renews_etcd;        /* its member is being recovered, or rejoins */

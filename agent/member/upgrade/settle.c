@@ -161,6 +161,11 @@ static int look_at_control_plane(
 		env, "kube-scheduler", (char[]){"https://127.0.0.1:10259"}, err);
 }
 
+int settle_look_at_control_plane(struct env *env, struct err *err)
+{
+	return look_at_control_plane(env, NULL, err) == 0 ? 0 : (err->code = -E_NOT_YET);
+}
+
 int settle_look(struct env *env, const struct role *role, struct err *err)
 {
 	if ((role->cluster.role != ROLE_NODE_WORKER &&

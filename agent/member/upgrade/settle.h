@@ -40,4 +40,7 @@ int settle_find_rest(
 /* Looks once at what settle_await_node() waits for. Errors: E_NOT_YET with what is wrong, also if the fault may be elsewhere. */
 int settle_look(struct env *env, const struct role *role, struct err *err) MUST_USE;
 
+/* The same for etcd and the three servers of a control plane alone. */
+int settle_look_at_control_plane(struct env *env, struct err *err) MUST_USE;
+
 #endif

@@ -104,6 +104,7 @@ int survey_read_records(
 		return record_refuse_state(RECORD_SERIAL, serial, err);
 	TRY(upgrade_read(env, &ret->upgrade, err));
 	ret->has_copy = fs_exists(fd, UPGRADE_FILES);
+	ret->has_live_change = fs_exists(fd, RECORD_LIVE);
 	/* An unreadable lock must not prevent a boot or a rollback. Whoever acts on the lock reads it again. */
 	return turn_read(env, &ret->lock, err) == -E_NEWER ? -E_NEWER : 0;
 }

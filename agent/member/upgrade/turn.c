@@ -15,9 +15,7 @@
 #include "record/record.h"
 #include "role/yaml.h"
 
-#define LOCK "promenade-turns"
-#define LOCK_PATH "/api/v1/namespaces/kube-system/configmaps/" LOCK
-#define LOCK_METADATA "  metadata: {name: " LOCK ", namespace: kube-system}\n"
+#define LOCK_METADATA "  metadata: {name: " LOCK_NAME ", namespace: kube-system}\n"
 #define RBAC "rbac.authorization.k8s.io"
 
 #define ETCD_STABLE_MS 3000U
@@ -32,11 +30,11 @@ static const char lock_objects[] =
 	"  kind: Role\n" LOCK_METADATA "  rules:\n"
 	"  - apiGroups: [\"\"]\n"
 	"    resources: [configmaps]\n"
-	"    resourceNames: [" LOCK "]\n"
-	"    verbs: [get, patch]\n"
+	"    resourceNames: [" LOCK_NAME "]\n"
+	"    verbs: [get, list, watch, patch]\n"
 	"- apiVersion: " RBAC "/v1\n"
 	"  kind: RoleBinding\n" LOCK_METADATA "  roleRef: {apiGroup: " RBAC
-	", kind: Role, name: " LOCK "}\n"
+	", kind: Role, name: " LOCK_NAME "}\n"
 	"  subjects: [{apiGroup: " RBAC ", kind: Group, name: \"system:nodes\"}]\n";
 
 /* A drain needs to know where pods can go. kube-proxy's account on every node may list Nodes too. */
@@ -132,8 +130,13 @@ static int apply_as_admin(struct turn *turn, const char *text, struct err *err)
 
 	TRY(client_open(turn->env, CLIENT_ADMIN, turn->client.urls.items,
 		turn->client.urls.count, &admin, err));
-	TRY(yaml_read(text, strlen(text), LOCK, &objects, err));
+	TRY(yaml_read(text, strlen(text), LOCK_NAME, &objects, err));
 	return api_apply(admin.api, objects, err);
+}
+
+int turn_grant_lists(struct turn *turn, struct err *err)
+{
+	return apply_as_admin(turn, drain_rights, err);
 }
 
 int turn_make_lock(struct turn *turn, struct err *err)
@@ -145,11 +148,16 @@ int turn_make_lock(struct turn *turn, struct err *err)
 		return 0;
 	if (api_get(turn->client.api, DRAIN_BUDGETS_PATH "?limit=1", NULL, &why) ==
 			-E_FORBIDDEN &&
-		apply_as_admin(turn, drain_rights, &why) < 0)
+		turn_grant_lists(turn, &why) < 0)
 		log_event(LOG_LEVEL_WARN, "update", "warn",
 			"nodes cannot tell whether another node can take their pods, and always evict them: %s",
 			why.text);
 	rc = api_get(turn->client.api, LOCK_PATH, NULL, err);
+	/* The role of an earlier release does not allow a watch. */
+	if (rc == 0 && turn->role->cluster.update.on_change)
+		rc = api_get(turn->client.api,
+			LOCK_COLLECTION "?fieldSelector=metadata.name%3D" LOCK_NAME, NULL,
+			err);
 	return rc == -E_FORBIDDEN || rc == -E_NOT_FOUND
 		       ? apply_as_admin(turn, lock_objects, err)
 		       : rc;
@@ -162,8 +170,7 @@ static int change_lock(
 {
 	json_t *patch CLEANUP(json_done) = json_pack("{s:{s:s*}, s:{s:s?}}", "metadata",
 		"resourceVersion",
-		value ? json_text_at(json_object_get(lock, "metadata"), "resourceVersion")
-		      : NULL,
+		value && lock ? json_find_text(lock, "metadata.resourceVersion") : NULL,
 		"data", turn->role->name, value);
 	int rc = patch ? api_patch(turn->client.api, API_PATCH_MERGE, LOCK_PATH, patch,
 				 NULL, err)
@@ -173,37 +180,101 @@ static int change_lock(
 				 : rc;
 }
 
-/* Only workers share the turn. So a key with any other value stops all machines. */
-static int take_in_cluster(struct turn *turn, unsigned int at_once, struct err *err)
+/* A key with any other value stops all machines. */
+static bool may_share(const char *own, const char *other)
 {
-	json_t *lock CLEANUP(json_done) = NULL, *data, *value;
-	int rc = api_get(turn->client.api, LOCK_PATH, &lock, err);
-	bool is_shared = is_worker(turn);
-	char holders[200] = "";
-	const char *name;
+	if (strcmp(own, "worker") == 0)
+		return strcmp(other, own) == 0;
+	if (strcmp(own, TURN_LIVE) == 0 && strcmp(other, TURN_LIVE_CONTROL_PLANE) == 0)
+		return true;
+	return str_has_prefix(own, TURN_LIVE) && strcmp(other, TURN_LIVE) == 0;
+}
+
+bool turn_has_room(const json_t *lock, const char *name, struct turn_claim claim)
+{
+	json_t *data = json_object_get(lock, "data"), *value = NULL;
+	const char *own = json_text_at(data, name), *other = NULL;
+	size_t holders = 0;
+
+	json_object_foreach(data, other, value)
+	{
+		const char *text = json_text_at(data, other);
+
+		/* Machines that have failed together must not wait for each other. */
+		if (strcmp(other, name) == 0 ||
+			(strcmp(own, TURN_FAILED) == 0 && strcmp(text, own) == 0))
+			continue;
+		/* Any node can write a control plane's key, so that counts only alone. */
+		if (!may_share(claim.value, text))
+			return false;
+		holders++;
+	}
+	return holders < claim.at_once || strcmp(own, claim.value) == 0;
+}
+
+int turn_read_lock(struct turn *turn, json_t **ret, struct err *err)
+{
+	const int rc = api_get(turn->client.api, LOCK_PATH, ret, err);
 
 	if (rc == -E_FORBIDDEN || rc == -E_NOT_FOUND)
 		return err_set(err, E_NOT_YET,
 			"the cluster has no reboot lock yet: 'promenade update' on a control plane creates it");
-	if (rc < 0)
-		return rc;
-	data = json_object_get(lock, "data");
+	return rc;
+}
+
+#define REMOVE_LINE                                                                      \
+	"remove its line by 'kubectl -n kube-system edit configmap " LOCK_NAME "'"
+
+static int refuse_claim(const struct turn *turn, json_t *data, struct err *err)
+{
+	char holders[200] = "";
+	const char *name = NULL;
+	json_t *value = NULL;
+
 	json_object_foreach(data, name, value)
 	{
-		is_shared &= strcmp(json_text_at(data, name), "worker") == 0;
-		if (strcmp(name, turn->role->name) != 0)
-			str_add_item(holders, sizeof(holders), "%s", name);
+		if (strcmp(name, turn->role->name) == 0)
+			continue;
+		if (strcmp(json_text_at(data, name), TURN_FAILED) == 0)
+			return err_set(err, E_NOT_YET,
+				"the rollout has stopped, because %.63s has rolled a change back: correct the cluster file, or if that machine is gone, " REMOVE_LINE,
+				name);
+		str_add_item(holders, sizeof(holders), "%s", name);
 	}
-	/* Any node can write a control plane's key, so that this counts only alone. */
-	if (json_object_get(data, turn->role->name) &&
-		(is_shared || json_object_size(data) == 1))
-		return 0;
-	if (json_object_size(data) >= (is_shared ? at_once : 1))
-		return err_set(err, E_NOT_YET,
-			"the reboot lock is held by %s; if a machine is permanently gone, remove its line by 'kubectl -n kube-system edit configmap " LOCK
-			"'",
-			holders);
-	return change_lock(turn, lock, is_worker(turn) ? "worker" : "control-plane", err);
+	return err_set(err, E_NOT_YET,
+		"the reboot lock is held by %s; if a machine is permanently gone, " REMOVE_LINE,
+		holders);
+}
+
+int turn_claim(
+	struct turn *turn, const json_t *lock, struct turn_claim claim, struct err *err)
+{
+	json_t *data = json_object_get(lock, "data");
+	int rc = 0;
+
+	if (!turn_has_room(lock, turn->role->name, claim))
+		rc = refuse_claim(turn, data, err);
+	else if (strcmp(json_text_at(data, turn->role->name), claim.value) != 0)
+		rc = change_lock(turn, lock, claim.value, err);
+	if (rc == -E_NOT_YET)
+		turn->awaited = claim;
+	return rc;
+}
+
+int turn_stop_others(struct turn *turn, struct err *err)
+{
+	return change_lock(turn, NULL, TURN_FAILED, err);
+}
+
+static int take_in_cluster(struct turn *turn, unsigned int at_once, struct err *err)
+{
+	json_t *lock CLEANUP(json_done) = NULL;
+
+	TRY(turn_read_lock(turn, &lock, err));
+	return turn_claim(turn, lock,
+		(struct turn_claim){
+			is_worker(turn) ? "worker" : "control-plane", .at_once = at_once},
+		err);
 }
 
 static int give_to_cluster(struct turn *turn, struct err *err)

@@ -28,6 +28,20 @@ struct turn_note {
 	char fleet_lock[2049], group[256]; /* where the turn is from; "": the cluster */
 };
 
+/* Values of a machine's key in the cluster's lock, besides "worker" and "control-plane". */
+#define TURN_LIVE "live" /* a change without a restart */
+#define TURN_LIVE_CONTROL_PLANE "live-control-plane"
+#define TURN_FAILED "failed"
+
+/* What a machine asks of the cluster's lock. */
+struct turn_claim {
+	const char *value; /* of its key; static storage */
+	unsigned int
+		at_once; /* how many machines may hold the lock, if their values allow that */
+	char change_id
+		[17]; /* of a live change, whose progress limits that number; or "" */
+};
+
 /* Begins as all zero but for the first three, which are borrowed. Stays where it is. */
 struct turn {
 	struct env *env;
@@ -35,6 +49,8 @@ struct turn {
 	const struct fetch_config *http; /* whom a FleetLock server is trusted by */
 	struct client client;            /* the node's */
 	struct turn_note note;
+	struct turn_claim
+		awaited; /* the last claim that other machines were in the way of */
 };
 
 /* Reads the note; without one its state is TURN_NONE. Errors: errno. */
@@ -53,6 +69,23 @@ void turn_done(struct turn *turn);
 /* On a control plane, makes the cluster's lock, and the nodes' rights for the lock and for a drain,
  * where they are missing. Blocks for a few calls. Errors: those of client_open() and api_apply(). */
 int turn_make_lock(struct turn *turn, struct err *err) MUST_USE;
+
+/* On a control plane, lets nodes list Nodes and PodDisruptionBudgets. Errors: as turn_make_lock(). */
+int turn_grant_lists(struct turn *turn, struct err *err) MUST_USE;
+
+/* Reads the cluster's lock. The caller json_decref()s ret. Errors: E_NOT_YET, those of api_get(). */
+int turn_read_lock(struct turn *turn, json_t **ret, struct err *err) MUST_USE;
+
+/* True if that lock allows the claim. Pure. */
+bool turn_has_room(
+	const json_t *lock, const char *name, struct turn_claim claim) MUST_USE;
+
+/* Sets the machine's key in a lock that was just read. Errors: E_NOT_YET with who comes first; those of api_patch(). */
+int turn_claim(struct turn *turn, const json_t *lock, struct turn_claim claim,
+	struct err *err) MUST_USE;
+
+/* Sets the key to TURN_FAILED, whoever holds the lock, which stops all other machines. Errors: those of api_patch(). */
+int turn_stop_others(struct turn *turn, struct err *err) MUST_USE;
 
 /* Asks once for the turn, for the role next, whose digests the caller has put into the note. A
  * worker does not ask while the cluster is older than next, unless it leaves. Succeeds also where the machine has

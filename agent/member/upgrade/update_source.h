@@ -10,11 +10,25 @@
 #include "base/err.h"
 #include "fetch/role_source.h"
 #include "host/env.h"
+#include "role/role.h"
 
-/* Asks for the role once, as the last boot did. Caller role_text_done()s, also on failure. Blocks
+/* Asks for the role once, as the last boot did. With is_idle, `serve` does not log the request.
+ * Caller role_text_done()s, also on failure. Blocks
  * up to a minute for each URL. Errors: E_USAGE (no boot has left a URL), those of policy_read()
  * and role_source_get(). */
-int update_source_ask(struct env *env, const struct facts *facts, struct role_text *ret,
-	struct err *err) MUST_USE;
+int update_source_ask(struct env *env, const struct facts *facts, bool is_idle,
+	struct role_text *ret, struct err *err) MUST_USE;
+
+/* Replaces the copy of the policy with the file that an accepted role names, unless the new policy would reject the server's
+ * role. Returns 1 if it has changed. Errors: E_DIGEST, E_FORMAT, those of update_source_ask(). */
+int update_source_follow_policy(struct env *env, const struct facts *facts,
+	const struct role *role, struct err *err) MUST_USE;
+
+/* The lowest serial that a running machine accepts. */
+uint64_t update_source_serial(const struct env *env) MUST_USE;
+
+/* Raises that serial, when a part of a role takes effect before the role is accepted as a whole. Errors: errno. */
+int update_source_raise_serial(
+	const struct env *env, const struct role *role, struct err *err) MUST_USE;
 
 #endif

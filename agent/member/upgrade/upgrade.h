@@ -76,9 +76,9 @@ int upgrade_target(const struct role *role, const struct upgrade_version *from,
 int upgrade_check(struct env *env, const struct role *role,
 	const struct upgrade_record *upgrade, struct err *err) MUST_USE;
 
-/* Makes the copy of these paths of the target and of etcd's data, which no process may use, and
+/* Makes the copy of these paths of the target and, with_etcd, of etcd's data, which no process may use, and
  * writes the record as UPGRADE_BEGUN. Blocks on the disk. Errors: errno; no copy is left then. */
-int upgrade_begin(const struct env *env, const struct strlist *paths,
+int upgrade_begin(const struct env *env, const struct strlist *paths, bool with_etcd,
 	struct upgrade_record *record, struct err *err) MUST_USE;
 
 /* Writes the static pods and kubelet's configuration of a control plane: those of the copy, with

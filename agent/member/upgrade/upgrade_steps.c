@@ -139,8 +139,9 @@ static void add_programs(
 			strlist_add(paths, role->artifacts[i].path);
 }
 
-static int begin(
-	struct env *env, const struct role *role, const struct buf *text, struct err *err)
+/* A live change replaces no binary, and cannot copy the data of a running etcd. */
+static int begin(struct env *env, const struct role *role, const struct buf *text,
+	bool is_live, struct err *err)
 {
 	static const char *const files[] = {MANIFEST_DIR, JOIN_KUBELET_CONFIG,
 		KUBELET_INSTANCE_CONFIG, KUBELET_FLAGS_PATH, UNIT_DIR "/kubelet.service",
@@ -153,14 +154,16 @@ static int begin(
 	TRY(survey_make_record(&survey, role, &record, err));
 	for (size_t i = 0; i < ARRAY_LEN(files); i++)
 		strlist_add(&paths, files[i]);
-	add_programs(role, &survey.earlier, &paths);
+	if (!is_live) {
+		add_programs(role, &survey.earlier, &paths);
+		add_programs(&survey.earlier, role, &paths);
+	}
 	pod_settings_list_files(role, &paths);
 	strlist_add(&paths, kubelet_drop_in_path(&survey.earlier.node.kubelet).text);
-	add_programs(&survey.earlier, role, &paths);
 	TRY(OOM_IF(paths.failed, err));
 	TRY(unit_install(env, SETTLE_UNIT, err));
 	TRY(self_host_restore(env, err));
-	return upgrade_begin(env, &paths, &record, err);
+	return upgrade_begin(env, &paths, !is_live, &record, err);
 }
 
 static int version_apply(
@@ -169,7 +172,8 @@ static int version_apply(
 	if (!context->plan->next.upgrades)
 		return go_back(context, err);
 	return begin(context->env, context->role,
-		BUF_VIEW(context->role_text, context->role_len), err);
+		BUF_VIEW(context->role_text, context->role_len), context->plan->live != 0,
+		err);
 }
 
 const struct step_ops step_version_ops = {.name = "version",
@@ -209,7 +213,7 @@ static int upgrade_step_apply(
 	TRY(upgrade_read(context->env, &record, err));
 	if (cluster_is_control_plane(&context->role->cluster))
 		TRY(cluster_control_plane_upgrade(context, &record, err));
-	if (record.state == UPGRADE_BEGUN)
+	if (record.state == UPGRADE_BEGUN && !context->plan->live)
 		TRY(upgrade_forget_policies(context->env, err));
 	TRY(upgrade_digest(context->role_text, context->role_len, record.role, err));
 	record.state = context->plan->next.state;

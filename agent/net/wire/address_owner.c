@@ -47,6 +47,52 @@ bool address_is_local(const char *text)
 	return address_parse(text, &address) && find_link(&address);
 }
 
+bool address_name_link(const char *text, char ret[IF_NAMESIZE])
+{
+	struct address address;
+
+	return address_parse(text, &address) && if_indextoname(find_link(&address), ret);
+}
+
+static const uint8_t *bytes_of(const struct sockaddr *address)
+{
+	const struct sockaddr_in6 *six = (const void *)address;
+	const struct sockaddr_in *four = (const void *)address;
+
+	return address->sa_family == AF_INET ? (const void *)&four->sin_addr
+					     : (const void *)&six->sin6_addr;
+}
+
+bool address_find_neighbor(
+	const char *text, char link[IF_NAMESIZE], char ret[ADDRESS_TEXT_MAX])
+{
+	struct address wanted;
+	struct ifaddrs *all = NULL;
+	bool found = false;
+
+	if (!address_parse(text, &wanted) || getifaddrs(&all) < 0)
+		return false;
+	for (const struct ifaddrs *at = all; at && !found; at = at->ifa_next) {
+		struct address own = {.family = wanted.family};
+
+		if (!at->ifa_addr || !at->ifa_netmask ||
+			at->ifa_addr->sa_family != own.family ||
+			(*link && strcmp(link, at->ifa_name) != 0))
+			continue;
+		for (size_t i = 0; i < address_size(own.family); i++) {
+			own.bytes[i] = bytes_of(at->ifa_addr)[i];
+			own.prefix_len += (unsigned int)__builtin_popcount(
+				bytes_of(at->ifa_netmask)[i]);
+		}
+		found = address_in_prefix(&own, &wanted);
+		address_format(&own, ret);
+		if (found)
+			(void)str_copy(link, IF_NAMESIZE, at->ifa_name);
+	}
+	freeifaddrs(all);
+	return found;
+}
+
 /* Another interface of this host on the same link answers too, unless arp_ignore is set. */
 static bool is_own_mac(const uint8_t mac[ETH_ALEN])
 {

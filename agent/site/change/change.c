@@ -6,63 +6,112 @@
 
 #include "base/fs.h"
 #include "formats/json.h"
-#include "kube/config/effects.h"
+#include "kube/config/cost.h"
 #include "record/record.h"
 #include "role/role_decode.h"
 #include "role/yaml.h"
 #include "site/addons/addons.h"
 #include "site/change/judge.h"
-#include "site/change/revisions.h"
+#include "site/change/node_changes.h"
+#include "site/change/rollouts.h"
 #include "site/render/cluster_record.h"
 #include "site/screen.h"
 #include "site/site.h"
 
 #define NAMES_SHOWN 12U
+#define LABELS "node.kubelet.labels."
 
 struct comparison {
 	const struct site *site;
 	json_t *before, *after;
-	json_t *changes; /* key: the set of machines; empty for a key of the whole cluster */
-	json_t *reboots; /* a set of machines */
+	/* By cost. key: the set of machines; empty for a key of the whole cluster */
+	json_t *changes[COST_REBOOT];
+	json_t *reboots, *stay_up; /* sets of machines whose role gets a new revision */
+	json_t *revised;           /* the keys that cause that */
 	size_t lines;
-	bool changes_addons;
+	bool changes_addons, evicts, unlabels;
 };
 
 static void comparison_done(struct comparison *comparison)
 {
 	json_done(&comparison->before);
 	json_done(&comparison->after);
-	json_done(&comparison->changes);
+	for (size_t i = 0; i < ARRAY_LEN(comparison->changes); i++)
+		json_done(&comparison->changes[i]);
 	json_done(&comparison->reboots);
+	json_done(&comparison->stay_up);
+	json_done(&comparison->revised);
 }
 
-static int find_changes(json_t *changes, const char *machine, const char *path,
-	json_t *before, json_t *after)
+/* Machines that have no timer yet need a boot for any change. */
+static bool is_live(const struct comparison *comparison)
 {
-	json_t *keys CLEANUP(json_done) = json_object(), *value;
-	const char *key;
+	return comparison->site->document.shared.update.on_change &&
+	       json_find(comparison->before, "shared.update");
+}
 
-	if (json_same(before, after))
-		return 0;
-	if (json_is_object(before))
-		TRY(json_object_update(keys, before));
-	if (json_is_object(after))
-		TRY(json_object_update(keys, after));
-	if (!json_object_size(keys) || json_is_array(before) || json_is_array(after) ||
-		role_has_word("addons.cilium addons.calico network leave", path)) {
-		if (!json_object_get(changes, path))
-			TRY(json_object_set_new(changes, path, json_object()));
-		return machine ? json_object_set_new(json_object_get(changes, path),
-					 machine, json_true())
-			       : 0;
+static bool adds_eviction(const json_t *before, const json_t *after)
+{
+	for (size_t i = 0; i < json_array_size(after); i++) {
+		const char *taint = json_string_value(json_array_get(after, i));
+		bool is_new = taint && str_has_suffix(taint, ":NoExecute");
+
+		for (size_t k = 0; k < json_array_size(before); k++)
+			is_new &= !json_equal(
+				json_array_get(before, k), json_array_get(after, i));
+		if (is_new)
+			return true;
 	}
-	json_object_foreach(keys, key, value)
-	{
-		TRY(find_changes(changes, machine,
-			PATH("%s%s%s", path, *path ? "." : "", key),
-			json_object_get(before, key), json_object_get(after, key)));
-	}
-	return 0;
+	return false;
+}
+
+struct place {
+	struct comparison *comparison;
+	const char *machine; /* NULL for a key of the whole cluster */
+};
+
+/* With name NULL, of any machine. */
+static bool has_docker(const struct comparison *comparison, const char *name)
+{
+	json_t *machines = json_object_get(comparison->after, "machines");
+	bool found = false;
+
+	for (void *at = name ? json_object_iter_at(machines, name)
+			     : json_object_iter(machines);
+		at; at = name ? NULL : json_object_iter_next(machines, at))
+		found |= strcmp(json_find_text(
+					json_object_iter_value(at), "node.engine.name"),
+				 "docker") == 0;
+	return found;
+}
+
+static int add_change(void *context, const char *path, json_t *before, json_t *after)
+{
+	const struct place *place = context;
+	struct comparison *comparison = place->comparison;
+	const struct cost_machine traits = {comparison->site->document.shared.self_hosted,
+		has_docker(comparison, place->machine)};
+	enum effect_cost cost = cost_of(traits, path, before, after, NULL);
+	json_t *changes = NULL;
+
+	if (!is_live(comparison) || cost == COST_NONE || cost == COST_REBOOT)
+		cost = COST_AS_KIND;
+	changes = comparison->changes[cost];
+	comparison->evicts |=
+		strcmp(path, "node.kubelet.taints") == 0 && adds_eviction(before, after);
+	comparison->unlabels |= before && str_has_prefix(path, LABELS);
+	if (!json_object_get(changes, path))
+		TRY(json_object_set_new(changes, path, json_object()));
+	return place->machine ? json_object_set_new(json_object_get(changes, path),
+					place->machine, json_true())
+			      : 0;
+}
+
+static int find_changes(struct comparison *comparison, const char *machine,
+	const char *path, json_t *before, json_t *after)
+{
+	return cost_walk(
+		path, before, after, add_change, &(struct place){comparison, machine});
 }
 
 static struct str_path list_names(json_t *set)
@@ -92,10 +141,10 @@ static bool is_os_image(const struct comparison *comparison, const char *key)
 		       "serve.image os.install.image os.install.image.sha256 os.install.keepImage",
 		       key) ||
 	       (strcmp(key, "serve.nodeOS") == 0 &&
-		       json_object_get(comparison->changes, "serve.image"));
+		       json_object_get(comparison->changes[COST_AS_KIND], "serve.image"));
 }
 
-/* machines is NULL or empty for a key of the whole cluster. */
+/* machines is NULL or empty for a key of the whole cluster. effect.cost is what applies here. */
 static int say(struct comparison *comparison, const char *what, struct effect effect,
 	json_t *machines)
 {
@@ -104,6 +153,9 @@ static int say(struct comparison *comparison, const char *what, struct effect ef
 		[EFFECT_REBOOT] = "reboot",
 		[EFFECT_NEXT_BOOT] = "next boot",
 		[EFFECT_NONE] = "not applied"};
+	static const char *const costs[COST_REBOOT] = {[COST_APPLY] = "live",
+		[COST_RESTART] = "restart",
+		[COST_DRAIN] = "drain"};
 	json_t *names CLEANUP(json_done) = machines ? json_copy(machines) : json_object(),
 		      *machine;
 	const bool is_for_many =
@@ -123,13 +175,63 @@ static int say(struct comparison *comparison, const char *what, struct effect ef
 				json_object_get(comparison->before, "machines"), name))
 			TRY(json_object_set_new(names, name, json_true()));
 	}
-	screen_say(comparison->site->screen, "%-12s %s%s%s%s", words[effect.kind], what,
+	screen_say(comparison->site->screen, "%-12s %s%s%s%s",
+		effect.cost ? costs[effect.cost] : words[effect.kind], what,
 		json_object_size(names) ? PATH(" (%s)", list_names(names).text) : "",
 		effect.note ? ": " : "", effect.note ? effect.note : "");
 	comparison->lines++;
-	return effect.kind == EFFECT_REBOOT && !is_os_image(comparison, what)
-		       ? json_object_update(comparison->reboots, names)
-		       : 0;
+	if (effect.kind != EFFECT_REBOOT || is_os_image(comparison, what))
+		return 0;
+	TRY(json_array_append_new(comparison->revised, json_string(what)));
+	return json_object_update(
+		effect.cost ? comparison->stay_up : comparison->reboots, names);
+}
+
+/* The table's note is about a boot, unless the key would otherwise need a reboot. */
+static int say_live(struct comparison *comparison, const char *key, enum effect_cost cost,
+	json_t *machines)
+{
+	struct effect effect = *effect_of(key);
+	const struct str_path restart = str_path("this restarts %s, without a drain",
+		effect.is_for_control_planes ? "the component"
+		: effect.restarts            ? effect.restarts
+					     : "the units in 'restart'");
+
+	if (strcmp(key, "node.kubelet.taints") == 0 && comparison->evicts)
+		effect.note =
+			"a NoExecute taint evicts pods at once, regardless of their disruption budgets";
+	else if (str_has_prefix(key, LABELS) && comparison->unlabels)
+		effect.note =
+			"if a pod requires a previous value, its node is drained before kubelet next restarts";
+	else if (effect.kind != EFFECT_REBOOT)
+		effect.note = NULL;
+	else if (cost == COST_DRAIN)
+		effect.note =
+			"kubelet would refuse running pods, so each node is drained before kubelet restarts";
+	else if (cost == COST_RESTART && !effect.note)
+		effect.note = restart.text;
+	effect.cost = cost;
+	return say(comparison, key, effect, machines);
+}
+
+/* Only the log shows which agent a machine runs. */
+static int say_who_needs_boot(const struct comparison *comparison)
+{
+	struct revisions revisions CLEANUP(revisions_done) = {.roles = NULL};
+	json_t *names CLEANUP(json_done) = json_object(), *value = NULL;
+	const char *name = NULL;
+
+	json_object_foreach(comparison->stay_up, name, value)
+	{
+		if (!json_object_get(comparison->reboots, name) &&
+			revisions_needs_boot(&revisions, comparison->site, name))
+			TRY(json_object_set(names, name, value));
+	}
+	if (json_object_size(names))
+		screen_say(comparison->site->screen,
+			"These have not reported that they can change while running, and may reboot once more instead: %s. That applies to a machine that last booted with an earlier release, or without 'update'.",
+			list_names(names).text);
+	return 0;
 }
 
 static int compare_machines(struct comparison *comparison)
@@ -148,7 +250,7 @@ static int compare_machines(struct comparison *comparison)
 	{
 		json_t *old = json_object_get(before, name);
 
-		TRY(old ? find_changes(comparison->changes, name, "", old, machine)
+		TRY(old ? find_changes(comparison, name, "", old, machine)
 			: json_object_set(added, name, machine));
 		has_other_servers |=
 			!json_same(json_object_get(old, "advertiseAddress"),
@@ -164,7 +266,7 @@ static int compare_machines(struct comparison *comparison)
 			is_control_plane(machine) && !json_object_get(machine, "leave");
 		/* Its Node gets the kube-proxy of 'defaults'. */
 		if (!json_object_get(machine, "leave"))
-			TRY(find_changes(comparison->changes, name, "node.kubeProxy",
+			TRY(find_changes(comparison, name, "node.kubeProxy",
 				json_find(machine, "node.kubeProxy"),
 				json_find(defaults, "node.kubeProxy")));
 	}
@@ -178,7 +280,11 @@ static int compare_machines(struct comparison *comparison)
 			gone));
 	if (has_other_servers && comparison->site->document.resolve_endpoint)
 		TRY(say(comparison, "the control planes' addresses in /etc/hosts",
-			(struct effect){.kind = EFFECT_REBOOT}, NULL));
+			(struct effect){.kind = EFFECT_LIVE,
+				.note = json_find(comparison->before, "shared.update")
+						? "running machines learn them from the cluster"
+						: "running machines learn them from the cluster, but without 'update' they count as behind until they reboot"},
+			NULL));
 	return 0;
 }
 
@@ -249,15 +355,15 @@ static const char *how_to_reboot(const struct comparison *comparison)
 			       ? "Reboot them yourself, one at a time; from then on they follow 'update'."
 			       : "Reboot them yourself, one at a time, or see 'update.onChange'.";
 	if (update->on_change ||
-		(json_object_get(comparison->changes, "version") &&
+		(json_object_get(comparison->changes[COST_AS_KIND], "version") &&
 			change_judge(comparison->site, comparison->before,
 				comparison->after, "version")
 					.kind == EFFECT_REBOOT) ||
-		json_object_get(comparison->changes, "images.etcd") ||
+		json_object_get(comparison->changes[COST_AS_KIND], "images.etcd") ||
 		update->generation > json_integer_value(json_find(comparison->before,
 					     "shared.update.generation")))
 		return "They drain and reboot by themselves, under the reboot lock.";
-	return json_object_get(comparison->changes, "leave")
+	return json_object_get(comparison->changes[COST_AS_KIND], "leave")
 		       ? "Those that leave do so by themselves; for the others, raise update.generation."
 		       : "To start that, raise update.generation or set update.onChange.";
 }
@@ -267,26 +373,36 @@ static int compare(struct comparison *comparison)
 	const char *key;
 	json_t *machines;
 
-	comparison->changes = json_object();
+	for (size_t i = 0; i < ARRAY_LEN(comparison->changes); i++)
+		comparison->changes[i] = json_object();
 	comparison->reboots = json_object();
+	comparison->stay_up = json_object();
+	comparison->revised = json_array();
 	TRY(compare_machines(comparison));
 	TRY(compare_manifests(comparison));
-	TRY(find_changes(comparison->changes, NULL, "",
+	TRY(find_changes(comparison, NULL, "",
 		json_object_get(comparison->before, "shared"),
 		json_object_get(comparison->after, "shared")));
 	if (!json_find(comparison->before, "shared.update") !=
 		!json_find(comparison->after, "shared.update"))
 		TRY(say(comparison, "update",
 			(struct effect){.kind = EFFECT_REBOOT,
-				.note = "a boot sets up the timer"},
+				.note = "a boot sets up or removes the timer"},
 			NULL));
-	(void)json_object_del(comparison->changes, "update");
-	for (enum effect_kind kind = EFFECT_LIVE; kind <= EFFECT_NONE; kind++) {
-		json_object_foreach(comparison->changes, key, machines)
+	(void)json_object_del(comparison->changes[COST_AS_KIND], "update");
+	for (enum effect_cost cost = COST_APPLY; cost < COST_REBOOT; cost++) {
+		json_object_foreach(comparison->changes[cost], key, machines)
 		{
-			const struct effect effect = change_judge(comparison->site,
+			TRY(say_live(comparison, key, cost, machines));
+		}
+	}
+	for (enum effect_kind kind = EFFECT_LIVE; kind <= EFFECT_NONE; kind++) {
+		json_object_foreach(comparison->changes[COST_AS_KIND], key, machines)
+		{
+			struct effect effect = change_judge(comparison->site,
 				comparison->before, comparison->after, key);
 
+			effect.cost = COST_AS_KIND;
 			if (effect.kind == kind)
 				TRY(say(comparison, key, effect, machines));
 		}
@@ -295,7 +411,20 @@ static int compare(struct comparison *comparison)
 	if (json_object_size(comparison->reboots))
 		screen_say(comparison->site->screen, "These need a reboot: %s. %s",
 			list_names(comparison->reboots).text, how_to_reboot(comparison));
-	return 0;
+	return say_who_needs_boot(comparison);
+}
+
+static int record_rollout(const struct comparison *comparison, struct err *err)
+{
+	if (is_live(comparison))
+		TRY(node_changes_record(
+			comparison->site, comparison->before, comparison->after, err));
+	TRY(OOM_IF(
+		json_object_update(comparison->stay_up, comparison->reboots) < 0, err));
+	return json_array_size(comparison->revised)
+		       ? rollouts_record(comparison->site, comparison->revised,
+				 comparison->stay_up, err)
+		       : 0;
 }
 
 static bool is_running(const struct site *site)
@@ -312,8 +441,15 @@ int change_commit(const struct site *site, struct err *err)
 	json_t *objects = json_object_get(comparison.before, "objects");
 
 	TRY(change_snapshot(site, &comparison.after, err));
-	if (is_running(site) && json_object_size(comparison.before))
+	/* Only the roles have the default of this key. */
+	if (site->document.shared.schedulable ||
+		site_role_had(site, site->first.name, "schedulableControlPlanes: true"))
+		TRY(OOM_IF(json_put(comparison.after, "isSchedulable", json_true()) < 0,
+			err));
+	if (is_running(site) && json_object_size(comparison.before)) {
 		TRY(OOM_IF(compare(&comparison) < 0, err));
+		TRY(record_rollout(&comparison, err));
+	}
 	/* While nothing is pruned, the missing objects wait for a later change. */
 	if (objects &&
 		(!addons_follow(site) || json_object_get(site->addons, "incomplete")))
@@ -352,8 +488,8 @@ int change_plan(const struct site *site, struct err *err)
 					site->document.machines[i].name, json_true()) < 0,
 				err));
 	if (json_object_size(behind))
-		screen_say(site->screen,
-			"Already behind the served file, until they reboot: %s.",
+		screen_say(site->screen, "Already behind the served file%s: %s.",
+			is_live(&comparison) ? "" : ", until they reboot",
 			list_names(behind).text);
 	return 0;
 }

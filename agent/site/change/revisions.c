@@ -119,7 +119,7 @@ static bool is_event(const json_t *event, const char *names, const char *result)
 static void take_event(struct revisions *revisions, const json_t *request,
 	const struct rack_machine *machine)
 {
-	static const char *const words[] = {"prepare", "WARN",
+	static const char *const words[] = {"prepare", "revision", "WARN",
 		REPORT_FALLBACK}; /* other events are not worth parsing */
 	json_t *event CLEANUP(json_done) =
 		str_contains_any(json_text_at(request, "event"), words, ARRAY_LEN(words))
@@ -130,21 +130,29 @@ static void take_event(struct revisions *revisions, const json_t *request,
 		   *revision = "";
 	const json_t *asked = json_object_get(revisions->asked, from);
 	const double time = json_number_value(json_object_get(request, "time"));
+	const bool is_live = is_event(event, "promenade/revision", "SUCCESS");
+	const char *told = json_text_at(event, "description");
 
-	if (asked && is_event(event, "promenade/prepare", "SUCCESS"))
+	if (is_live && strcmp(told, REPORT_REVISION_EARLIER) == 0)
+		revision = json_text_at(
+			json_object_get(revisions->applied, machine->name), "revision");
+	else if (is_live)
+		revision = strlen(told) == 16 ? told : "";
+	else if (asked && is_event(event, "promenade/prepare", "SUCCESS"))
 		revision = revision_at(json_object_get(revisions->roles, role),
 			json_number_value(asked));
 	else if (!is_event(event, "promenade/version promenade/secrets", "WARN") &&
 		 strcmp(json_text_at(event, "code"), REPORT_FALLBACK) != 0)
 		return;
-	(void)json_object_del(revisions->asked, from);
+	if (!is_live)
+		(void)json_object_del(revisions->asked, from);
 	/* The log is read again at each start. */
 	if (time <= json_number_value(json_object_get(
 			    json_object_get(revisions->applied, machine->name), "time")))
 		return;
 	(void)json_object_set_new(revisions->applied, machine->name,
-		json_pack("{s:s, s:s, s:f}", "role", role, "revision", revision, "time",
-			time));
+		json_pack("{s:s, s:s, s:f, s:o*}", "role", role, "revision", revision,
+			"time", time, "live", is_live ? json_true() : NULL));
 	revisions->is_dirty = true;
 }
 
@@ -165,18 +173,36 @@ void revisions_take(struct revisions *revisions, const struct site *site,
 		take_event(revisions, request, machine);
 }
 
+bool revisions_has(const struct revisions *revisions, const char *name, double time)
+{
+	const json_t *applied = json_object_get(revisions->applied, name);
+	const json_t *history =
+		json_object_get(revisions->roles, json_text_at(applied, "role"));
+
+	return strcmp(json_text_at(applied, "revision"), revision_at(history, time)) == 0;
+}
+
+static const json_t *find_applied(
+	struct revisions *revisions, const struct site *site, const char *name)
+{
+	if (!revisions->applied)
+		revisions_reload(revisions, site);
+	return json_object_get(revisions->applied, name);
+}
+
 bool revisions_is_behind(
 	struct revisions *revisions, const struct site *site, const char *name)
 {
-	const json_t *applied;
+	return find_applied(revisions, site, name) &&
+	       !revisions_has(revisions, name, DBL_MAX);
+}
 
-	if (!revisions->applied)
-		revisions_reload(revisions, site);
-	applied = json_object_get(revisions->applied, name);
-	return applied && strcmp(json_text_at(applied, "revision"),
-				  revision_at(json_object_get(revisions->roles,
-						      json_text_at(applied, "role")),
-					  DBL_MAX)) != 0;
+bool revisions_needs_boot(
+	struct revisions *revisions, const struct site *site, const char *name)
+{
+	const json_t *applied = find_applied(revisions, site, name);
+
+	return applied && !json_object_get(applied, "live");
 }
 
 void revisions_save(struct revisions *revisions, const struct site *site)

@@ -11,7 +11,7 @@
 /* Starts zeroed. */
 struct revisions {
 	json_t *roles; /* name: [[time, revision], ...], the newest first */
-	json_t *applied; /* machine: {role, revision, time}; the revision is "" after a fallback */
+	json_t *applied; /* machine: {role, revision, time, live}; the revision is "" after a fallback */
 	json_t *asked; /* address: when it last fetched a role for a boot */
 	struct timespec loaded;
 	bool is_dirty;
@@ -30,6 +30,14 @@ bool revisions_reload(struct revisions *revisions, const struct site *site);
 
 /* True if the machine is known to run another revision than its role has now. */
 bool revisions_is_behind(
+	struct revisions *revisions, const struct site *site, const char *name) MUST_USE;
+
+/* True if the machine runs the revision that its role had at that time. */
+bool revisions_has(
+	const struct revisions *revisions, const char *name, double time) MUST_USE;
+
+/* True if the machine has booted, and its agent has not shown since that it can apply a change without a reboot. */
+bool revisions_needs_boot(
 	struct revisions *revisions, const struct site *site, const char *name) MUST_USE;
 
 /* Stores what has changed. A failure is retried by the next call. */

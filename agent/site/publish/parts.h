@@ -33,6 +33,9 @@ void site_withdraw_bootstrap(const struct site *site);
  * policy to an initramfs. */
 int site_write_trust(struct site *site, struct buf *initramfs, struct err *err) MUST_USE;
 
+/* With update.onChange, finds the digest of the policy for the roles, and follows the policy's files. Serves nothing. */
+int site_prepare_policy(struct site *site, struct err *err) MUST_USE;
+
 /* Kernel, initramfs, boot loaders and their scripts, and the configuration of both servers. */
 int site_write_boot(struct site *site, struct err *err) MUST_USE;
 

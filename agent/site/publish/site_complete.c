@@ -319,6 +319,11 @@ static int complete_role(
 	if (!site->document.endpoint && !site->document.endpoints.count &&
 		strcmp(json_text_at(cluster, "role"), "worker") != 0)
 		warn_of_new_disk(site);
+	if (*site->policy_digest && !site_is_for_cloud(role))
+		TRY(set_default(cluster, "policy",
+			json_pack("{s:s+, s:s}", "url", site->https, "/policy.json",
+				"sha256", site->policy_digest),
+			err));
 	TRY(complete_kubelet(site, role, err));
 	TRY(complete_plugins(site, role, err));
 	engine = map_at(map_at(role, "node"), "engine");

@@ -7,10 +7,12 @@
 
 #include "base/fs.h"
 #include "crypto/secret.h"
+#include "crypto/verify.h"
 #include "formats/cpio.h"
-#include "host/policy.h"
+#include "host/policy_json.h"
 #include "kube/pki/authorities.h"
 #include "record/record.h"
+#include "site/inputs.h"
 #include "site/publish/parts.h"
 #include "site/render/expiry.h"
 
@@ -138,17 +140,16 @@ static void add_file(struct buf *ret, const char *name, const char *text)
 	cpio_add(ret, PATH(POLICY_DIR "/%s", name), S_IFREG | 0600, text, strlen(text));
 }
 
-static int pack_policy(const struct site *site, struct buf *ret, struct err *err)
+/* The policy as the machines get it. The caller policy_done()s ret. */
+static int read_policy(const struct site *site, struct policy *ret, struct err *err)
 {
 	int fd CLEANUP(fd_close) = fs_open(site->fd, RECORD_SITE_POLICY, O_DIRECTORY);
-	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
 	struct strlist strays CLEANUP(strlist_done) = STRLIST_INIT;
 	/* A site has that certificate once its policy has been packed. */
 	struct policy_review review = {.now = (int64_t)time(NULL),
 		.strays = fs_exists(site->fd, SERVER_PATH) ? &strays : NULL};
 
-	if (policy_read(fd, &review, &policy, err) < 0 ||
-		check_policy(site, &policy, err) < 0)
+	if (policy_read(fd, &review, ret, err) < 0 || check_policy(site, ret, err) < 0)
 		return err_wrap(err, "policy '%s/policy'", site->folder);
 	for (size_t i = 0; i < strays.count; i++)
 		screen_say_once(site->screen,
@@ -158,7 +159,27 @@ static int pack_policy(const struct site *site, struct buf *ret, struct err *err
 	if (review.minor.code)
 		screen_say_once(site->screen, "warning: policy '%s/policy': %s",
 			site->folder, review.minor.text);
-	TRY(OOM_IF(buf_printf(&policy.conf, "\nrole-server %s\n", site->host) < 0, err));
+	return OOM_IF(buf_printf(&ret->conf, "\nrole-server %s\n", site->host) < 0 ||
+			      strlist_add(&ret->role_servers, site->host) < 0,
+		err);
+}
+
+/* Cloud VMs have no policy. */
+static bool has_live_policy(const struct site *site)
+{
+	return site->document.shared.update.on_change && site->document.serve.netboot;
+}
+
+static int pack_policy(const struct site *site, struct buf *ret, struct err *err)
+{
+	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
+	struct buf live CLEANUP(secret_done) = BUF_INIT;
+
+	TRY(read_policy(site, &policy, err));
+	TRY(policy_to_json(&policy, &live, err));
+	TRY(has_live_policy(site) ? site_put(site, RECORD_SITE_LIVE_POLICY, &live, err)
+				  : fs_remove(site->env->sys, site->fd,
+					    RECORD_SITE_LIVE_POLICY, err));
 	buf_add(ret, "\0\0\0", -ret->len % 4);
 	cpio_add(ret, POLICY_DIR "/ca", S_IFDIR | 0755, "", 0);
 	cpio_add(ret, POLICY_DIR "/keys", S_IFDIR | 0755, "", 0);
@@ -180,18 +201,46 @@ int site_write_ca(struct site *site, struct err *err)
 	return site_put(site, SITE_CA_PATH, &ca.certificate_pem, err);
 }
 
+static int write_signing_key(const struct site *site, struct err *err)
+{
+	struct buf public CLEANUP(buf_done) = BUF_INIT;
+
+	if (!site->signing_key)
+		return 0;
+	TRY(key_public_pem(site->signing_key, &public, err));
+	return site_put(site, RECORD_SITE_POLICY "/keys/serve.pem", &public, err);
+}
+
+int site_prepare_policy(struct site *site, struct err *err)
+{
+	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
+	struct strlist paths CLEANUP(strlist_done) = STRLIST_INIT;
+	struct buf text CLEANUP(secret_done) = BUF_INIT;
+
+	*site->policy_digest = '\0';
+	if (!has_live_policy(site))
+		return 0;
+	TRY(site_write_ca(site, err));
+	TRY(write_signing_key(site, err));
+	strlist_add(&paths, RECORD_SITE_POLICY);
+	TRY(OOM_IF(fs_glob(site->fd, RECORD_SITE_POLICY "/*", &paths) < 0 ||
+			   fs_glob(site->fd, RECORD_SITE_POLICY "/*/*.pem", &paths) < 0,
+		err));
+	for (size_t i = 0; i < paths.count; i++)
+		inputs_follow(site->inputs, PATH("%s/%s", site->folder, paths.items[i]));
+	TRY(read_policy(site, &policy, err));
+	TRY(policy_to_json(&policy, &text, err));
+	return verify_sha256_of(text.bytes, text.len, site->policy_digest, err);
+}
+
 int site_write_trust(struct site *site, struct buf *initramfs, struct err *err)
 {
 	struct authority ca CLEANUP(authority_done) = {.key = NULL};
-	struct buf public CLEANUP(buf_done) = BUF_INIT;
 	const int64_t now = (int64_t)time(NULL);
 
 	TRY(load_authority(site, now, &ca, err));
 	TRY(site_put(site, SITE_CA_PATH, &ca.certificate_pem, err));
-	if (site->signing_key) {
-		TRY(key_public_pem(site->signing_key, &public, err));
-		TRY(site_put(site, RECORD_SITE_POLICY "/keys/serve.pem", &public, err));
-	}
+	TRY(write_signing_key(site, err));
 	TRY(pack_policy(site, initramfs, err));
 	/* Last, because after a failure nginx goes on at the address that it had. */
 	return write_certificate(site, &ca, now, err);

@@ -70,6 +70,7 @@ int site_write(struct site *site, struct err *err)
 	TRY(change_check(site, err));
 	TRY(version_select(site, false, err));
 	TRY(site_write_registries(site, err));
+	TRY(site_prepare_policy(site, err));
 	/* A mistake of the document shows in its roles, before anything is served anew. */
 	TRY(site_make_roles(site, &files, err));
 	TRY(site_write_servers(site, err));

@@ -109,6 +109,7 @@ static int watch_nodes(void *context)
 {
 	struct question *question = context;
 	struct api_watch watch = {.path = "/api/v1/nodes",
+		.seconds = 20,
 		.visit = print_event,
 		.context = question->answer};
 	struct client client CLEANUP(client_done) = {.api = NULL};

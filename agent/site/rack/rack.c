@@ -427,6 +427,8 @@ static const char *take_event(struct rack_machine *machine, const json_t *event)
 		return NULL;
 	}
 	take_warning(machine, step, event, is_fallback);
+	if (strcmp(step, "revision") == 0 || strcmp(step, "policy") == 0)
+		return NULL; /* also of `promenade update` */
 	if (is_past_failure(machine, step, result))
 		machine->failure[0] = '\0';
 	if (strcmp(step, "nics") == 0) {

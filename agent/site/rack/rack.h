@@ -62,7 +62,8 @@ struct rack_machine {
 	char failure[24], failed_step[24];
 	int64_t kubelet_since; /* its OS has first said that it waits for kubelet */
 	int64_t code_since;    /* it has first asked in vain for the cluster's keys */
-	bool is_behind; /* its role has changed in a way that needs a reboot; set by the caller */
+	bool is_behind; /* its role has changed since it applied it; set by the caller */
+	bool follows;   /* it catches up by itself; set by the caller */
 	bool lacks_role, lacks_code;
 	bool has_fallen_back; /* it goes on without what its role asks for; warning says why */
 	/* RACK_WAITING or RACK_HELD while `promenade update` or `settle` of its OS says so, and why. */

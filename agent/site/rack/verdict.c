@@ -307,9 +307,10 @@ void rack_judge(const struct rack_machine *machine, const struct rack_scene *sce
 	}
 	if (!*ret->line)
 		SET_LINE(ret, "%s%s", ret->text,
-			machine->is_behind && strcmp(ret->state, "ready") == 0
-				? ", behind the cluster file until it reboots"
-				: "");
+			!machine->is_behind || strcmp(ret->state, "ready") != 0 ? ""
+			: machine->follows
+				? ", behind the cluster file"
+				: ", behind the cluster file until it reboots");
 	ret->alert = find_alert(machine, ret);
 	ret->needs_person =
 		strcmp(ret->state, "held") == 0 || strcmp(ret->state, "silent") == 0;

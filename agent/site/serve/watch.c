@@ -17,7 +17,8 @@
 #include "site/adopt/erase.h"
 #include "site/bmc/bmc.h"
 #include "site/change/lineage.h"
-#include "site/change/revisions.h"
+#include "site/change/node_changes.h"
+#include "site/change/rollouts.h"
 #include "site/cloud/enrollment.h"
 #include "site/loop.h"
 #include "site/other_cluster.h"
@@ -53,6 +54,7 @@ struct watch {
 	struct nodes nodes;
 	struct addons_follower addons;
 	struct revisions revisions;
+	struct node_changer node_changer;
 	struct bmc_tender bmcs;
 	struct enrollment enrollment;
 	struct certificates certificates;
@@ -89,6 +91,7 @@ static void watch_done(struct watch *watch)
 	nodes_done(&watch->nodes);
 	addons_follower_done(&watch->addons);
 	revisions_done(&watch->revisions);
+	node_changer_done(&watch->node_changer);
 	bmc_tender_done(&watch->bmcs);
 	rack_done(&watch->rack);
 	strlist_done(&watch->readmitted);
@@ -342,6 +345,10 @@ static void write_page(struct watch *watch)
 	(void)json_object_set_new(view, "adoption", adopt_view(site, &watch->rack));
 	(void)json_object_set(
 		json_object_get(view, "adoption"), "answer", watch->adopted);
+	(void)json_object_set_new(
+		view, "rollouts", rollouts_view(&watch->revisions, site));
+	if (site->document.shared.update.on_change)
+		(void)json_object_set_new(view, "onChange", json_true());
 	for (size_t i = 0; i < watch->addons.problems.count; i++)
 		IGNORE_RESULT(json_push(
 			view, "addons", json_text(watch->addons.problems.items[i])));
@@ -528,6 +535,7 @@ static int follow_file(void *context, struct err *err UNUSED)
 	if (!watch->keeps_folder)
 		return 0;
 	addons_turn(&watch->addons, watch->site);
+	node_changer_turn(&watch->node_changer, watch->site, &watch->rack);
 	watch->has_news |= watch->addons.has_news;
 	watch->addons.has_news = false;
 	revisions_save(&watch->revisions, watch->site);
@@ -546,9 +554,13 @@ static void redraw(struct watch *watch, const struct rack_scene *scene)
 {
 	struct site *site = watch->site;
 
-	for (size_t i = 0; i < watch->rack.named_count; i++)
-		watch->rack.machines[i].is_behind = revisions_is_behind(
-			&watch->revisions, site, watch->rack.machines[i].name);
+	for (size_t i = 0; i < watch->rack.named_count; i++) {
+		struct rack_machine *machine = &watch->rack.machines[i];
+
+		machine->is_behind =
+			revisions_is_behind(&watch->revisions, site, machine->name);
+		machine->follows = site->document.shared.update.on_change;
+	}
 	adopt_announce(site, &watch->rack);
 	if (is_usable(&watch->rack))
 		screen_say_once(site->screen,

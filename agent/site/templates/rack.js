@@ -173,12 +173,26 @@ function downloads({ clusterFile = {}, progress }) {
       progress && make("p", {}, `${progress.done} of ${progress.total} files, ${(progress.bytes / 2 ** 20).toFixed(1)} MiB written`)))];
 }
 
-function unapplied({ machines, addons = [] }) {
+function unapplied({ machines, addons = [], onChange }) {
   const behind = machines.filter(machine => machine.behind).map(machine => machine.name);
   const item = (count, ...content) => make("li", { class: "cause waiting" }, make("b", { class: "count" }, count), make("div", {}, ...content));
-  return [behind.length > 0 && item(behind.length, make("p", {}, "Behind the cluster file until the next reboot."), names(behind)),
+  return [behind.length > 0 && item(behind.length, make("p", {}, `Behind the cluster file${onChange ? "" : " until the next reboot"}.`), names(behind)),
     addons.length > 0 && item(addons.length, make("p", {}, "The add-ons differ from the cluster file:"),
       addons.map(text => make("p", {}, text)))].filter(Boolean);
+}
+
+function rollouts({ rollouts: all = [], machines, now }) {
+  const held = new Set(machines.filter(machine => machine.state === "held").map(machine => machine.name));
+  const group = (text, list) => list.length > 0 && [make("p", { class: "dim" }, text), names([...list].sort())];
+  return all.map(({ time, keys, done, waiting, skipped }) => {
+    const state = waiting.some(name => held.has(name)) ? "held" : waiting.length > 0 ? "waiting" : "ready";
+    return make("li", { class: `cause ${state}` },
+      make("b", { class: "count" }, `${done.length}/${done.length + waiting.length + skipped.length}`),
+      make("div", {}, make("p", {}, make("code", {}, keys.join(", "))), group("Applied on:", done),
+        group("Held on:", waiting.filter(name => held.has(name))), group("Not yet on:", waiting.filter(name => !held.has(name))),
+        group("Replaced by a later change on:", skipped)),
+      make("span", { class: "dim" }, `${duration(now - time)} ago`));
+  });
 }
 
 function expiries([earliest, ...rest]) {
@@ -200,6 +214,7 @@ function draw() {
   show("waits", downloads(rack), causes(["waiting", "unseen"]), unapplied(rack));
   show("racks", racks(chosen));
   show("detail", chosen ? detail(chosen) : []);
+  show("rollouts", rollouts(rack));
   show("certificates", expiries(certificates));
   show("nics", nics());
   drawAdoption();

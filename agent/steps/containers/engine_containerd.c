@@ -461,6 +461,17 @@ static int set_registry_path(struct work *work, struct err *err)
 		       : set_string(work, key.text, PATH(REGISTRY_DIR ":%s", own), err);
 }
 
+/* containerd reads config_path only when it starts, so a live change of the registries needs it in advance. */
+static bool wants_registry_path(const struct work *work)
+{
+	const struct role_cluster *cluster = &work->context->role->cluster;
+
+	for (size_t i = 0; !cluster->registry_count && i < work->files.count; i++)
+		if (check_old_registries(work, &work->files.items[i].toml, NULL) < 0)
+			return false;
+	return cluster->registry_count || cluster->update.on_change;
+}
+
 /* Sets the keys of all layouts in one file. */
 static int set_keys(struct work *work, struct err *err)
 {
@@ -478,7 +489,7 @@ static int set_keys(struct work *work, struct err *err)
 		TRY(set_runtimes(work, err));
 		TRY(set_cni(work, err));
 		TRY(set_sandbox(work, err));
-		if (work->context->role->cluster.registry_count)
+		if (wants_registry_path(work))
 			TRY(set_registry_path(work, err));
 	}
 	return 0;

@@ -131,6 +131,9 @@ static int add_keys(
 		return 0;
 	if (rc < 0 && rc != -ENOENT)
 		return rc;
+	/* An earlier role must not restore a key that was revoked on the running machine. */
+	if (rc == 0 && context->is_stale && context->role->cluster.update.on_change)
+		return 0;
 	for (size_t i = 0; i < keys->count; i++)
 		buf_printf(&new, "%s" KEY_MARK "\n", keys->items[i]);
 	for (char *rest = old.bytes; rest && *rest;) {
@@ -142,6 +145,31 @@ static int add_keys(
 	edits_add_file(ret, AUTHORIZED_KEYS, &new, 0600, "who may log in as root");
 	return 0;
 }
+
+bool ssh_keys_are_revoked(const struct env *env, const struct role *role)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	IGNORE_RESULT(env_read(env, AUTHORIZED_KEYS, &text, NULL));
+	for (char *rest = text.bytes, *line; (line = strsep(&rest, "\n"));) {
+		if (!str_has_suffix(line, KEY_MARK))
+			continue;
+		line[strlen(line) - strlen(KEY_MARK)] = '\0';
+		if (!strlist_has(&role->os.install.ssh_keys, line))
+			return role->os.install.present;
+	}
+	return false;
+}
+
+static int ssh_keys_compute(
+	struct step_context *context, struct edits *ret, struct err *err)
+{
+	ret->step = NULL; /* as in identity_compute() */
+	return add_keys(context, ret, err);
+}
+
+const struct step_ops step_ssh_keys_ops = {
+	.name = "ssh-keys", .writes_target = true, .compute = ssh_keys_compute};
 
 /* A folder with these files is a data source (cloud-init's ds-identify, check_seed_dir). */
 static void add_seed(const struct step_context *context, struct edits *ret)

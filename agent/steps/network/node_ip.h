@@ -21,6 +21,10 @@ int kubelet_node_ip(
 int hostname_control_planes(
 	const struct env *env, const char *endpoint, struct strlist *ret) MUST_USE;
 
+/* Replaces those lines with the role's control planes, also in the copies that running pods have. Errors: errno. */
+int hostname_set_control_planes(
+	struct env *env, const struct role *role, struct err *err) MUST_USE;
+
 /* The value of --node-ip for a node with this address, which may be "". A dual-stack node also gets the static address of the
  * other family on that link. In an IPv6 cluster, a worker that boots over IPv4 gets that address, or "::" so that kubelet finds
  * one. Errors: -ENOMEM. */
