@@ -14,6 +14,7 @@ import tempfile
 from pathlib import Path
 
 import releases
+import yaml
 from testrig import TOP, manual, namespace, tally, versions, wait
 from testrig.commands import run
 
@@ -64,6 +65,27 @@ class User(laptop.Laptop):
         return said.strip() == pods[node]["metadata"]["name"]
 
 
+def change_while_running(user):
+    def state():
+        return ([node["status"]["nodeInfo"]["bootID"] for node in json.loads(user.kubectl("get nodes -ojson"))["items"]],
+                {pod["metadata"]["uid"]: pod["status"]["containerStatuses"][0]["restartCount"] for pod in user.pods().values()})
+
+    def has_arrived():
+        limits = user.kubectl("get nodes -ojsonpath={.items[*].status.allocatable.pods}", status=None).split()
+        return limits == ["150", "150"] and not json.loads(user.kubectl("get -n kube-system configmap promenade-turns -ojson")).get("data")
+
+    before, path = state(), user.home / RIG / "lab.yaml"
+    file = yaml.safe_load(path.read_text())
+    node = file["defaults"].setdefault("node", {})
+    node["sysctl"] = {"vm.max_map_count": 262144}
+    node.setdefault("kubelet", {}).update(config={"maxPods": 150}, labels={"rack": "a"})
+    path.write_text(yaml.safe_dump(file))
+    wait.until("both nodes have the change", has_arrived, 900, pause=15)
+    for pod in user.pods().values():
+        assert user.kubectl(f"exec {pod['metadata']['name']} -- busybox cat /proc/sys/vm/max_map_count").strip() == "262144"
+    assert user.kubectl("get nodes -l rack=a -oname").split() == ["node/cp-1", "node/worker-1"] and state() == before
+
+
 def cluster(user):
     user.give(user.cache, ".cache/promenade/rig")
     before = user.list_files(), processes(), socket.if_nameindex()
@@ -74,6 +96,7 @@ def cluster(user):
         wait.until(f"the pod on {node} answers", lambda node=node: user.pod_answers_on(node), 1800, pause=15)
     boot = "get node worker-1 -ojsonpath={.status.nodeInfo.bootID}"
     first_boot = user.kubectl(boot)
+    change_while_running(user)
     # flannel's CNI plugin does not flush its record of a pod, and can never delete a pod whose record is empty.
     user.kubectl(f"exec {user.pods()['worker-1']['metadata']['name']} -- busybox sync")
     user.rig("power off worker-1")
