@@ -24,7 +24,7 @@ $(BENCH_SETS): $(BUILD)/bench/%.cpio.zst: always $(AGENT) $(BUILD)/vmlinuz
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --set $* --out $@
 
 BENCH_INPUTS = artifacts $(if $(filter image,$(or $(ROWS),image)),image-cloud) \
-	$(if $(filter cluster upgrade,$(or $(ROWS),cluster)),$(CLUSTER_INPUTS)) \
+	$(if $(filter cluster upgrade change,$(or $(ROWS),cluster)),$(CLUSTER_INPUTS)) \
 	$(if $(filter os,$(or $(ROWS),os)),clean-roots) \
 	$(if $(filter box,$(or $(ROWS),box)),$(BOX_INPUTS))
 BENCH_GOALS = $(if $(filter size download memory boot,$(or $(ROWS),boot)),guest $(BENCH_SETS)) $(if $(filter os,$(or $(ROWS),os)),deb) \

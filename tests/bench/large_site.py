@@ -5,6 +5,7 @@
 usage: large_site.py answers|site|mirrors PAIRS   Writes the pickled rows to standard output."""
 import concurrent.futures
 import dataclasses
+import http.client
 import itertools
 import json
 import os
@@ -12,6 +13,7 @@ import pathlib
 import pickle
 import random
 import shutil
+import ssl
 import sys
 import tempfile
 import time
@@ -27,7 +29,8 @@ import stage  # noqa: E402
 from stage import LAB, WORK, Machine, Serve, until  # noqa: E402
 
 MACHINES, IDLE_S = 5000, 60
-SETTINGS = {**large.EVERYTHING, "networking": {"podCIDR": "10.128.0.0/11"}, "addons": {"follow": False}}
+SETTINGS = {**large.EVERYTHING, "networking": {"podCIDR": "10.128.0.0/11"}, "addons": {"follow": False}, "update": {"onChange": True}}
+POLL_S = 30 * 60  # the default of update.everyMinutes
 # The links are slow enough that two cores can hash what all machines receive.
 RACK, FILE_MIB, LINK = 24, 8, "50mbit"
 
@@ -166,6 +169,26 @@ def measure_answers(pairs):
     return result
 
 
+def ask_as_idle(machine):
+    """An agent sends both requests over one connection."""
+    trust = ssl.create_default_context(cafile=LAB / "policy/ca/serve.pem")
+    trust.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    server = http.client.HTTPSConnection(machine.host, 8443, source_address=(machine.address, 0), context=trust)
+    for path in (f"/roles/mac/{machine.mac.replace(':', '-')}.yaml", "/history"):
+        server.request("GET", path, headers={"X-Promenade-Running": "idle"})
+        answer = server.getresponse()
+        assert answer.status == 200 and answer.read(), path
+    server.close()
+
+
+def poll(machines):
+    """For IDLE_S seconds, the requests that MACHINES idle machines make."""
+    began = time.monotonic()
+    for number in range(IDLE_S * MACHINES // POLL_S):
+        ask_as_idle(machines[number % len(machines)])
+        time.sleep(max(0, began + (number + 1) * POLL_S / MACHINES - time.monotonic()))
+
+
 def measure_site(pairs):
     server = upstream.start(WORK)
     create_site(MACHINES // 10)
@@ -176,10 +199,12 @@ def measure_site(pairs):
     with Serve() as serve:
         await_page(f'"ready": {MACHINES}')
         serve.says("no DHCP server answers")  # the probe at the start writes to the log
+        for machine in machines[:200]:  # with relatime, the first read of a file in a day writes its access time
+            ask_as_idle(machine)
         time.sleep(5)
         os.sync()
         before = usage(serve)
-        time.sleep(IDLE_S)
+        poll(machines[:200])
         cpu_s, written = (now - then for now, then in zip(usage(serve), before, strict=True))
         age_s = max(page_ages(machines, api))
         edit_s = timed(lambda: serve.takes(*machines[:-1], Machine("added", 9999), **SETTINGS))
@@ -189,7 +214,7 @@ def measure_site(pairs):
         typed_s = max(timed(lambda: type_help(serve)) for _ in range(50))
         assert "takes effect when" in serve.said()
         serve.takes(*machines, **SETTINGS)
-        result += [limited("longest answer to a typed line when a download begins", typed_s, 1, "s"), limited("idle CPU", 100 * cpu_s / IDLE_S, 1, "%"), limited("idle disk writes", written / IDLE_S, 0, "B/s"),
+        result += [limited("longest answer to a typed line when a download begins", typed_s, 1, "s"), limited("idle CPU, with the machines' polls", 100 * cpu_s / IDLE_S, 3, "%"), limited("idle disk writes", written / IDLE_S, 0, "B/s"),
                    limited("longest delay of the page's data", age_s, 5, "s"), limited("peak memory", peak_mib(serve), 200, "MiB"),
                    rows.paired(f"{MACHINES} machines: replacing one, against creating the site", [edit_s], [first_s], "s")]
     boots = large.LOG.read_bytes()

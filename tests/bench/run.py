@@ -3,7 +3,7 @@
 """Speed and size as ratios of one run, in a table (BUILD/bench.txt and the terminal). No test: it
 fails only when something cannot be measured.
 
-usage: run.py [--build DIR] [--runs N] [--pairs N] [size|check|role|ports|download|memory|image|boot|cluster|upgrade|os|bmc|answers|site|mirrors|box]..."""
+usage: run.py [--build DIR] [--runs N] [--pairs N] [size|check|role|ports|download|memory|image|boot|cluster|upgrade|os|bmc|answers|site|mirrors|box|change]..."""
 import argparse
 import os
 import pickle
@@ -36,9 +36,10 @@ import upgrade  # noqa: E402
 AGENT_LIMIT = 4096 * 1024  # agent/gates.sh
 ROLE_LIMIT_S = 0.2
 UPGRADE_PAIRS = 3  # each takes minutes
-PARTS = ("size", "check", "role", "ports", "download", "memory", "image", "boot", "cluster", "upgrade", "os", "bmc", "answers", "site", "mirrors", "box")
+PARTS = ("size", "check", "role", "ports", "download", "memory", "image", "boot", "cluster", "upgrade", "os", "bmc", "answers", "site", "mirrors", "box", "change")
 # These run in namespaces of their own.
-PROGRAMS = {"answers": ["large_site.py", "answers"], "site": ["large_site.py", "site"], "mirrors": ["large_site.py", "mirrors"], "box": ["box.py"]}
+PROGRAMS = {"answers": ["large_site.py", "answers"], "site": ["large_site.py", "site"], "mirrors": ["large_site.py", "mirrors"], "box": ["box.py"],
+            "change": ["change.py"]}
 ON_THE_RIG = {"download", "memory", "boot"}
 NOTES = """
 Ratios are medians of pairs measured in turns, with their least and greatest.
@@ -58,7 +59,7 @@ Upgrade: of the only control plane, with real systemd, containerd and kubelet in
   systemd starts, `promenade settle` ends. A real machine adds its firmware, netboot and kernel to both figures; kubeadm
   needs no reboot. kubeadm: `upgrade apply` without its preflight, then the new kubelet.
   UPGRADE=minor measures from the minor and the etcd before the newest.
-Blank disk to Ready, 5000 machines and mirrors: see agent/doc/figures.md.
+Blank disk to Ready, 5000 machines, mirrors and saved changes: see agent/doc/figures.md.
 OS update: a VM without a cluster, from power-on through the netboot until sshd answers, one pair. The drain and kubelet's
   start are the same as for a reboot, and are left out. The other two rows are from namespaces; memory is sampled every 10 ms.
 Boot: from the kernel's "Run /init as init process" to the first line of the new root's init, by the
