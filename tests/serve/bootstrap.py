@@ -174,7 +174,7 @@ def case_render():
         has(render(), "warning: 'roles/cp.yaml' bootstraps the cluster.* create the file 'cluster-exists'")
     assert bootstrapping()
     with ApiServer(status=403):
-        assert render() == "wrote cluster-exists\nwrote roles/cp.yaml\nwrote schema/2/roles/cp.yaml\n"
+        assert render() == "wrote cluster-exists\nwrote roles/cp.yaml\nwrote schema/3/roles/cp.yaml\nwrote schema/2/roles/cp.yaml\n"
     assert render() == "" and not bootstrapping()
     promenade("serve", "--write", DOCUMENT)
     assert not bootstrapping()
@@ -184,7 +184,7 @@ def case_render():
     assert tree() == before
     render(WORK / "offline")
     (WORK / "offline/cluster-exists").touch()
-    assert render(WORK / "offline") == "wrote roles/cp.yaml\nwrote schema/2/roles/cp.yaml\n"
+    assert render(WORK / "offline") == "wrote roles/cp.yaml\nwrote schema/3/roles/cp.yaml\nwrote schema/2/roles/cp.yaml\n"
 
 
 def case_expired_certificate():
