@@ -125,7 +125,7 @@ SRC_member/steps := \
 	agent cluster cluster_control_plane install_ready leave_step member_address member_guard pod_files \
 	settings site_guard steps virtual_address
 SRC_member/upgrade := \
-	drain drain_retry drain_room drain_stop member_version merge next next_os rules settle survey turn update_source \
+	drain drain_retry drain_room drain_selectors drain_stop member_version merge next next_os rules settle survey turn update_source \
 	upgrade upgrade_check upgrade_objects upgrade_steps
 SRC_member/worker := \
 	join node_csr node_object registration
