@@ -120,7 +120,7 @@ class Story:
         cloud = self.cloud
         for one in cloud.instances:
             one.call("systemctl", "stop", "promenade-update.timer", "promenade-update.service")
-        cloud.file["update"] = {"generation": 1}
+        cloud.file["update"] = {"generation": 1, "onChange": True}
         cloud.file["defaults"]["node"]["files"] = [{"path": "/etc/motd", "content": "updated\n"}]
         cloud.save()
         cloud.says("the cluster file has changed")
@@ -131,6 +131,26 @@ class Story:
             one.start().await_ready(name)
             assert one.call("cat", "/etc/motd") == "updated"
             cloud.until("it releases the reboot lock", lambda one=one: not (one.root / "etc/promenade/turn").exists())
+
+    def case_instances_follow_a_saved_change_without_a_reboot(self):
+        """The worker shares its role with the group, and must keep the values of its own variables."""
+        cloud, worker = self.cloud, self.workers["workers-i-22"]
+        instances = {"cp-01": cloud.instances[0], "workers-i-22": worker}
+        containerd = [one.call("pidof", "containerd") for one in instances.values()]
+        cloud.file["registries"] = [{"host": "images.example", "mirrors": ["https://mirror.example"]}]
+        cloud.file["groups"]["workers"]["node"]["kubelet"]["labels"]["example.com/tier"] = "web"
+        cloud.file["groups"]["workers"]["node"]["kubelet"]["config"] = {"maxPods": 200}
+        cloud.save()
+        cloud.says(r"restart +node.kubelet.config.maxPods")
+        for name, one in instances.items():
+            cloud.until(f"{name} has the change", lambda one=one: "without a reboot" in one.call("journalctl", "-u", "promenade-update"))
+            assert "mirror.example" in one.call("cat", "/etc/containerd/certs.d/images.example/hosts.toml")
+            one.await_ready(name)
+        assert [one.call("pidof", "containerd") for one in instances.values()] == containerd
+        node = cloud.node("workers-i-22")
+        assert node["status"]["capacity"]["pods"] == "200", node
+        assert {"example.com/tier": "web", "topology.kubernetes.io/zone": "r1-a"}.items() <= node["metadata"]["labels"].items(), node
+        assert "--provider-id=rig:///r1-a/i-22" in worker.call("sh", "-c", "cat /proc/$(pidof kubelet)/cmdline")
 
     def case_a_clone_is_a_new_node(self):
         original = self.workers["workers-i-23"]
