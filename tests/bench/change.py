@@ -20,6 +20,7 @@ import time
 import kubernetes  # noqa: F401  (first: it finds the modules of tests/cluster)
 
 # isort: split
+import live_site
 import rows
 import system
 import test_live
@@ -29,24 +30,6 @@ from live_site import KEYS
 from testrig import commands
 
 MACHINES, KUBELET_START_S = 40, 2
-# The machines have no shell.
-SYSTEMCTL = r"""
-#include <stdio.h>
-#include <string.h>
-int main(int count, char **words)
-{
-    for (int i = 1; i < count; i++)
-        if (strcmp(words[i], "show") == 0)
-            return puts("LoadState=loaded\nActiveState=active") < 0;
-    FILE *log = fopen("/systemctl.log", "a");
-    for (int i = 1; log && i < count; i++)
-        fprintf(log, "%s\n", words[i]);
-    return !log;
-}
-"""
-START = """cd "$0"; mkdir -p proc sys dev run/systemd/system
-mount -t proc proc proc; mount --rbind /sys sys; mount --rbind /dev dev
-exec chroot . /usr/local/sbin/promenade update --watch"""
 
 
 @contextlib.contextmanager
@@ -79,15 +62,12 @@ class Rack(test_live.LiveCase):
     @classmethod
     def begin(cls, machine):
         """The machine's own thread for kubelet would write its status every second."""
-        (machine.root / "usr/bin").mkdir(exist_ok=True)
-        commands.run("cc", "-static", "-xc", "-o", machine.root / "usr/bin/systemctl", "-", input=SYSTEMCTL)
-        machine.write("systemctl.log", "")
-        machine.write("etc/hosts", "")
+        live_site.simulate_systemd(machine)
         machine.run("apply", cls.site.role_url(machine), agent=system.AGENT)
         shutil.copy(cls.site.directory / "policy/ca/serve.pem", machine.root / "etc/promenade/ca.pem")
         until("the Node is Ready", lambda: "'True'" in str(cls.fleet.api("GET", f"/api/v1/nodes/{machine.name}")["status"].get("conditions")))
         machine.kubelet[1].set()
-        machine.agent_process = commands.start(*machine.inside("unshare", "--mount", "sh", "-ec", START, machine.root), log=machine.folder / "update.log")
+        machine.agent_process = live_site.start_in_root(machine, "/usr/local/sbin/promenade", "update", "--watch")
         cls.addClassCleanup(commands.kill, machine.agent_process)
 
     def be_kubelets(self, over):

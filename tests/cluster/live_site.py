@@ -15,6 +15,38 @@ LOCK = "/api/v1/namespaces/kube-system/configmaps/promenade-turns"
 KEYS = "root/.ssh/authorized_keys"
 # $2 is the machine's serial number. Its DMI directory hides the host's.
 SERIAL = """mkdir -p run/class/dmi/id run/class/net; echo "$2" >run/class/dmi/id/product_serial; mount --bind run/class sys/class"""
+# The machines have no shell.
+SYSTEMCTL = r"""
+#include <stdio.h>
+#include <string.h>
+int main(int count, char **words)
+{
+    for (int i = 1; i < count; i++)
+        if (strcmp(words[i], "show") == 0)
+            return puts("LoadState=loaded\nActiveState=active") < 0;
+    FILE *log = fopen("/systemctl.log", "a");
+    for (int i = 1; log && i < count; i++)
+        fprintf(log, "%s%c", words[i], i + 1 < count ? ' ' : '\n');
+    return !log;
+}
+"""
+# The libraries are for an agent with sanitizers.
+CHROOT = """cd "$0"; mkdir -p proc sys dev run/systemd/system
+mount -t proc proc proc; mount --rbind /sys sys; mount --rbind /dev dev
+for libraries in /lib64 /lib/*-linux-gnu; do [ ! -d "$libraries" ] || { mkdir -p ".$libraries"; mount --bind "$libraries" ".$libraries"; }; done
+exec chroot . "$@" """
+
+
+def simulate_systemd(machine):
+    """For a machine of fleet.py. Each call that would change something is a line of /systemctl.log."""
+    (machine.root / "usr/bin").mkdir(exist_ok=True)
+    commands.run("cc", "-static", "-xc", "-o", machine.root / "usr/bin/systemctl", "-", input=SYSTEMCTL)
+    os_tree.write(machine.root, {"systemctl.log": "", "etc/hosts": ""})
+
+
+def start_in_root(machine, *words, **more):
+    """The agent restarts services only on the system that it runs in."""
+    return commands.start(*machine.inside("unshare", "--mount", "sh", "-ec", CHROOT, machine.root, *words), log=machine.folder / "update.log", **more)
 
 
 def ssh_key(folder, name):
@@ -27,6 +59,7 @@ class Site:
 
     def __init__(self, machines, agent=fleet.AGENT):
         self.fleet, self.folder, self.agent, self.process = machines, machines.folder, agent, None
+        self.plan = ""
         self.path, self.log, self.directory = self.folder / "out.yaml", self.folder / "serve.log", self.folder / "out"
         self.keys = {name: ssh_key(self.folder, name) for name in ("ann", "bob", "cem")}
         self.folder.chmod(0o755)
@@ -96,11 +129,11 @@ class Site:
             del place[last]
 
     def save(self, *answers):
-        """What `plan` says first must match each of the answers. Returns the time of the save."""
+        """What `plan` says first, which is kept in self.plan, must match each of the answers. Returns the time of the save."""
         draft, start = self.folder / "out.draft", len(self.log.read_text())
         draft.write_text(json.dumps(self.file))
-        plan = commands.output(self.agent, "plan", draft)
-        assert all(re.search(f"(?m)^{answer}", plan) for answer in answers), plan
+        self.plan = commands.output(self.agent, "plan", draft)
+        assert all(re.search(f"(?m)^{answer}", self.plan) for answer in answers), self.plan
         saved = time.time()
         draft.rename(self.path)
         self.says("the cluster file has changed", start)
