@@ -14,6 +14,7 @@ export APT_SH_ARCH
 kernel=${KERNEL_PACKAGE:-linux-image-$APT_SH_ARCH}
 firmware="firmware-bnx2 firmware-bnx2x firmware-qlogic firmware-misc-nonfree firmware-cavium firmware-intel-misc
 firmware-linux-free firmware-myricom firmware-netronome firmware-netxen firmware-realtek"
+[ "$APT_SH_ARCH" != amd64 ] || firmware="$firmware amd64-microcode intel-microcode"
 shell="busybox-static"
 apt=$(dirname "$0")/../agent/deps/apt.sh
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/promenade/kernel

@@ -38,8 +38,10 @@ $(BUILD)/vmlinuz: always $(INITRAMFS_DEBIAN)
 	@test -f $(INITRAMFS_KERNEL) || { echo "KERNEL='$(INITRAMFS_KERNEL)' is no file" >&2; exit 1; }
 	@cmp -s $(INITRAMFS_KERNEL) $@ || { cp $(INITRAMFS_KERNEL) $@.new && mv $@.new $@; }
 
+$(BUILD)/microcode.cpio: always $(BUILD)/kernel
+	$(Q)[ ! -d $(BUILD)/kernel/lib/firmware/intel-ucode ] || $(INITRAMFS_PYTHON) initramfs/microcode.py $(BUILD)/kernel $@
+initramfs: agent $(BUILD)/initramfs.cpio.zst $(if $(INITRAMFS_DEBIAN),$(BUILD)/microcode.cpio) $(if $(CROSS),$(BUILD)/loaders) ## build the netboot image, build/initramfs.cpio.zst and build/vmlinuz: POLICY=dir
 # The builder is always asked; it compresses again only when an entry has changed.
-initramfs: agent $(BUILD)/initramfs.cpio.zst $(if $(CROSS),$(BUILD)/loaders) ## build the netboot image, build/initramfs.cpio.zst and build/vmlinuz: POLICY=dir
 $(BUILD)/initramfs.cpio.zst: always $(AGENT) $(BUILD)/vmlinuz
 	$(Q)$(INITRAMFS_PYTHON) initramfs/mkinitramfs.py $(INITRAMFS_WORDS) --out $@
 initramfs-report: $(AGENT) $(INITRAMFS_DEBIAN) ## list the contents of the netboot image, with sizes
@@ -63,7 +65,7 @@ option = $(if $(filter command,$(origin $(2))),'$(1)=$(subst ','\'',$(patsubst ~
 # A site's folder has its own kernel and initramfs. Else the policy goes behind the stock one, which is compressed once.
 uki: $(if $(CROSS),$(BUILD)/loaders) ## build a unified kernel image for HTTP Boot, USB and virtual media: SITE=lab, or POLICY=dir CMDLINE=parameters; KEY= CERT=
 	@agent/deps/need.sh uki
-	+@$(if $(call option,--site,SITE),,$(MAKE) --no-print-directory $(BUILD)/initramfs.cpio.zst POLICY=)
+	+@$(if $(call option,--site,SITE),,$(MAKE) --no-print-directory $(BUILD)/initramfs.cpio.zst $(BUILD)/microcode.cpio POLICY=)
 	$(Q)$(INITRAMFS_PYTHON) initramfs/uki.py --stock $(BUILD) $(or $(call option,--site,SITE),--out $(BUILD)/promenade.efi) \
 		$(call option,--policy,POLICY) $(call option,--cmdline,CMDLINE) $(call option,--key,KEY) $(call option,--cert,CERT)
 test-initramfs: $(BUILD)/kernel $(BUILD)/init ## test the netboot image builder

@@ -74,6 +74,8 @@ def gather(options):
     remedy = ("name the folder that 'promenade serve' has made, the document's name without .yaml" if options.site
               else "name the folder of kernel and initramfs by --stock")
     kernel, initramfs = read(folder / "vmlinuz", remedy), read(folder / "initramfs.cpio.zst", remedy)
+    if (folder / "microcode.cpio").exists():
+        initramfs = read(folder / "microcode.cpio", remedy) + initramfs
     words = read(folder / "cmdline", remedy).decode() if options.site else "panic=30"
     words += f" {options.cmdline}".rstrip()
     if len(words.encode()) > CMDLINE_MAX:

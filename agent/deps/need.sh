@@ -38,7 +38,7 @@ btrfs-progs bzip2 e2fsprogs fdisk python3 qemu-utils util-linux xfsprogs xz-util
 "
 
 node_os="
-arch-test dosfstools fdisk mmdebstrap mtools python3 uidmap zstd
+arch-test dosfstools e2fsprogs fdisk mmdebstrap mtools python3 uidmap zstd
 "
 
 # `make release` and `make uki`: what signs, and the program at the head of a unified kernel image.

@@ -32,6 +32,7 @@ COPIED = {
     **{f"initramfs/{name}.py": "usr/lib/promenade" for name in ("os_image", "image_files", "image_frames", "uki", "policy", "contents", "newc", "architectures")},
     **dict.fromkeys(("initramfs/node-os/*.py", "initramfs/node-os/configure.sh", "initramfs/node-os/packages", "agent/deps/apt.sh"),
                     "usr/lib/promenade/node-os"),
+    "initramfs/node-os/files/*": "usr/lib/promenade/node-os/files",
     **{f"cloud-init/{name}": "usr/lib/promenade/cloud-init"
        for name in ("user_data.py", "parts.py", "bootcmd.sh", "get-agent", "gate.conf", "promenade.service")},
     **{f"qemu/{name}.py": "usr/lib/promenade/qemu" for name in ("rig_command", "accel", "machine", "ntp")},
@@ -84,7 +85,7 @@ class Parts:
         self.libraries = sorted(map(Path, text_of(build / "musl/sources").splitlines()))
         about = build / "kernel/about"
         # The firmware packages are of one source, and most often have the same text.
-        paths = sorted([*about.glob("linux-image-*.copyright"), *about.glob("firmware-*.copyright")])
+        paths = sorted([*about.glob("linux-image-*.copyright"), *about.glob("firmware-*.copyright"), *about.glob("*-microcode.copyright")])
         self.borrowed = {path.read_bytes(): path for path in paths}.values()
         # A signed kernel is of a source package that holds nothing but the signatures.
         control = text_of(next(about.glob("linux-image-*.control")))
@@ -114,7 +115,7 @@ class Parts:
         files[BUILDER] = (None, "../lib/promenade/node-os/build.py")
         for pattern, folder in COPIED.items():
             files.update({f"{folder}/{path.name}": read_file(path) for path in TOP.glob(pattern)})
-        plain = {f"usr/lib/promenade/{name}": (self.build / name).read_bytes() for name in ("vmlinuz", "initramfs.cpio.zst")}
+        plain = {f"usr/lib/promenade/{name}": (self.build / name).read_bytes() for name in netboot_files(self.build)}
         for page in TOP.glob("agent/man/*.[1-8]"):
             plain[f"usr/share/man/man{page.suffix[1:]}/{page.name}.gz"] = squeeze(page.read_bytes())
         plain[f"{DOC}/changelog.gz"] = squeeze((HERE / "changelog").read_bytes())
@@ -122,6 +123,11 @@ class Parts:
         plain["usr/share/bash-completion/completions/promenade"] = completion("bash")
         plain["usr/share/zsh/vendor-completions/_promenade"] = completion("zsh")
         return {**files, **{path: (0o644, data) for path, data in plain.items()}}
+
+
+def netboot_files(build):
+    """Only x86-64 has microcode."""
+    return ["vmlinuz", "initramfs.cpio.zst", *(path.name for path in build.glob("microcode.cpio"))]
 
 
 def read_file(path):
@@ -149,7 +155,7 @@ def node_os_files(parts):
 def foreign_files(parts, is_release=False):
     """What a boot server of another architecture needs for machines of this one. A release has only what its sources cover."""
     top, doc = f"usr/lib/promenade/{ARCH.go}", f"{DOC}-{ARCH.debian}"
-    files = {f"{top}/{name}": (0o644, (parts.build / name).read_bytes()) for name in ("promenade", "vmlinuz", "initramfs.cpio.zst")}
+    files = {f"{top}/{name}": (0o644, (parts.build / name).read_bytes()) for name in ("promenade", *netboot_files(parts.build))}
     if is_release:
         return {**files, f"{doc}/copyright": (0o644, parts.copyright().encode())}
     files.update({f"{top}/loaders/{path.name}": (0o644, path.read_bytes()) for path in (parts.build / "loaders").glob("*.efi*")})

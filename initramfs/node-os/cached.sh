@@ -7,7 +7,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 debian=$("$here/../architectures.py" debian)
 release=$(ls "$("$here/../debian-kernel.sh")/lib/modules")
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/promenade/node-os
-image=$cache/$release-$(cat "$here"/*.py "$here/../image_frames.py" "$here/configure.sh" "$here/packages" | sha256sum | cut -c 1-16).raw.zst
+image=$cache/$release-$(cat "$here"/*.py "$here/../image_frames.py" "$here/configure.sh" "$here/packages" "$here"/files/* | sha256sum | cut -c 1-16).raw.zst
 
 # The packages' scripts run in QEMU. systemd registers it when it is installed, but a container has no systemd.
 register_emulator() {

@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: MIT
 # Configures the node OS. build.py runs this inside the new tree, after the packages are installed.
+# /build has this script, the contents of files/, and the list extra-packages.
 # usage: configure.sh UUID-OF-VAR [SERIAL-CONSOLE]
 set -eu
 
@@ -9,6 +10,11 @@ rm -rf /etc/ssh/ssh_host_* /var/lib/dbus/machine-id /var/lib/systemd/random-seed
 	/etc/apt/sources.list.d/* /etc/apt/apt.conf.d/99mmdebstrap /var/cache/debconf/*-old /var/lib/dpkg/*-old
 sed -i '/^# This configuration was auto-generated/d; /^ARRAY/d' /etc/mdadm/mdadm.conf
 sed -i '/unsafe-io/d' /etc/dpkg/dpkg.cfg.d/99mmdebstrap
+# The agent fills these in for each machine.
+truncate -s 0 /etc/iscsi/initiatorname.iscsi /etc/nvme/hostnqn /etc/nvme/hostid
+# Additional packages generate these again where they need them.
+rm -f /etc/hostid /etc/openvswitch/system-id.conf /etc/dropbear/dropbear_*_host_key* /etc/lvm/devices/* \
+	/etc/ssl/private/ssl-cert-snakeoil.key /etc/ssl/certs/ssl-cert-snakeoil.pem
 echo localhost >/etc/hostname
 printf '127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n' >/etc/hosts
 ln -sf ../run/systemd/resolve/stub-resolv.conf /etc/resolv.conf
@@ -26,6 +32,35 @@ ln -s /dev/null /etc/systemd/system-generators/systemd-ssh-generator
 # The agent configures the NIC from which the machine boots.
 systemctl --quiet enable systemd-networkd
 systemctl --quiet mask apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer e2scrub_reap.service
+
+put() { # PATH LINE...
+	mkdir -p "${1%/*}"
+	path=$1
+	shift
+	printf '%s\n' "$@" >"$path"
+}
+
+# Nothing listens until a volume needs it: mount.nfs starts rpc.statd and rpcbind, and iscsiadm starts iscsid through its socket.
+# The agent runs keepalived in a unit of its own.
+systemctl --quiet disable rpcbind.service rpcbind.socket iscsid.service keepalived.service smartmontools.service \
+	nvmefc-boot-connections.service nvmf-autoconnect.service nfs-blkmap.service xfs_scrub_all.timer
+systemctl --quiet enable iscsid.socket
+# Nothing loads these on demand, and Longhorn checks for them.
+put /usr/lib/modules-load.d/promenade-os.conf dm_crypt iscsi_tcp nvme_tcp
+cp /build/lvmlocal.conf /etc/lvm
+
+# kubelet, each container's shim and most pods share root's limits.
+put /usr/lib/sysctl.d/60-promenade-os.conf 'fs.inotify.max_user_instances = 8192' 'fs.inotify.max_user_watches = 1048576'
+# systemd-networkd would delete those of the pod network whenever it restarts or a link comes up.
+put /usr/lib/systemd/networkd.conf.d/promenade-os.conf '[Network]' ManageForeignRoutes=no ManageForeignRoutingPolicyRules=no \
+	ManageForeignNextHops=no
+
+for name in shut-down-pods update-boot-loaders; do
+	install -D "/build/$name.sh" "/usr/lib/promenade-os/$name"
+done
+install -m 644 /build/*.service /usr/lib/systemd/system
+systemctl --quiet enable promenade-boot-loaders.service promenade-shutdown.service
+put /usr/lib/systemd/system/promenade-settle.service.d/boot-loaders.conf '[Unit]' OnSuccess=promenade-boot-loaders.service
 
 # By default mdadm adds a late disk to a running array. If both have run separately, the kernel may then take them to be in sync.
 mkdir -p /etc/mdadm/mdadm.conf.d
@@ -53,6 +88,17 @@ cat >/etc/initramfs-tools/hooks/promenade-mirror <<'HOOK'
 HOOK
 chmod 755 /usr/lib/udev/promenade-diverged /etc/initramfs-tools/hooks/promenade-mirror
 
+# For all CPUs, not only for that of the build host.
+if [ -e /etc/default/intel-microcode ]; then
+	printf 'IUCODE_TOOL_INITRAMFS=early\nIUCODE_TOOL_SCANCPUS=no\n' >>/etc/default/intel-microcode
+	echo AMD64UCODE_INITRAMFS=early >>/etc/default/amd64-microcode
+fi
+# The root is never on the network, and the NICs' drivers and firmware would be a quarter of the initramfs.
+echo MODULES=list >/etc/initramfs-tools/conf.d/modules
+# shellcheck disable=SC2016 # the hook expands it
+put /etc/initramfs-tools/hooks/promenade-drivers '#!/bin/sh' '[ "$1" != prereqs ] || exit 0' \
+	'. /usr/share/initramfs-tools/hook-functions' 'auto_add_modules base ide scsi block ata mmc usb_storage fb'
+chmod 755 /etc/initramfs-tools/hooks/promenade-drivers
 echo RESUME=none >/etc/initramfs-tools/conf.d/resume
 echo FSTYPE=ext4 >/etc/initramfs-tools/conf.d/fstype
 rm /usr/sbin/update-initramfs
@@ -67,7 +113,10 @@ if [ "$(lsinitramfs "/boot/initrd.img-$release" | grep -cE 'bin/mdadm$|/raid1\.k
 fi
 
 dpkg-query -W -f '${Package} ${Version} ${source:Package} ${source:Version}\n' >/usr/lib/sysimage/packages
-uuid=$(cat /usr/lib/sysimage/packages "$0" | sha256sum | sed -E 's/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/\1-\2-8\3-8\4-\5/')
+cp /build/extra-packages /usr/lib/sysimage
+# The date of the newest package stands for the image's age, because the time of the build would make each build differ.
+stat -c %Y /var/lib/dpkg/info/*.md5sums | sort -n | tail -n 1 >/usr/lib/sysimage/date
+uuid=$(cat /usr/lib/sysimage/packages /build/* | sha256sum | sed -E 's/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/\1-\2-8\3-8\4-\5/')
 echo "$uuid" >/usr/lib/sysimage/uuid
 
 # update-grub needs the real disk. It replaces this menu when apt installs a kernel.
@@ -90,5 +139,9 @@ ln -s ../var/opt/local-path-provisioner /opt/local-path-provisioner
 mv /var/lib/dpkg /usr/lib/sysimage
 ln -s ../../usr/lib/sysimage/dpkg /var/lib/dpkg
 find /var/log -type f -delete
-rm -rf /var/lib/apt/lists/* /var/cache/apparmor/* /var/cache/ldconfig/* "$0"
+rm -rf /var/lib/apt/lists/* /var/cache/apparmor/* /var/cache/ldconfig/* /var/cache/apt/*.bin /var/cache/apt/archives/*.deb
+mkdir -p /usr/share/factory
+sh /build/list-var.sh >/build/var.conf
+mv /build/var.conf /usr/lib/tmpfiles.d/zz-promenade-os.conf
+rm -r /build
 touch /etc/.updated /var/.updated

@@ -13,7 +13,7 @@ from pathlib import Path
 from architectures import DEFAULT, Architecture
 
 MIB = 1 << 20
-# Installed machines keep their partition table and /var, so these IDs must be the same in every build.
+# The agent recognizes these IDs, and replaces them when it installs the image (agent/model/disk/slots.h).
 ID_PREFIX = "70726f6d-6e6f-8465-8000-0000000000"
 VAR_UUID = f"{ID_PREFIX}15"
 ESP_MIB = 128
@@ -114,6 +114,10 @@ def make_esp(tree: Tree) -> Path:
         shutil.copyfile(lib / f"shim/shim{arch.efi}.efi.signed", directory / shim)
         shutil.copyfile(lib / f"grub/{arch.loader}-efi-signed/grub{arch.efi}.efi.signed", directory / f"grub{arch.efi}.efi")
         (directory / "grub.cfg").write_text("configfile /grub/grub.cfg\n")
+    # files/update-boot-loaders.sh
+    for name, version, *_ in map(str.split, (lib / "sysimage/packages").read_text().splitlines()):
+        if name in ("shim-signed", f"grub-efi-{arch.debian}-signed"):
+            (top / f"EFI/debian/{name}.version").write_text(f"{version}\n")
     format_esp(image, ESP_MIB)
     for directory in sorted(path for path in top.rglob("*") if path.is_dir()):
         name = f"::{directory.relative_to(top)}"
