@@ -28,13 +28,14 @@ SRC_model/disk := \
 SRC_record := \
 	format history record
 SRC_host := \
-	borrow credential env firmware machine_key mount nic_name os_run policy policy_json policy_read sysfs systemd tpm
+	borrow credential env firmware machine_key mount nic_name os_run policy policy_json policy_read \
+	storage_names sysfs systemd tpm
 SRC_host/kexec := \
 	arm64 device_tree
 SRC_host/module := \
 	module module_alias module_insert module_uevent module_unpack
 SRC_host/probe := \
-	block block_by_path block_id block_volume probe probe_controllers probe_instance probe_layout \
+	block block_by_path block_id block_volume packages probe probe_controllers probe_instance probe_layout \
 	probe_network probe_nic probe_target probe_unclaimed probe_unit
 SRC_host/volume := \
 	btrfs dm lvm md mirror multipath slot_store volume volume_release
@@ -87,7 +88,7 @@ SRC_steps/edit := \
 SRC_steps/install := \
 	artifact_probe boot_entry data_claims data_mount data_step grow install_disk install_keep install_peek \
 	install_slots install_step install_stream install_wipe mirror_prepare mirror_step own_identity \
-	own_labels slot_carry slot_step slot_write
+	own_labels slot_carry slot_entry slot_ids slot_losses slot_step slot_write
 SRC_steps/kernel := \
 	module_blocks sysctl_files
 SRC_steps/network := \
@@ -150,7 +151,7 @@ SRC_site/change := \
 SRC_site/cloud := \
 	enrollment
 SRC_site/publish := \
-	arch_learner page publisher site_boot site_complete site_document site_mirrors site_netboot site_roles \
+	arch_learner node_os_review page publisher site_boot site_complete site_document site_mirrors site_netboot site_roles \
 	site_trust site_versions site_write user_data
 SRC_site/rack := \
 	checkpoint clocks instances nodes rack rack_index rack_store rack_view readmit verdict
@@ -164,7 +165,7 @@ SRC_site/serve := \
 SRC_command/live := \
 	command_addresses update_live
 SRC_command/os := \
-	command_report_os settle_os
+	command_list_containers command_report_os settle_os
 SRC_site/store := \
 	jobs site_artifacts site_fetch site_lacking site_registries site_retry site_runtime
 SRC_command := \

@@ -315,6 +315,7 @@ static int run_stages(struct boot *boot, struct run *run, struct err *err)
 	struct err why = ERR_INIT;
 	char controller[PROBE_CONTROLLER_SIZE];
 	size_t from = 0;
+	bool has_trial = false;
 	int rc;
 
 	if (boot->asked.role.os.install.present) {
@@ -347,11 +348,12 @@ static int run_stages(struct boot *boot, struct run *run, struct err *err)
 	TRY(boot_find_named(&boot->machine, &boot->asked.role.os, err));
 	run->context->ran_before = prepared->found;
 	rc = prepare_root(boot, run, from, err);
-	if (boot->choice.next.os != OS_WRITE)
-		return rc;
-	if (rc == 0)
+	has_trial = boot->choice.next.os == OS_WRITE ||
+		    (boot->choice.next.os == OS_TRY_PARAMETERS &&
+			    boot->asked.role.os.install.present);
+	if (rc == 0 && boot->choice.next.os == OS_WRITE)
 		rc = prepare_new_slot(boot, run, err);
-	if (rc < 0)
+	if (rc < 0 && has_trial)
 		boot_fail_update(&boot->asked, err);
 	return rc;
 }

@@ -132,6 +132,9 @@ command_run command_bmc;
 /* Becomes the program that runs a rig of VMs, with options->words. */
 command_run command_rig;
 
+/* `promenade list-containers`. */
+command_run command_list_containers;
+
 /* `promenade report-os`. */
 int command_report_os(const struct options *options, struct err *err) MUST_USE;
 

@@ -23,10 +23,12 @@
 #include "member/upgrade/turn.h"
 #include "member/upgrade/update_source.h"
 #include "record/record.h"
+#include "steps/install/node_os.h"
 #include "units/units.h"
 
 /* What was last told in this boot. */
 #define TOLD_PATH "run/promenade/update-told"
+#define LOSSES_PATH "run/promenade/update-losses"
 #define KURED_PATH "run/reboot-required"
 
 /* Between two tries of a machine that waits for others. */
@@ -194,6 +196,21 @@ static int use_turn(struct service *service, struct turn *turn, const struct rol
 	return service_reboot(service, err);
 }
 
+/* Before the machine asks for the lock, so that the operator can still pause the rollout. */
+static void tell_losses(struct service *service)
+{
+	const struct env *env = &service->node.env;
+	const struct str_path losses = slot_describe_losses(env, -1);
+
+	if (!*losses.text || record_holds(env->run_fd, LOSSES_PATH, BUF_OF(losses.text)))
+		return;
+	log_event(LOG_LEVEL_WARN, "slot", "warn", "%s", losses.text);
+	journal_add(&service->journal, "slot", "warn", losses.text);
+	report_finish(service->report, "slot", REPORT_WARN, losses.text);
+	/* Without the file it is told again. */
+	IGNORE_RESULT(env_write_run(env, LOSSES_PATH, BUF_OF(losses.text), 0600, NULL));
+}
+
 /* NEXT_TAKE_LOCK, or NEXT_END_LOCK with its reason. */
 static int follow(struct service *service, struct turn *turn, const struct role *role,
 	const struct upgrade_next *next, struct err *err)
@@ -204,6 +221,8 @@ static int follow(struct service *service, struct turn *turn, const struct role 
 	if (next->action == NEXT_TAKE_LOCK) {
 		(void)str_copy(turn->note.role, sizeof(turn->note.role), next->lock_role);
 		TRY(digest_of(&service->node.role_text, turn->note.before, err));
+		if (next->replaces_os)
+			tell_losses(service);
 		/* After a power cut during the drain, only that unit ends the turn. */
 		TRY(unit_install(&service->node.env, SETTLE_UNIT, err));
 		rc = turn_take(turn, role, next->leaves, err);

@@ -73,6 +73,7 @@ static const struct command commands[] = {
 	{"self-host", command_self_host, NAME_AND_KEY, JOURNAL, {"--root", "--ca"}},
 	{"release-leases", command_release_leases, NO_ROLE, NO_LOG, {"--root"}},
 	{"report-os", command_report_os, NO_ROLE, JOURNAL, {"--root", "--ca"}},
+	{"list-containers", command_list_containers, NO_ROLE, JOURNAL, {"--root"}},
 	{"ready", command_ready, NO_ROLE, NO_LOG, {"--root"}},
 	{"network", command_network, NAME_AND_KEY, JOURNAL, {NULL}},
 };

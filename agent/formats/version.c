@@ -56,6 +56,12 @@ int version_parse(const char *text, struct version *ret)
 			break;
 		}
 	}
+	/* Debian's second upload of a version is 6.12.48+deb13+1. */
+	if (!count && strncmp(text, "+deb", 4) == 0) {
+		text += 4 + strspn(text + 4, "0123456789");
+		if (*text++ == '+')
+			(void)take_number(&text, &version.build[0]);
+	}
 	*ret = version;
 	return 0;
 }

@@ -70,6 +70,11 @@ static size_t count_words(const char *text)
 	return count;
 }
 
+bool cmdline_names_root(const char *text)
+{
+	return str_has_prefix(text, "root=") || strstr(text, " root=");
+}
+
 int cmdline_parse(const char *text, struct cmdline *ret, struct err *err)
 {
 	struct cmdline cmdline CLEANUP(cmdline_done) = {NULL, NULL, 0};

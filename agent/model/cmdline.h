@@ -37,6 +37,9 @@ int cmdline_parse(const char *text, struct cmdline *ret, struct err *err) MUST_U
 /* True for the same name as the kernel sees it: its parameq() takes '-' and '_' for one. */
 bool cmdline_is_name(const char *a, const char *b) MUST_USE;
 
+/* True if a command line has the word root=. */
+bool cmdline_names_root(const char *text) MUST_USE;
+
 /* The value of the last word with this name, as the kernel lets the last one win: "" for
  * a word without '=', NULL when there is none. Borrowed from cmdline. */
 const char *cmdline_last(const struct cmdline *cmdline, const char *name) MUST_USE;

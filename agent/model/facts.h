@@ -63,7 +63,8 @@ struct fact_target {
 	char os_version[32]; /* os-release VERSION_ID */
 	bool has_modules;    /* /lib/modules/RELEASE/modules.dep of the running kernel */
 	char newest_kernel[128]; /* the newest release with modules there, or "" */
-	int overlay;             /* newest_kernel: 1 it has overlay, 0 not, -1 unknown */
+	bool has_newer_build; /* of the running kernel's version, or of the netboot's microcode */
+	int overlay;          /* newest_kernel: 1 it has overlay, 0 not, -1 unknown */
 	bool has_containerd;
 	bool has_docker;
 	bool has_kubelet;

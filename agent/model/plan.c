@@ -73,6 +73,11 @@ bool plan_runs(const struct plan *plan, enum step_kind kind)
 	return !plan->live || (plan->live >> kind & 1);
 }
 
+bool plan_is_on_trial(const struct plan *plan, const struct facts *facts)
+{
+	return facts->tries_slot || plan->next.os == OS_TRY_PARAMETERS;
+}
+
 static int check_architecture(
 	const struct facts *facts, const struct role *role, struct err *err)
 {
@@ -193,8 +198,15 @@ static enum role_pivot pivot_from_here(const struct role *role)
 	return role_pivot_of(role);
 }
 
-/* os.init, and an os.cmdline that only adds parameters, have no meaning for kexec. */
-static bool follows_newer_kernel(const struct facts *facts, const struct role *role)
+static bool has_slots(const struct plan *plan, const struct role *role)
+{
+	return plan->install.disk && plan->install.disk->slots.format &&
+	       !role_root_is_named(&role->os.root);
+}
+
+/* os.init has no meaning for kexec. Nor has an os.cmdline that only adds parameters, except on the node OS. */
+static bool follows_newer_kernel(
+	const struct facts *facts, const struct role *role, const struct plan *plan)
 {
 	const char *cmdline = role->os.cmdline;
 	struct version running, installed;
@@ -202,16 +214,20 @@ static bool follows_newer_kernel(const struct facts *facts, const struct role *r
 	return role->os.pivot == ROLE_PIVOT_AUTOMATIC &&
 	       strcmp(role->os.init, "/sbin/init") == 0 &&
 	       (!cmdline || strcmp(cmdline, "installed") == 0 ||
-		       strstr(cmdline, "root=")) &&
+		       strstr(cmdline, "root=") || has_slots(plan, role)) &&
 	       version_parse(facts->kernel, &running) == 0 &&
 	       version_parse(facts->target.newest_kernel, &installed) == 0 &&
-	       version_compare(&installed, &running) > 0;
+	       (version_compare(&installed, &running) > 0 ||
+		       facts->target.has_newer_build);
 }
 
-static enum role_pivot pivot_now(const struct facts *facts, const struct role *role)
+static enum role_pivot pivot_now(
+	const struct facts *facts, const struct role *role, const struct plan *plan)
 {
 	/* The trial covers the kernel and initramfs that a boot from the disk will use. */
 	if (facts->tries_slot && role->os.pivot != ROLE_PIVOT_SWITCH_ROOT)
+		return ROLE_PIVOT_KEXEC;
+	if (plan->next.has_parameters)
 		return ROLE_PIVOT_KEXEC;
 	/* switch_root would keep a kernel that the checks refuse. */
 	if (facts->kernel_refused && role_pivot_of(role) == ROLE_PIVOT_SWITCH_ROOT)
@@ -223,8 +239,8 @@ static enum role_pivot pivot_now(const struct facts *facts, const struct role *r
 	/* After switch_root no module could be loaded; the OS's own kernel has its own. */
 	if (!facts->target.has_modules && !role->os.modules.url)
 		return ROLE_PIVOT_KEXEC;
-	return follows_newer_kernel(facts, role) ? ROLE_PIVOT_KEXEC
-						 : pivot_from_here(role);
+	return follows_newer_kernel(facts, role, plan) ? ROLE_PIVOT_KEXEC
+						       : pivot_from_here(role);
 }
 
 /* Before a reboot too: the machine may come back. */
@@ -365,7 +381,7 @@ static void add_pivot(
 				   ? " (it was rebooted for this role and came back)"
 				   : "";
 
-	plan->pivot = pivot_now(facts, role);
+	plan->pivot = pivot_now(facts, role, plan);
 	if (plan->pivot == ROLE_PIVOT_SWITCH_ROOT)
 		add_step(plan, STEP_KIND_PIVOT,
 			"switch_root, init %.90s, kernel %.50s stays%s", role->os.init,
@@ -373,7 +389,8 @@ static void add_pivot(
 	else if (plan->pivot == ROLE_PIVOT_KEXEC)
 		add_step(plan, STEP_KIND_PIVOT, "kexec into %s%s%s",
 			facts->target.newest_kernel,
-			facts->tries_slot       ? ", on trial"
+			plan_is_on_trial(plan, facts) ? ", on trial"
+			: plan->next.has_parameters   ? ", for its kernel parameters"
 			: facts->kernel_refused ? ", because the running one is too old"
 			: role->os.pivot == ROLE_PIVOT_KEXEC || role->os.cmdline ? ""
 			: facts->target.has_modules || role->os.modules.url
@@ -463,8 +480,7 @@ static void add_os_steps(const struct facts *facts, const struct role *role,
 		add_step(plan, STEP_KIND_STATE, "accepted role, without a serial");
 	add_step(plan, STEP_KIND_LEFTOVERS,
 		"what this role has made, and what an earlier one left");
-	if (plan->install.disk && plan->install.disk->slots.format &&
-		!role_root_is_named(&role->os.root)) {
+	if (has_slots(plan, role)) {
 		add_step(plan, STEP_KIND_SLOT, "OS image %.16s",
 			role->os.install.image.sha256);
 		if (plan->next.os == OS_WRITE)
@@ -495,6 +511,11 @@ int plan_make(const struct facts *facts, const struct role *role,
 		.complete = facts->target.known && install.action == INSTALL_KEEP};
 	if (next)
 		ret->next = *next;
+	/* Before its first boot has ended, only the disk shows that an OS is the node OS. */
+	if (!has_slots(ret, role)) {
+		ret->next.os = OS_NOTHING;
+		ret->next.has_parameters = false;
+	}
 	add_gates(facts, role, ret);
 	if (install.disk)
 		add_install(role, ret);

@@ -137,6 +137,9 @@ bool plan_belongs_to(const struct facts *facts, const struct fact_disk *disk,
 /* True when file systems here have the name, whether or not plan_find_root() refuses them. */
 bool plan_sees_root(const struct facts *facts, const struct role_root *root) MUST_USE;
 
+/* True if the node OS starts once, under its guard, with a new image or new kernel parameters. */
+bool plan_is_on_trial(const struct plan *plan, const struct facts *facts) MUST_USE;
+
 /* False for a step that a live change leaves to the next boot. */
 bool plan_runs(const struct plan *plan, enum step_kind kind) MUST_USE;
 

@@ -58,14 +58,16 @@ enum upgrade_action {
 /* What happens to the slots of the node OS, in addition to the action. */
 enum os_action {
 	OS_NOTHING,
-	OS_POSTPONE, /* the role has another image, and `os_why` says why the machine keeps its own */
-	OS_WRITE,  /* write the idle slot, and apply the role to it */
-	OS_TRY,    /* that is done: start the slot once */
-	OS_TEST,   /* wait for the node, and ask again with the answer */
-	OS_COMMIT, /* the slot becomes the proven one */
-	OS_FAIL,   /* record `os_why` */
-	OS_REBOOT, /* into the proven slot */
-	OS_FORGET  /* the role no longer asks for the update that failed */
+	OS_POSTPONE, /* the role has another image or other parameters, and `os_why` says why the machine keeps its own */
+	OS_WRITE,    /* write the idle slot, and apply the role to it */
+	OS_TRY,      /* that is done: start the slot once */
+	OS_TRY_PARAMETERS, /* start the proven slot once, with the role's kernel parameters */
+	OS_SET_PARAMETERS, /* put them into the boot entry, because the role allows no trial */
+	OS_TEST,           /* wait for the node, and ask again with the answer */
+	OS_COMMIT,         /* the slot, or the parameters, are proven */
+	OS_FAIL,           /* record `os_why` */
+	OS_REBOOT,         /* into the proven slot */
+	OS_FORGET          /* the role no longer asks for the update that failed */
 };
 
 struct upgrade_next {
@@ -82,7 +84,9 @@ struct upgrade_next {
 	char lock_role[65]; /* the digest to store with `lock` */
 	struct err why;
 	enum os_action os;
-	char os_role[17]; /* the start of the role's digest, for OS_WRITE */
+	bool replaces_os; /* the role has another image */
+	bool has_parameters; /* those of os.cmdline are tried, added or removed, which takes a kexec */
+	char os_role[17]; /* the start of the role's digest, for a trial */
 	struct err os_why;
 };
 

@@ -9,6 +9,7 @@
 #include "formats/fstab.h"
 #include "formats/json_text.h"
 #include "host/env.h"
+#include "host/storage_names.h"
 #include "host/volume/mirror.h"
 #include "host/volume/slot_store.h"
 #include "model/disk/disk_rule.h"
@@ -58,6 +59,34 @@ static void list_missing(
 	}
 }
 
+/* By the paths of their files. */
+static json_t *list_storage_names(const struct env *env)
+{
+	json_t *names = json_object();
+
+	for (size_t i = 0; i < STORAGE_NAME_COUNT; i++) {
+		const struct str_path name = storage_name_read(env, &storage_names[i]);
+
+		if (*name.text)
+			(void)json_object_set_new(
+				names, storage_names[i].path, json_text(name.text));
+	}
+	return names;
+}
+
+/* The time of the image's newest package, or 0. */
+static json_int_t read_image_date(const struct env *env)
+{
+	uint64_t seconds = 0;
+	char line[24];
+
+	return fs_read_line(env->target_fd, "/usr/lib/sysimage/date", line,
+		       sizeof(line)) == 0 &&
+			       str_to_u64(line, INT64_MAX, &seconds)
+		       ? (json_int_t)seconds
+		       : 0;
+}
+
 void report_os_status(struct env *env, const struct facts *facts, struct report *report,
 	struct journal *journal)
 {
@@ -89,7 +118,9 @@ void report_os_status(struct env *env, const struct facts *facts, struct report 
 		journal_add(journal, "os", "warn", problem);
 	}
 	report_add(report, REPORT_KIND_PROGRESS, "os", *problem ? problem : version.text,
-		json_pack("{s:{s:o, s:s, s:o}}", "os", "version", json_text(version.text),
-			"mirror", mirror, "problem", json_text(problem)));
+		json_pack("{s:{s:o, s:s, s:o, s:I, s:o}}", "os", "version",
+			json_text(version.text), "mirror", mirror, "problem",
+			json_text(problem), "date", read_image_date(env), "names",
+			list_storage_names(env)));
 	IGNORE_RESULT(env_write_run(env, SENT_FILE, BUF_OF(summary), 0644, NULL));
 }

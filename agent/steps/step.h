@@ -64,6 +64,8 @@ struct step_context {
 			    may hold it */
 	bool is_stale; /* the role was kept from an earlier boot, so it may not erase or format a disk */
 	bool has_written_slot;
+	char slot_losses
+		[ERR_TEXT_MAX]; /* what that slot lacks; see slot_describe_losses() */
 	bool has_space; /* the file systems have room for all downloads of the plan */
 	/* From an apply to the check behind it: what has failed and can wait for the next boot. */
 	struct err put_off;

@@ -408,6 +408,7 @@ struct judgement {
 	enum check_level level;
 	size_t count;
 	char first[320];
+	char iommu_fault[140]; /* the first one, which often causes what follows */
 	struct kmsg_trace trace;
 	char oops[320]; /* the first line of the report that trace reads */
 	uint64_t corrected[CORRECTED_MAX]; /* when, a ring */
@@ -473,6 +474,9 @@ static void look_at_aer(struct judgement *judgement, const struct kmsg_record *r
 		level = CHECK_WARN;
 	if (level == CHECK_INFO && corrected_often(judgement, record->microseconds))
 		level = CHECK_WARN;
+	if (who == MINE && !*judgement->iommu_fault && kmsg_is_iommu_fault(record->text))
+		(void)str_copy(judgement->iommu_fault, sizeof(judgement->iommu_fault),
+			record->text);
 	note(judgement, level, record->text);
 }
 
@@ -600,7 +604,10 @@ enum check_level kmsg_judge(
 	if (judgement.level == CHECK_PASS)
 		(void)str_copy(evidence, size, "");
 	else
-		(void)snprintf(evidence, size, "%s (%zu such record%s)%s",
+		(void)snprintf(evidence, size, "%s%s (%zu such record%s)%s",
+			judgement.level == CHECK_FAIL && *judgement.iommu_fault
+				? PATH("IOMMU fault: %s; and: ", judgement.iommu_fault)
+				: "",
 			judgement.first, judgement.count, judgement.count == 1 ? "" : "s",
 			advice(judgement.first));
 	return judgement.level;

@@ -144,6 +144,14 @@ static enum check_level smmu_level(const char *rest, char bdf[16])
 	return read_function(stream, REQUESTER, bdf) ? CHECK_WARN : CHECK_PASS;
 }
 
+bool kmsg_is_iommu_fault(const char *text)
+{
+	static const char *const words[] = {
+		"DMAR", "DMA Read", "DMA Write", "AMD-Vi", "IO_PAGE_FAULT", "arm-smmu"};
+
+	return str_contains_any(text, words, ARRAY_LEN(words));
+}
+
 enum check_level kmsg_bus_level(const char *text, const char *rest, char bdf[16])
 {
 	const char *status = strstr(text, "aer_status: ");

@@ -15,4 +15,7 @@
 enum check_level kmsg_bus_level(
 	const char *text, const char *rest, char bdf[16]) MUST_USE;
 
+/* True if a record that kmsg_bus_level() has recognized comes from an IOMMU. Pure. */
+bool kmsg_is_iommu_fault(const char *text) MUST_USE;
+
 #endif

@@ -16,6 +16,7 @@
 #include "member/upgrade/next.h"
 #include "member/upgrade/settle.h"
 #include "record/record.h"
+#include "steps/install/node_os.h"
 #include "steps/network/uplink.h"
 
 #define PAUSE_MS 2000U
@@ -47,19 +48,19 @@ static bool has_peers(struct node *node)
 }
 
 /* A Ready worker has a network, but a sole control plane can be Ready without one. */
-static int check_network(struct node *node, struct err *err)
+static int check_network(
+	struct node *node, bool needs_node, bool is_lenient, struct err *err)
 {
-	const struct role_cluster *cluster = &node->role.cluster;
 	struct uplink uplink = {.answers = false};
 
-	if (cluster->action != ROLE_CLUSTER_NONE && has_peers(node))
+	if (needs_node && has_peers(node))
 		return 0;
 	for (const char *url = node->role.os.install.image.url; url;
 		url = strpbrk(url + 1, " \n"))
 		if (server_answers(node, url + strspn(url, " \n")))
 			return 0;
 	/* Its own network configuration may have no route to that server. */
-	if (node->role.network.present &&
+	if ((node->role.network.present || is_lenient) &&
 		uplink_look(node->env.sys, AF_UNSPEC, &uplink, NULL) == 0 &&
 		uplink.answers)
 		return 0;
@@ -68,8 +69,10 @@ static int check_network(struct node *node, struct err *err)
 }
 
 /* All time counts, because an OS without a network cannot tell that from an outage of the cluster. */
-static int await_node(struct node *node, struct err *err)
+static int await_node(struct node *node, bool is_lenient, struct err *err)
 {
+	const bool needs_node =
+		!is_lenient && node->role.cluster.action != ROLE_CLUSTER_NONE;
 	struct env *env = &node->env;
 	const unsigned int seconds = node->role.os.install.trial_seconds;
 	const struct wait wait = {.what = "the node to work with its new OS",
@@ -80,9 +83,10 @@ static int await_node(struct node *node, struct err *err)
 	bool has_network = false;
 
 	for (uint64_t bad_ms = wait.since_ms;; env_wait(env, PAUSE_MS, &wait)) {
-		has_network = has_network || check_network(node, err) == 0;
-		if (!has_network || (node->role.cluster.action != ROLE_CLUSTER_NONE &&
-					    settle_look(env, &node->role, err) < 0))
+		has_network = has_network ||
+			      check_network(node, needs_node, is_lenient, err) == 0;
+		if (!has_network ||
+			(needs_node && settle_look(env, &node->role, err) < 0))
 			bad_ms = env->now_ms();
 		else if (env->now_ms() - bad_ms >= STABLE_MS)
 			return 0;
@@ -104,10 +108,27 @@ static void stop_guard(const struct env *env)
 			(void)kill((pid_t)pid, SIGUSR1);
 }
 
+static int commit_parameters(
+	struct service *service, struct slots_state *state, struct err *err)
+{
+	struct node *node = &service->node;
+	struct edits edits CLEANUP(edits_done) = EDITS_INIT;
+
+	TRY(slot_entry_edit(&node->env, &node->role, &edits, err));
+	TRY(edits_apply(&node->env, &edits, err));
+	state->phase = SLOT_UNUSED;
+	TRY(slot_store_write(&node->env, state, err));
+	service_tell(
+		service, REPORT_SUCCESS, "the node works with its new kernel parameters");
+	return 0;
+}
+
 static int commit(struct service *service, struct slots_state *state, struct err *err)
 {
 	struct node *node = &service->node;
 
+	if (slot_state_is_of_parameters(state))
+		return commit_parameters(service, state, err);
 	state->slot = slot_state_idle(state);
 	state->phase = SLOT_UNUSED;
 	state->has_raid = state->next_has_raid;
@@ -126,17 +147,27 @@ int settle_os(struct service *service, struct survey *survey, struct err *err)
 	struct upgrade_next next = upgrade_next(&survey->records, &facts, &node->role);
 
 	if (next.os == OS_TEST) {
-		facts.answer.code = await_node(node, &facts.answer);
+		/* Outside a rollout, a node may be NotReady for other reasons, as a new one without a pod network is. */
+		const bool is_lenient = slot_state_is_of_parameters(state) &&
+					survey->records.lock.state != TURN_REBOOTS;
+
+		facts.answer.code = await_node(node, is_lenient, &facts.answer);
 		facts.has_answer = true;
 		next = upgrade_next(&survey->records, &facts, &node->role);
 	}
-	if (next.os == OS_COMMIT)
+	if (next.os == OS_COMMIT) {
 		TRY(commit(service, state, err));
+		survey->facts.has_other_parameters =
+			slot_entry_differs(&node->env, &node->role);
+	}
 	if (next.os == OS_FAIL)
 		TRY(slot_store_fail(&node->env, state, next.os_why.text, err));
 	if (upgrade_next(&survey->records, &facts, &node->role).os == OS_REBOOT) {
-		service_tell(service, REPORT_FAIL,
-			"the machine reboots into its previous OS: %s", state->reason);
+		service_tell(service, REPORT_FAIL, "the machine reboots %s: %s",
+			slot_state_is_of_parameters(state)
+				? "with its previous kernel parameters"
+				: "into its previous OS",
+			state->reason);
 		TRY(service_reboot(service, err));
 		return 1;
 	}
@@ -145,8 +176,12 @@ int settle_os(struct service *service, struct survey *survey, struct err *err)
 	stop_guard(&node->env);
 	if (state->phase != SLOT_FAILED)
 		return env_remove(&node->env, RECORD_OS_UPDATE, err);
-	service_tell_fallback(service,
-		PATH("this machine rolled back the update to the OS image %s: %s",
-			state->next_image, state->reason));
+	service_tell_fallback(
+		service, PATH("this machine rolled back %s: %s",
+				 slot_state_is_of_parameters(state)
+					 ? "the kernel parameters of os.cmdline"
+					 : PATH("the update to the OS image %s",
+						   state->next_image),
+				 state->reason));
 	return 0;
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "host/probe/packages.h"
 #include "host/probe/probe.h"
 #include "formats/version.h"
 #include "model/plan.h"
@@ -93,6 +94,31 @@ static int probe_kernels(
 	return 0;
 }
 
+/* Two builds of a Debian kernel can have one release. `uname -v` has the package's version, and initramfs/microcode.py lists
+ * those of the microcode. */
+static bool has_newer_build(const struct env *env, const char *release)
+{
+	struct buf status CLEANUP(buf_done) = BUF_INIT,
+			  running CLEANUP(buf_done) = BUF_INIT;
+	struct package package;
+	char build[128] = "";
+
+	IGNORE_RESULT(fs_read(
+		env->run_fd, "etc/microcode-packages", FS_TEXT_MAX, &running, NULL));
+	if (fs_read_line(env->run_fd, "proc/sys/kernel/version", build, sizeof(build)) ==
+			0 &&
+		strstr(build, " Debian "))
+		buf_printf(&running, "linux-image-%s %s\n", release,
+			strstr(build, " Debian ") + strlen(" Debian "));
+	if (running.len)
+		packages_read(env->target_fd, &status);
+	for (const char *line = buf_text(&running); *line; line = str_next_line(line))
+		if (sscanf(line, "%127s %127s", package.name, package.version) == 2 &&
+			packages_have_newer(buf_text(&status), &package))
+			return true;
+	return false;
+}
+
 bool probe_is_own_kernel(const struct env *env)
 {
 	struct stat run, target;
@@ -175,6 +201,8 @@ int probe_target(struct env *env, struct facts *facts, struct err *err)
 		target.newest_kernel[0]
 			? probe_module(env->target_fd, target.newest_kernel, "overlay")
 			: -1;
+	target.has_newer_build = env->initramfs && target.has_modules &&
+				 has_newer_build(env, facts->kernel);
 	probe_programs(env->target_fd, &target);
 	if (!is_of_other_machine(env->target_fd, facts)) {
 		target.prepared = fs_exists(env->target_fd, RECORD_ROLE);

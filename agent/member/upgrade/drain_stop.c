@@ -168,6 +168,21 @@ static void stop_list_done(struct stop_list *list)
 	buf_done(&list->text);
 }
 
+int drain_write_stop_script(const struct env *env, struct err *err)
+{
+	return env_write_run(env, "run/promenade/stop-pods",
+		BUF_OF(unit_text("stop-pods.sh")), 0600, err);
+}
+
+int drain_write_stop_list(const struct drain_target *target, struct err *err)
+{
+	struct stop_list list CLEANUP(stop_list_done) = {target, BUF_INIT};
+
+	TRY(api_each(
+		target->api, PATH(DRAIN_PODS_PATH, target->name), add_pod, &list, err));
+	return env_write_run(target->env, STOP_LIST, &list.text, 0600, err);
+}
+
 /*
  * kubelet's graceful node shutdown would not do. It makes the Node NotReady and ends its pods permanently.
  * Removing the resulting taint and creating new pods both need the admission webhooks that ran in those pods.
@@ -176,16 +191,12 @@ static void stop_list_done(struct stop_list *list)
 int drain_stop_at_shutdown(const struct drain_target *target, struct err *err)
 {
 	static const char *const start[] = {"start", STOP_UNIT, NULL};
-	struct stop_list list CLEANUP(stop_list_done) = {target, BUF_INIT};
 	struct env *env = target->env;
 
 	if (!probe_is_own_kernel(env) || !systemd_runs(env))
 		return 0;
-	TRY(api_each(
-		target->api, PATH(DRAIN_PODS_PATH, target->name), add_pod, &list, err));
-	TRY(env_write_run(env, STOP_LIST, &list.text, 0600, err));
-	TRY(env_write_run(env, "run/promenade/stop-pods",
-		BUF_OF(unit_text("stop-pods.sh")), 0600, err));
+	TRY(drain_write_stop_list(target, err));
+	TRY(drain_write_stop_script(env, err));
 	TRY(env_write_run(env, "run/systemd/system/" STOP_UNIT,
 		BUF_OF(unit_text(STOP_UNIT)), 0644, err));
 	return systemd_call(env, start, err);

@@ -271,6 +271,8 @@ static enum turn_state judge_lock(const struct input *in, struct upgrade_next *n
 	const struct turn_note *lock = in->lock;
 	const char *accepted = in->facts->role;
 	const bool wants_os = upgrade_wants_os(in->records, in->role);
+	const bool wants_parameters =
+		upgrade_wants_parameters(in->records, in->facts, in->role);
 	const bool has_new_role =
 		strcmp(accepted, lock->role) == 0 || strcmp(accepted, lock->before) != 0;
 
@@ -282,16 +284,19 @@ static enum turn_state judge_lock(const struct input *in, struct upgrade_next *n
 				next->lock_role, sizeof(next->lock_role), last->role);
 		return TURN_KEPT;
 	}
-	if (wants_os && in->records->slots.phase == SLOT_FAILED &&
-		str_has_prefix(in->role->os.install.image.sha256,
-			in->records->slots.next_image) &&
+	if (in->records->slots.phase == SLOT_FAILED &&
+		(wants_os ? str_has_prefix(in->role->os.install.image.sha256,
+				    in->records->slots.next_image)
+			  : wants_parameters) &&
 		last->state != UPGRADE_PROVEN) {
 		(void)str_copy(next->lock_role, sizeof(next->lock_role), accepted);
 		return TURN_KEPT;
 	}
 	/* A boot that has changed neither the role nor the OS must not be repeated. */
 	if (lock->state != TURN_REBOOTS || last->state == UPGRADE_PROVEN ||
-		(has_new_role && !(wants_os && strcmp(accepted, lock->before) == 0) &&
+		(has_new_role &&
+			!((wants_os || wants_parameters) &&
+				strcmp(accepted, lock->before) == 0) &&
 			!in->facts->leave_is_due && !wants_trial(in)))
 		return TURN_NONE;
 	if (has_new_role)
@@ -396,7 +401,11 @@ static enum upgrade_action at_offer(struct input *in, struct upgrade_next *next)
 		strcmp(in->lock->role, facts->role) == 0 ? in->lock->state : TURN_NONE;
 	const bool upgrades = !facts->leave_is_due && wants_trial(in);
 	const bool updates_os =
-		!facts->leave_is_due && upgrade_wants_os(in->records, in->role);
+		!facts->leave_is_due &&
+		(upgrade_wants_os(in->records, in->role) ||
+			(update->on_change &&
+				upgrade_wants_parameters(in->records, facts, in->role)));
+	const bool is_of_parameters = slot_state_is_of_parameters(&in->records->slots);
 	const bool needs_boot = updates_os || wants_other_version(in) ||
 				facts->leave_is_due || facts->answer.code ||
 				update->generation > facts->generation;
@@ -406,10 +415,14 @@ static enum upgrade_action at_offer(struct input *in, struct upgrade_next *next)
 			(update->on_change && (upgrades || facts->has_other_revision ||
 						      facts->is_live)));
 
-	if (of_role == TURN_KEPT && updates_os && in->records->slots.phase == SLOT_FAILED)
+	if (of_role == TURN_KEPT && (updates_os || is_of_parameters) &&
+		in->records->slots.phase == SLOT_FAILED)
 		return refuse(next, E_VERIFY,
-			PATH("it rolled back the OS update (%s), and keeps the reboot lock so that no other machine follows: change the image, or raise update.generation to try again",
-				in->records->slots.reason));
+			PATH("it rolled back %s (%s), and keeps the reboot lock so that no other machine follows: change %s, or raise update.generation to try again",
+				is_of_parameters ? "its kernel parameters"
+						 : "the OS update",
+				in->records->slots.reason,
+				is_of_parameters ? "os.cmdline" : "the image"));
 	if (of_role == TURN_KEPT)
 		return refuse(next, E_VERIFY,
 			PATH("it rolled back this change (%.250s), and keeps the reboot lock so that no other machine follows: correct the cluster file or role, or raise update.generation to try again",

@@ -38,6 +38,9 @@ struct upgrade_facts {
 	bool has_other_settings; /* the static pods or kubelet's configuration are not as the role asks */
 	bool has_other_revision; /* an offered role differs from the last good one in a way that needs a reboot */
 	bool is_live; /* it differs, and only in ways that need none (member/live/live.h) */
+	bool has_parameters;       /* the boot entry has some of os.cmdline */
+	bool has_other_parameters; /* those are not the role's */
+	bool is_guarded;           /* this boot is a trial of the node OS */
 	bool has_left;
 	bool is_running;         /* kubelet or etcd */
 	bool renews_etcd;        /* its member is being recovered, or rejoins */
@@ -64,7 +67,11 @@ bool upgrade_boot_was_requested(const struct turn_note *lock, const char *boot) 
 bool upgrade_wants_os(
 	const struct upgrade_records *records, const struct role *role) MUST_USE;
 
-/* Succeeds if the OS update may begin. Errors: E_ROLE, E_VERIFY, E_NOT_YET. */
+/* True if the role asks for other kernel parameters, which can be tried before they go into the boot entry. */
+bool upgrade_wants_parameters(const struct upgrade_records *records,
+	const struct upgrade_facts *facts, const struct role *role) MUST_USE;
+
+/* Succeeds if the OS update, or such a trial, may begin. Errors: E_ROLE, E_VERIFY, E_NOT_YET. */
 int upgrade_check_os(const struct upgrade_records *records,
 	const struct upgrade_facts *facts, const struct role *role,
 	struct err *err) MUST_USE;

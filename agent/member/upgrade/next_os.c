@@ -2,18 +2,45 @@
 /* The decisions of upgrade_next() about the slots of the node OS. */
 #include "member/upgrade/next.h"
 
+#include <string.h>
+
+#include "model/disk/slots.h"
 #include "model/install.h"
 #include "role/role.h"
 
-bool upgrade_wants_os(const struct upgrade_records *records, const struct role *role)
+/* A higher generation erases the disk, which must wait for a reboot by the operator. */
+static bool follows_role(const struct upgrade_records *records, const struct role *role)
 {
 	const struct role_install *install = &role->os.install;
 
-	/* A higher generation erases the disk, which must wait for a reboot by the operator. */
 	return records->slot && install->present &&
 	       install->generation <= install_generation_of(records->slots.guid) &&
-	       !install->keep_image && !role_root_is_named(&role->os.root) &&
-	       !str_has_prefix(install->image.sha256, records->slots.image);
+	       !role_root_is_named(&role->os.root);
+}
+
+bool upgrade_wants_os(const struct upgrade_records *records, const struct role *role)
+{
+	return follows_role(records, role) && !role->os.install.keep_image &&
+	       !str_has_prefix(role->os.install.image.sha256, records->slots.image);
+}
+
+static bool allows_kexec(const struct role *role)
+{
+	return role->os.pivot == ROLE_PIVOT_KEXEC ||
+	       (role->os.pivot == ROLE_PIVOT_AUTOMATIC &&
+		       strcmp(role->os.init, "/sbin/init") == 0);
+}
+
+static bool can_try_parameters(const struct role *role)
+{
+	return role->node.install_agent && allows_kexec(role);
+}
+
+bool upgrade_wants_parameters(const struct upgrade_records *records,
+	const struct upgrade_facts *facts, const struct role *role)
+{
+	return facts->has_other_parameters && follows_role(records, role) &&
+	       can_try_parameters(role);
 }
 
 int upgrade_check_os(const struct upgrade_records *records,
@@ -30,7 +57,10 @@ int upgrade_check_os(const struct upgrade_records *records,
 	if (records->slots.phase == SLOT_FAILED &&
 		str_has_prefix(facts->role, records->slots.role))
 		return err_set(err, E_VERIFY,
-			"the OS update was rolled back, and is retried when the role changes: %s",
+			"the %s was rolled back, and is retried when the role changes: %s",
+			slot_state_is_of_parameters(&records->slots)
+				? "change of os.cmdline"
+				: "OS update",
 			records->slots.reason);
 	if (facts->renews_etcd || (state != UPGRADE_NONE && state != UPGRADE_FAILED))
 		return err_set(err, E_NOT_YET,
@@ -43,7 +73,7 @@ static enum os_action fail_unfinished(const struct slots_state *slots, struct er
 {
 	(void)err_set(why, E_VERIFY, "%s",
 		slots->phase == SLOT_TRIAL
-			? "the machine restarted during the trial: the new OS panicked or hung, or the power failed"
+			? "the machine restarted during the trial: the OS panicked or hung, or the power failed"
 		: *slots->reason ? slots->reason
 				 : "the boot ended before the new OS was complete");
 	return OS_FAIL;
@@ -57,21 +87,26 @@ static enum os_action at_boot(const struct upgrade_records *records,
 
 	if (records->slot != slots->slot)
 		return OS_TRY;
-	if (!upgrade_wants_os(records, role))
+	if (!next->replaces_os && !facts->has_other_parameters)
 		return slots->phase == SLOT_UNUSED ? OS_NOTHING : OS_FORGET;
 	if (slots->phase == SLOT_TRIAL)
 		return fail_unfinished(slots, &next->os_why);
+	if (!next->replaces_os && !can_try_parameters(role))
+		return OS_SET_PARAMETERS;
 	if (upgrade_check_os(records, facts, role, &next->os_why) < 0)
 		return OS_POSTPONE;
 	if (facts->moment == UPGRADE_AT_STALE_BOOT)
 		(void)err_set(
 			&next->os_why, E_NOT_YET, "an OS update needs the boot server");
-	else if ((next->action != NEXT_STAY && next->action != NEXT_NOTHING) ||
-		 next->goes_back || next->leaves)
+	else if ((next->replaces_os && next->action != NEXT_STAY &&
+			 next->action != NEXT_NOTHING) ||
+		 next->upgrades || next->goes_back || next->leaves)
 		(void)err_set(&next->os_why, E_NOT_YET,
 			"the OS and Kubernetes never change in the same boot, and Kubernetes comes first");
 	(void)str_copy(next->os_role, sizeof(next->os_role), facts->role);
-	return next->os_why.code ? OS_POSTPONE : OS_WRITE;
+	if (next->os_why.code)
+		return OS_POSTPONE;
+	return next->replaces_os ? OS_WRITE : OS_TRY_PARAMETERS;
 }
 
 static enum os_action at_settle(const struct upgrade_records *records,
@@ -79,7 +114,7 @@ static enum os_action at_settle(const struct upgrade_records *records,
 {
 	const struct slots_state *slots = &records->slots;
 
-	if (records->slot == slots->slot)
+	if (records->slot == slots->slot && !facts->is_guarded)
 		return slots->phase == SLOT_WRITING || slots->phase == SLOT_TRIAL
 			       ? fail_unfinished(slots, why)
 			       : OS_NOTHING;
@@ -95,10 +130,22 @@ enum os_action upgrade_next_os(const struct upgrade_records *records,
 	const struct upgrade_facts *facts, const struct role *role,
 	struct upgrade_next *next)
 {
-	if (!records->slot || facts->moment == UPGRADE_AT_TIMER ||
-		facts->moment == UPGRADE_AT_OFFER)
+	enum os_action action = OS_NOTHING;
+
+	next->replaces_os = upgrade_wants_os(records, role);
+	if (facts->moment == UPGRADE_AT_SETTLE && records->slot)
+		return at_settle(records, facts, &next->os_why);
+	/* The first boot has no slot on record yet, but tries the parameters too. */
+	if ((facts->moment != UPGRADE_AT_BOOT &&
+		    facts->moment != UPGRADE_AT_STALE_BOOT) ||
+		(!records->slot && !facts->has_other_parameters &&
+			!facts->has_parameters))
 		return OS_NOTHING;
-	return facts->moment == UPGRADE_AT_SETTLE
-		       ? at_settle(records, facts, &next->os_why)
-		       : at_boot(records, facts, role, next);
+	action = at_boot(records, facts, role, next);
+	next->has_parameters =
+		allows_kexec(role) &&
+		(action == OS_TRY_PARAMETERS ||
+			(action == OS_SET_PARAMETERS ? *slots_added_parameters(role)
+						     : facts->has_parameters));
+	return action;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/guard_names.h"
 #include "base/log.h"
 #include "formats/json.h"
 #include "formats/version.h"
@@ -21,7 +22,10 @@
 #include "member/steps/cluster_parts.h"
 #include "member/upgrade/settle.h"
 #include "member/worker/join.h"
+#include "model/cmdline.h"
+#include "model/disk/slots.h"
 #include "record/format.h"
+#include "steps/install/node_os.h"
 
 #define API_SERVER_IMAGE "/kube-apiserver:v"
 #define COPY(array, text) (void)str_copy(array, sizeof(array), (text) ? (text) : "")
@@ -145,6 +149,7 @@ int survey_read(struct env *env, const struct role *role, const struct buf *text
 	struct upgrade_facts *facts = &survey->facts;
 	const bool is_boot = facts->moment == UPGRADE_AT_BOOT ||
 			     facts->moment == UPGRADE_AT_STALE_BOOT;
+	struct buf cmdline CLEANUP(buf_done) = BUF_INIT;
 
 	TRY(survey_read_records(env, &survey->records, err));
 	TRY(slot_store_read(env, &survey->records.slots, &survey->records.slot, err));
@@ -156,6 +161,11 @@ int survey_read(struct env *env, const struct role *role, const struct buf *text
 	facts->leave_is_due = leave_is_due(env, role);
 	TRY(upgrade_digest(buf_text(text), text->len, facts->role, err));
 	facts->has_other_settings = has_other_settings(env, role, survey);
+	facts->has_parameters = slot_entry_has_parameters(env);
+	facts->has_other_parameters = slot_entry_differs(env, role);
+	facts->is_guarded = fs_read(env->run_fd, "proc/cmdline", CMDLINE_BYTES_MAX,
+				    &cmdline, NULL) == 0 &&
+			    strstr(buf_text(&cmdline), " " GUARD_VARIABLE "=");
 	facts->has_left = leave_has_left(env, role);
 	facts->is_running = is_boot && facts->member.joined && local_etcd_may_run(env);
 	facts->renews_etcd = facts->member.is_parked ||
@@ -208,6 +218,7 @@ int survey_replay(const struct fact_member *member, const struct role *role,
 		member->is_parked ||
 		(member->control_plane &&
 			cluster->recover.id > strtoul(member->recovered, NULL, 10));
+	facts->has_parameters = *slots_added_parameters(role);
 	survey->records.has_copy = member->has_copy;
 	TRY(upgrade_parse(BUF_OF(member->upgrade), &survey->records.upgrade, err));
 	return upgrade_digest(buf_text(text), text->len, facts->role, err);

@@ -96,6 +96,11 @@ void slot_state_format(const struct slots_state *state, void *ret)
 	memcpy(ret, text, SLOT_STATE_BYTES);
 }
 
+bool slot_state_is_of_parameters(const struct slots_state *state)
+{
+	return *state->image && strcmp(state->image, state->next_image) == 0;
+}
+
 unsigned int slot_state_idle(const struct slots_state *state)
 {
 	return state->slot == SLOT_A ? SLOT_B : SLOT_A;

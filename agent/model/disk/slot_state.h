@@ -44,6 +44,9 @@ struct slots_state slot_state_parse(const void *sector) MUST_USE;
 /* Writes SLOT_STATE_BYTES. */
 void slot_state_format(const struct slots_state *state, void *ret);
 
+/* True if the last trial was of other kernel parameters, in the proven slot. */
+bool slot_state_is_of_parameters(const struct slots_state *state) MUST_USE;
+
 /* The partition number of the slot that is not the proven one. */
 unsigned int slot_state_idle(const struct slots_state *state) MUST_USE;
 

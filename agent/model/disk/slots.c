@@ -3,8 +3,30 @@
 
 #include <string.h>
 
+#include "model/cmdline.h"
 #include "model/disk/slot_state.h"
+#include "model/plan.h"
 #include "model/storage.h"
+
+const char *slots_added_parameters(const struct role *role)
+{
+	const char *words = role->os.cmdline;
+
+	return words && strcmp(words, "installed") != 0 && !cmdline_names_root(words)
+		       ? words
+		       : "";
+}
+
+const struct fact_disk *slots_find_disk(
+	const struct facts *facts, const struct fact_partition *filesystem)
+{
+	for (size_t i = 0; filesystem && i < facts->disk_count; i++)
+		if (facts->disks[i].slots.format &&
+			plan_belongs_to(facts, &facts->disks[i],
+				storage_disk_of(facts, filesystem)))
+			return slots_primary(facts, &facts->disks[i]);
+	return NULL;
+}
 
 const struct fact_partition *slots_partition(
 	const struct fact_disk *disk, unsigned int number)

@@ -8,6 +8,21 @@
 /* The names of the mirror's arrays begin with this. mdadm assembles those of the host "any" everywhere. */
 #define SLOTS_ARRAY_PREFIX "any:promenade-"
 
+/* How every image names its /var, which an earlier release has also left on the disk (initramfs/node-os/node_disk.py). */
+#define SLOTS_IMAGE_VAR_UUID "70726f6d-6e6f-8465-8000-000000000015"
+#define SLOTS_IMAGE_VAR "UUID=" SLOTS_IMAGE_VAR_UUID
+/* The name of such a /var by the ID of its installation (units/files/installation-var.rules). */
+#define SLOTS_VAR_LINK "/dev/disk/by-installation/%s-var"
+
+struct role;
+
+/* The kernel parameters that the role adds to the boot entry of the node OS, or "". Borrowed. */
+const char *slots_added_parameters(const struct role *role) MUST_USE;
+
+/* The disk with slots that holds this file system, itself or through its mirror, or NULL. */
+const struct fact_disk *slots_find_disk(
+	const struct facts *facts, const struct fact_partition *filesystem) MUST_USE;
+
 /* The partition with this number, or NULL. */
 const struct fact_partition *slots_partition(
 	const struct fact_disk *disk, unsigned int number) MUST_USE;

@@ -60,6 +60,10 @@ int site_choose_images(struct site *site, const json_t *role,
 int site_complete_role(void *context, struct cluster_params *params, json_t *role,
 	struct err *err) MUST_USE;
 
+/* Warns about what the role needs and the site's image lacks, as far as that is known. Errors: E_ROLE. */
+int site_review_node_os(
+	const struct site *site, const json_t *role, struct err *err) MUST_USE;
+
 /* Fetches what a control plane needs before any machine is adopted, if serve.nodeOS or serve.runtime is set. Errors: as site_artifact(). */
 int site_prefetch(struct site *site, struct err *err) MUST_USE;
 

@@ -45,31 +45,6 @@ static int append(
 		err);
 }
 
-static int check_node_os(const struct site *site, const json_t *role,
-	const json_t *install, struct err *err)
-{
-	const struct cluster_document *document = &site->document;
-	const json_t *engine = json_object_get(json_object_get(role, "node"), "engine");
-	const char *key = strcmp(json_text_at(engine, "name"), "docker") == 0
-				  ? "node.engine"
-			  : document->shared.virtual_address.address ? "virtualAddress"
-								     : NULL;
-
-	if (json_object_get(install, "userData"))
-		return err_set(err, E_ROLE,
-			"the node OS has no cloud-init for os.install.userData: use node.files and node.units, or a serve.image");
-	if (key)
-		screen_say_once(site->screen,
-			"warning: the node OS lacks a package that %s needs: build it with 'promenade-node-os%s --out FILE %s', and set serve.image to that file",
-			key, site_arch_tag(" --arch ", site_arch_of_role(role), "").text,
-			strcmp(key, "virtualAddress") == 0 ? "keepalived" : "docker.io");
-	if (document->version && !document->serve.runtime &&
-		tree_child(tree_child(document->tree.root, "serve"), "runtime"))
-		screen_say_once(site->screen,
-			"warning: the node OS has no container runtime, and serve.runtime is false");
-	return 0;
-}
-
 static int complete_os(struct site *site, json_t *role, struct err *err)
 {
 	json_t *os = map_at(role, "os"), *install = json_object_get(os, "install"),
@@ -78,9 +53,8 @@ static int complete_os(struct site *site, json_t *role, struct err *err)
 	if (install ? json_object_get(install, "image") != NULL
 		    : json_object_get(os, "root") != NULL)
 		return 0;
-	if (site->document.serve.node_os)
-		TRY(check_node_os(site, role, install, err));
 	if (site->document.serve.image || site->document.serve.node_os) {
+		TRY(site_review_node_os(site, role, err));
 		TRY(install ? site_artifact(site, site_arch_of_role(role), SITE_OS, NULL,
 				      &image, err)
 			    : site_role_artifact(site, role, SITE_OS, NULL, &image, err));

@@ -120,6 +120,23 @@ static int read_part(const struct site *site, const struct architecture *arch,
 	return 1;
 }
 
+/* The kernel looks for microcode only at the start of its initramfs. An image that begins uncompressed has its own. */
+static int prepend_microcode(
+	const struct architecture *arch, struct buf *initramfs, struct err *err)
+{
+	struct buf both CLEANUP(buf_done) = BUF_INIT;
+	char path[PATH_MAX];
+
+	if (str_has_prefix(buf_text(initramfs), "070701") ||
+		!site_arch_find_stock(arch, "microcode.cpio", path))
+		return 0;
+	TRY(read_path(path, &both, err));
+	TRY(OOM_IF(buf_add(&both, buf_text(initramfs), initramfs->len) < 0, err));
+	buf_done(initramfs);
+	*initramfs = buf_move(&both);
+	return 0;
+}
+
 static int read_image(const struct site *site, const struct architecture *arch,
 	struct buf *kernel, struct buf *initramfs, struct err *err)
 {
@@ -143,6 +160,7 @@ static int write_image(
 
 	if (rc != 0)
 		return rc < 0 ? rc : fs_remove(site->env->sys, site->fd, path.text, err);
+	TRY(prepend_microcode(arch, &initramfs, err));
 	TRY(site_write_trust(site, &initramfs, err));
 	TRY(site_put(site, site_netboot_path(arch, "vmlinuz").text, &kernel, err));
 	return site_put(site, path.text, &initramfs, err);

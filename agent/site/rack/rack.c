@@ -270,6 +270,16 @@ static void take_nics(struct rack_machine *machine, const json_t *nics)
 	}
 }
 
+/* FNV-1a, cut to what JSON numbers hold exactly. */
+static int64_t hash_name(const char *name)
+{
+	uint64_t hash = *name ? 0xcbf29ce484222325U : 0;
+
+	for (; *name; name++)
+		hash = (hash ^ (unsigned char)*name) * 0x100000001b3U;
+	return (int64_t)((hash ^ hash >> 32) & ((1ULL << 53) - 1));
+}
+
 static struct rack_machine *take_os(struct rack_machine *machine, const json_t *os)
 {
 	if (!machine)
@@ -279,6 +289,10 @@ static struct rack_machine *take_os(struct rack_machine *machine, const json_t *
 		machine->mirror, sizeof(machine->mirror), json_text_at(os, "mirror"));
 	(void)str_show(machine->disk_problem, sizeof(machine->disk_problem),
 		json_text_at(os, "problem"));
+	machine->os_date = json_integer_value(json_object_get(os, "date"));
+	for (size_t i = 0; i < STORAGE_NAME_COUNT; i++)
+		machine->storage_names[i] = hash_name(json_text_at(
+			json_object_get(os, "names"), storage_names[i].path));
 	return machine;
 }
 

@@ -12,6 +12,7 @@
 #include "base/compiler.h"
 #include "base/str.h"
 #include "formats/timeline.h"
+#include "host/storage_names.h"
 #include "role/cluster_document.h"
 #include "site/rack_key.h"
 #include "site/render/expiry.h"
@@ -75,6 +76,8 @@ struct rack_machine {
 	struct expiry expiry;   /* of its certificate that expires first */
 	struct timeline timeline;                    /* of its last boot */
 	char os[160], mirror[16], disk_problem[200]; /* as its OS last reported them */
+	int64_t os_date; /* of the newest package of its image, or 0 */
+	int64_t storage_names[STORAGE_NAME_COUNT]; /* a hash of each, or 0 */
 	struct rack_bmc bmc;
 	json_t *nics; /* [[name, model, firmware, codes of the checks that warn or fail], ...] */
 };

@@ -33,7 +33,9 @@ static const struct member {
 	MEMBER(NUMBER, update), MEMBER(NUMBER, percent), MEMBER(TIME, heard),
 	MEMBER(TIME, since), MEMBER(TIME, retry), MEMBER(TIME, held_since),
 	MEMBER(TIME, kubelet_since), MEMBER(TIME, code_since),
-	MEMBER(TIME, expiry.expires)};
+	MEMBER(TIME, expiry.expires), MEMBER(TIME, os_date),
+	MEMBER(TIME, storage_names[0]), MEMBER(TIME, storage_names[1]),
+	MEMBER(TIME, storage_names[2])};
 
 /* A text that was cut within a character is not valid UTF-8, and is stored with escapes. */
 static json_t *store_text(const char *text)

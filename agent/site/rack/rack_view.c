@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "formats/json.h"
@@ -151,7 +152,7 @@ static json_t *view_machine(
 	json_t *nics = machine->nics ? json_incref(machine->nics) : json_array();
 
 	return json_pack(
-		"{s:s, s:s, s:o, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o, s:o}",
+		"{s:s, s:s, s:o, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o, s:o}",
 		"name", machine->name, "state", verdict->state, "text",
 		json_text(verdict->text), "code", text_if_any(verdict->code), "alert",
 		text_if_any(verdict->alert), "remedy", text_if_any(verdict->remedy),
@@ -168,10 +169,10 @@ static json_t *view_machine(
 			? NULL
 			: text_if_any(machine->ids[RACK_UUID]),
 		"power", text_if_any(machine->bmc.power), "bmc",
-		text_if_any(machine->bmc.text), "os", text_if_any(machine->os), "mirror",
-		text_if_any(machine->mirror), "behind",
-		machine->is_behind ? json_true() : NULL, "nics", nics, "timeline",
-		view_timeline(machine, verdict));
+		text_if_any(machine->bmc.text), "os", text_if_any(machine->os), "osDate",
+		number_if_any(machine->os_date), "mirror", text_if_any(machine->mirror),
+		"behind", machine->is_behind ? json_true() : NULL, "nics", nics,
+		"timeline", view_timeline(machine, verdict));
 }
 
 static uint64_t mix(uint64_t hash, uint64_t value)
@@ -265,6 +266,36 @@ static void add_expiries(json_t *view, const struct rack *rack, int64_t now)
 		(void)json_object_set(view, "certificates", list);
 }
 
+/* Adds the groups of machines that have the same name for iSCSI or NVMe, if there are any. */
+static void add_shared_names(json_t *view, const struct rack *rack)
+{
+	json_t *groups CLEANUP(json_done) = json_object(),
+		       *shared CLEANUP(json_done) = json_array(), *group = NULL;
+	const char *key = NULL;
+
+	for (size_t kind = 0; kind < STORAGE_NAME_COUNT; kind++)
+		for (const struct rack_machine *machine = rack->machines;
+			machine < rack->machines + rack->named_count; machine++) {
+			char id[32];
+
+			if (!machine->storage_names[kind])
+				continue;
+			(void)snprintf(id, sizeof(id), "%zu %lld", kind,
+				(long long)machine->storage_names[kind]);
+			(void)join_group(groups, BUF_OF(id),
+				json_pack("{s:s, s:[]}", "file", storage_names[kind].path,
+					"machines"),
+				machine->name);
+		}
+	json_object_foreach(groups, key, group)
+	{
+		if (json_array_size(json_object_get(group, "machines")) > 1)
+			(void)json_array_append(shared, group);
+	}
+	if (json_array_size(shared))
+		(void)json_object_set(view, "sharedNames", shared);
+}
+
 /* With state only those that have it. */
 static void append_groups(json_t *list, json_t *groups, const char *state)
 {
@@ -309,6 +340,7 @@ json_t *rack_view_cached(
 		append_groups(json_object_get(view, "causes"), causes, states[i]);
 	append_groups(json_object_get(view, "nics"), nics, NULL);
 	add_expiries(view, rack, scene->now);
+	add_shared_names(view, rack);
 	if (cache) {
 		json_decref(*cache);
 		*cache = json_incref(json_object_get(view, "machines"));

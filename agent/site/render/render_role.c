@@ -262,6 +262,10 @@ static int check_role(struct render *render, const struct cluster_machine *machi
 		return err_set(render->err, E_ROLE,
 			"machine '%s': '%s': only cloud VMs fill in variables, or a subnet in node-ip: write the value itself, or move the setting to their group",
 			machine->name, variables_find_unfilled(&role));
+	if (*role.network.ignored)
+		strlist_printf(&render->files->gaps,
+			"these keys in 'network' work only in an OS with netplan, and the node OS has neither netplan nor Wi-Fi: %s",
+			role.network.ignored);
 	if (!render->control_plane.name && role_runs_control_plane(&role)) {
 		render->control_plane = role;
 		role = (struct role){.name = NULL};

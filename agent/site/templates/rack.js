@@ -125,7 +125,7 @@ function detail(machine) {
     ["what to do", machine.remedy], ["next attempt", machine.retry > rack.now && `in ${duration(machine.retry - rack.now)}`],
     ["last message", machine.last], ["warning", machine.warning], ["power", machine.power], ["BMC", machine.bmc],
     ["last contact", machine.heard && `${duration(rack.now - machine.heard)} ago`], ["product", machine.product],
-    ["OS", machine.os], ["mirror", machine.mirror],
+    ["OS", machine.os], ["image age", machine.osDate && `${duration(rack.now - machine.osDate)}, by its newest package`], ["mirror", machine.mirror],
     ["serial", machine.serial], ["UUID", machine.uuid], ["address", [machine.address, machine.mac].filter(Boolean).join(", ")],
     ...machine.nics.map(([name, ...rest]) => [name, rest.filter(Boolean).join(", ")]),
   ];
@@ -150,6 +150,13 @@ function expiryWarnings(certificates) {
     make("li", { class: `cause ${one.expires > rack.now ? "waiting" : "held"}` }, make("b", { class: "count", "aria-hidden": true }, "!"),
       make("div", {}, make("p", {}, sentence(one.text)), one.machine && names([one.machine])),
       make("span", { class: "dim" }, one.expires > rack.now && `in ${duration(one.expires - rack.now)}`)));
+}
+
+function sharedNames({ sharedNames: groups = [] }) {
+  return groups.map(({ file, machines }) => make("li", { class: "cause held" }, make("b", { class: "count" }, machines.length),
+    make("div", {}, make("p", {}, "These machines have the same name in ", make("code", {}, file), ", so a storage server takes them for one."),
+      make("p", { class: "dim" }, "On all but one, drain the node, empty that file, and netboot the machine. Then give the storage server the new name."),
+      names(machines))));
 }
 
 function siteWarning({ siteWarning: text }) {
@@ -204,7 +211,7 @@ function draw() {
   const { machines, counts, certificates = [] } = rack, states = Object.keys(WORDS).filter(state => counts[state]);
   const chosen = machines.find(machine => `#${machine.name}` === location.hash) ??
     ["held", "silent", "working"].map(state => machines.find(machine => machine.state === state)).find(Boolean) ?? machines[0];
-  const warnings = [...refusal(rack), ...siteWarning(rack), ...expiryWarnings(certificates)], needy = counts.held + counts.silent + warnings.length;
+  const warnings = [...refusal(rack), ...siteWarning(rack), ...sharedNames(rack), ...expiryWarnings(certificates)], needy = counts.held + counts.silent + warnings.length;
   document.title = `${needy ? `(${needy}) ` : ""}${counts.ready}/${machines.length} ready: ${rack.name}`;
   show("done", machines.length ? `${counts.ready} of ${machines.length} machines are ready` : "No machine has been adopted yet");
   show("site", rack.name, rack.version && `, Kubernetes ${rack.version}`);

@@ -24,6 +24,7 @@
 #include "host/volume/volume.h"
 #include "model/storage.h"
 #include "steps/install/install_parts.h"
+#include "steps/install/slot_parts.h"
 
 /* The superblocks of all that can be a root lie within so much of a partition; that of btrfs is last.
  * Those of md 0.90 and 1.0 lie within so much of its end. */
@@ -284,6 +285,8 @@ int install_disk_begin(
 	TRY(gpt_parse(disk->memory + HEAD, &disk->gpt, err));
 	disk->slots = slot_state_parse(head + SLOT_STATE_OFFSET);
 	disk->spread = install_spread(&disk->gpt, disk->sector_bytes);
+	if (disk->slots.format && !disk->keeps_ids)
+		TRY(slot_renew_partuuids(&disk->gpt, err));
 	TRY(check_fit(disk, err));
 	TRY(install_keep_find(disk, err));
 	if (disk->is_rehearsal)
@@ -480,6 +483,8 @@ int install_disk_finish(struct install_disk *disk, struct err *err)
 	TRY(install_disk_put(
 		disk, head + 2 * sector, GPT_HEAD_BYTES - 2 * sector, 2 * sector, err));
 	TRY(install_spread_finish(disk, disk->memory + SPARE, err));
+	if (disk->slots.format && !disk->keeps_ids)
+		TRY(slot_renew_filesystems(disk, disk->memory + SPARE, err));
 	if (read_layout(disk, fd, &layout, err) < 0) {
 		/* The head of an ISO has a signature, with which the disk is not blank. */
 		IGNORE_RESULT(install_disk_blank(disk, NULL));

@@ -49,6 +49,7 @@ static int pass_image(struct step_context *context, bool is_rehearsal, struct er
 		.facts = &now,
 		.role = &context->role->os.install,
 		.choice = &choice,
+		.keeps_ids = role_root_is_named(&context->role->os.root),
 		.is_rehearsal = is_rehearsal};
 
 	TRY(choose_again(context, &now, &choice, err));

@@ -22,6 +22,7 @@
 #include "steps/install/data_parts.h"
 #include "steps/install/install_parts.h"
 #include "steps/install/mirror_prepare.h"
+#include "steps/install/slot_parts.h"
 
 #define ARRAYS (SLOT_VAR - SLOT_A + 1)
 
@@ -142,11 +143,10 @@ static int copy_start(struct install_disk *disk, int from, struct err *err)
 	unsigned char *buffer = disk->memory + GPT_HEAD_BYTES;
 	struct gpt_partition part;
 
+	TRY(slot_renew_partuuids(&disk->gpt, err));
 	for (unsigned int number = 1; number <= SLOT_VAR; number++) {
 		if (!gpt_partition(&disk->gpt, number, &part))
 			continue;
-		TRY(random_bytes(
-			gpt_entry(&disk->gpt, number) + 16, 16, err)); /* its PARTUUID */
 		memset(buffer, 0, GPT_HEAD_BYTES);
 		for (uint64_t at = 0; at < part.size_bytes;
 			at += number < SLOT_A ? GPT_HEAD_BYTES

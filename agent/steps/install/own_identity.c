@@ -12,9 +12,11 @@
 
 #include "base/fs.h"
 #include "host/probe/probe.h"
+#include "host/storage_names.h"
 #include "record/format.h"
 #include "steps/edit/own_units.h"
 #include "steps/install/install_parts.h"
+#include "steps/install/slot_parts.h"
 #include "steps/ops.h"
 
 #define IMAGE_RECORD RECORD_INSTALL "/image"
@@ -34,16 +36,6 @@ static const char *const shared_files[] = {"/var/lib/systemd/random-seed",
 	"/var/lib/NetworkManager/*.lease", "/var/lib/dhcp/dhclient*.leases",
 	"/var/lib/dhclient/*.lease*", "/var/lib/dhcpcd/duid", "/var/lib/wicked/duid.xml",
 	"/var/lib/wicked/lease-*.xml", "/etc/lvm/devices/system.devices"};
-
-/* A storage server takes machines of one name for one machine. Debian's iscsid does not start without its
- * file, so these are written anew, each with a UUID behind its prefix. */
-static const struct {
-	const char *path, *prefix;
-} storage_names[] = {
-	{"/etc/iscsi/initiatorname.iscsi", "InitiatorName=iqn.2016-04.com.open-iscsi:"},
-	{"/etc/nvme/hostnqn", "nqn.2014-08.org.nvmexpress:uuid:"},
-	{"/etc/nvme/hostid", ""},
-};
 
 /* These keep cloud-init from the seed: Ubuntu's installer leaves the first, and the second can name a
  * data source before all lists (ds-identify, read_config). One that is made later is the operator's. */
@@ -229,6 +221,7 @@ static int identity_compute(
 		!probe_is_recorded(context->env->target_fd, "identity",
 			context->plan->install.disk->table),
 		ret);
+	slot_ids_edit(context, ret);
 	compare_image(context, ret);
 	if (fs_exists(context->env->target_fd, "/etc/ssh/sshd_config") ||
 		fs_exists(context->env->target_fd, "/usr/sbin/sshd"))
@@ -243,23 +236,6 @@ static int identity_compute(
 	return add_keys(context, ret, err);
 }
 
-/* From the first 30 digits of hex, as a UUID of version 4 (RFC 9562, 5.4). */
-static int write_storage_names(const struct env *env, const char *hex, struct err *err)
-{
-	for (size_t i = 0; i < ARRAY_LEN(storage_names); i++) {
-		char text[96];
-		int len = snprintf(text, sizeof(text), "%s%.8s-%.4s-4%.3s-8%.3s-%.12s\n",
-			storage_names[i].prefix, hex, hex + 8, hex + 12, hex + 15,
-			hex + 18);
-		struct stat st;
-
-		if (fs_stat(env->target_fd, storage_names[i].path, true, &st) == 0)
-			TRY(env_write(env, storage_names[i].path,
-				BUF_VIEW(text, (size_t)len), st.st_mode & 0777, err));
-	}
-	return 0;
-}
-
 /* With "uninitialized" systemd would apply presets (node.md#machine-id). */
 static int write_ids(const struct env *env, struct err *err)
 {
@@ -269,7 +245,7 @@ static int write_ids(const struct env *env, struct err *err)
 	if (getrandom(bytes, sizeof(bytes), 0) != sizeof(bytes))
 		return err_errno(err, errno, "make a machine ID");
 	str_hex32(bytes, hex);
-	TRY(write_storage_names(env, hex + 32, err));
+	TRY(storage_names_clear(env, err));
 	hex[32] = '\n';
 	return env_write(env, "/etc/machine-id", BUF_VIEW(hex, 33), 0444, err);
 }
@@ -287,6 +263,24 @@ static int list_host_keys(const struct env *env, struct strlist *ret)
 	return 0;
 }
 
+/* An update can bring a storage client, and the operator may delete a name that two machines share. */
+static bool lacks_storage_names(const struct step_context *context)
+{
+	return context->plan->install.disk->slots.format &&
+	       storage_names_are_missing(context->env);
+}
+
+static int identity_check(struct step_context *context, const struct step *step,
+	struct step_report *ret, struct err *err)
+{
+	if (lacks_storage_names(context))
+		strlist_add(&ret->changes,
+			"generate this machine's names for iSCSI and NVMe");
+	if (slot_ids_are_shared(context))
+		strlist_add(&ret->changes, "mount /var only from this machine's disk");
+	return install_check_once(context, step, ret, err);
+}
+
 static int identity_apply(
 	struct step_context *context, const struct step *step, struct err *err)
 {
@@ -297,8 +291,9 @@ static int identity_apply(
 		context->ran_before || context->role->cluster.keeps_version ||
 		context->plan->next.upgrades || context->plan->next.goes_back;
 
-	if (install_is_recorded(context, step)) /* the role has other keys */
-		return 0;
+	TRY(slot_ids_apply(context, !install_is_recorded(context, step), err));
+	if (install_is_recorded(context, step))
+		return lacks_storage_names(context) ? storage_names_fill(env, err) : 0;
 	TRY(OOM_IF(list_host_keys(env, &paths) < 0, err));
 	for (size_t i = 0; i < ARRAY_LEN(shared_files); i++)
 		TRY(OOM_IF(fs_glob(env->target_fd, shared_files[i], &paths) < 0, err));
@@ -313,11 +308,12 @@ static int identity_apply(
 		i < ARRAY_LEN(seed_blockers) && context->role->os.install.user_data; i++)
 		TRY(env_remove(env, seed_blockers[i], err));
 	TRY(write_ids(env, err));
+	TRY(storage_names_fill(env, err));
 	return install_record(context, step, NULL, err);
 }
 
 const struct step_ops step_identity_ops = {.name = "identity",
 	.writes_target = true,
 	.compute = identity_compute,
-	.check = install_check_once,
+	.check = identity_check,
 	.apply = identity_apply};

@@ -13,11 +13,13 @@
 #include "formats/fstab.h"
 #include "host/env.h"
 #include "host/os_run.h"
+#include "host/storage_names.h"
 #include "model/disk/slots.h"
 #include "record/record.h"
 #include "role/role_decode.h"
 #include "steps/install/data_parts.h"
 #include "steps/install/install_parts.h"
+#include "steps/install/node_os.h"
 #include "steps/made.h"
 #include "steps/root/root_parts.h"
 #include "units/units.h"
@@ -26,9 +28,20 @@
 #define OF_THE_OS                                                                        \
 	"bin boot dev etc initrd.img initrd.img.old lib lib32 lib64 libx32 lost+found opt proc run sbin sys tmp usr var vmlinuz vmlinuz.old"
 
-static const char *const identity[] = {"/etc/cni", "/etc/fstab",
+static const char *const identity[] = {"/etc/cni", "/etc/fstab", "/etc/hostid",
 	"/etc/iscsi/initiatorname.iscsi", "/etc/kubernetes", "/etc/machine-id",
-	"/etc/nvme/host*", RECORD_ETC_DIR, "/etc/ssh/ssh_host_*"};
+	"/etc/nvme/host*", "/etc/openvswitch/system-id.conf", RECORD_ETC_DIR,
+	"/etc/ssh/ssh_host_*"};
+/* The devices in fstab depend on these. The new image's version replaces one that nobody has edited. */
+static const char *const storage[] = {"/etc/crypttab", "/etc/cryptsetup-keys.d/*",
+	"/etc/integritytab", "/etc/veritytab", "/etc/iscsi/iscsid.conf",
+	"/etc/iscsi/ifaces", "/etc/iscsi/nodes", "/etc/iscsi/send_targets",
+	"/etc/lvm/devices/*", "/etc/lvm/lvm.conf", "/etc/lvm/lvmlocal.conf",
+	"/etc/mdadm/mdadm.conf", "/etc/multipath", "/etc/multipath.conf",
+	"/etc/nvme/config.json", "/etc/nvme/discovery.conf", "/etc/zfs/zpool.cache"};
+/* These can name further files, such as keys and credentials. */
+static const char *const tables[] = {
+	"/etc/fstab", "/etc/crypttab", "/etc/integritytab", "/etc/veritytab"};
 /* Here, a file of the new image takes precedence. */
 static const char *const additions[] = {"/opt", "/usr/libexec/kubernetes", "/usr/local"};
 static const char *const pending_units[] = {SETTLE_UNIT, PROMOTE_UNIT, MOVE_UNIT};
@@ -75,6 +88,45 @@ static int copy(
 	return rc;
 }
 
+static void list_named_files(
+	const struct env *env, const char *table, struct strlist *ret)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	IGNORE_RESULT(env_read(env, table, &text, NULL));
+	for (char *rest = text.bytes; rest;) {
+		char *line = str_trim(strsep(&rest, "\n"));
+
+		for (char *word;
+			line && *line != '#' && (word = strsep(&line, " \t,=:"));) {
+			str_unescape_octal(word);
+			if (str_has_prefix(word, "/etc/") && word[strlen("/etc/")])
+				strlist_add(ret, word);
+		}
+	}
+}
+
+int slot_list_settings(const struct env *env, struct strlist *ret)
+{
+	struct strlist others CLEANUP(strlist_done) = STRLIST_INIT;
+
+	for (size_t i = 0; i < ARRAY_LEN(identity); i++)
+		TRY(fs_glob(env->target_fd, identity[i], ret));
+	for (size_t i = 0; i < ARRAY_LEN(storage); i++)
+		TRY(fs_glob(env->target_fd, storage[i], &others));
+	for (size_t i = 0; i < ARRAY_LEN(tables); i++)
+		list_named_files(env, tables[i], &others);
+	for (size_t i = 0; i < others.count; i++) {
+		bool is_listed = false;
+
+		for (size_t k = 0; k < ret->count; k++)
+			is_listed |= str_is_beneath(others.items[i], ret->items[k]);
+		if (!is_listed && slot_is_edited(env, others.items[i]))
+			strlist_add(ret, others.items[i]);
+	}
+	return others.failed || ret->failed ? -ENOMEM : 0;
+}
+
 static int copy_files(struct env *env, struct strlist *paths, struct err *err)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT,
@@ -84,8 +136,8 @@ static int copy_files(struct env *env, struct strlist *paths, struct err *err)
 	for (size_t i = 0; i < names.count && rc == 0; i++)
 		if (!role_has_word(OF_THE_OS, names.items[i]))
 			rc = strlist_printf(paths, "/%s", names.items[i]);
-	for (size_t i = 0; i < ARRAY_LEN(identity) && rc == 0; i++)
-		rc = fs_glob(env->target_fd, identity[i], paths);
+	if (rc == 0)
+		rc = slot_list_settings(env, paths);
 	for (size_t i = 0; i < ARRAY_LEN(additions) && rc == 0; i++)
 		rc = fs_glob(env->target_fd, additions[i], &added);
 	if (rc < 0)
@@ -111,19 +163,6 @@ static int filter_made(
 			if (str_is_beneath(all.things[i].path, carried->items[k]))
 				TRY(OOM_IF(made_add(&kept, &all.things[i]) < 0, err));
 	return made_write(fresh, &kept, err);
-}
-
-static int replace_uuid(const struct env *fresh, const char *path, const char *from,
-	const char *to, struct err *err)
-{
-	struct buf text CLEANUP(buf_done) = BUF_INIT;
-
-	TRY(env_read_optional(fresh, path, &text, err));
-	if (strlen(from) != strlen(to) || !strstr(buf_text(&text), from))
-		return 0;
-	for (char *at = text.bytes; (at = strstr(at, from)); at++)
-		memcpy(at, to, 36);
-	return env_write(fresh, path, &text, 0644, err);
 }
 
 static int seal_mount_points(const struct env *fresh, struct err *err)
@@ -153,6 +192,10 @@ static int fill_slot(void *context, int fd, struct err *err)
 			    .type = "ext4", .size_bytes = slot->size_bytes}) < 0)
 		log_event(LOG_LEVEL_WARN, "slot", "warn",
 			"grow the file system on '%s': %s", slot->path, strerror(errno));
+	(void)str_copy(carry->context->slot_losses, sizeof(carry->context->slot_losses),
+		slot_describe_losses(env, fd).text);
+	/* The machine's own names replace these, and the identity step generates the others. */
+	TRY(storage_names_clear(&fresh, err));
 	TRY(copy_files(env, &carried, err));
 	TRY(filter_made(&fresh, &carried, err));
 	TRY(env_remove_tree(&fresh, RECORD_NETWORK, err));
@@ -166,9 +209,8 @@ static int fill_slot(void *context, int fd, struct err *err)
 			TRY(unit_install(&fresh, pending_units[i], err));
 	TRY(slots_find_root(
 		carry->context->facts, carry->context->plan->install.disk, &old, err));
-	TRY(replace_uuid(&fresh, "/etc/fstab", old->uuid, slot->uuid, err));
-	TRY(replace_uuid(
-		&fresh, "/boot/grub/grub.cfg", slot->image_uuid, slot->uuid, err));
+	TRY(slot_replace_text(&fresh, "/etc/fstab", old->uuid, slot->uuid, err));
+	TRY(slot_replace_text(&fresh, SLOT_MENU_PATH, slot->image_uuid, slot->uuid, err));
 	TRY(seal_mount_points(&fresh, err));
 	return env_write_record(&fresh, RECORD_SLOT, carry->record, err);
 }

@@ -5,6 +5,8 @@
 
 #include "steps/install/install_parts.h"
 
+#define SLOT_MENU_PATH "/boot/grub/grub.cfg"
+
 struct slot_writer {
 	/* The caller sets these. */
 	char path[FACT_PATH_SIZE]; /* of the idle slot */
@@ -35,5 +37,36 @@ int slot_write_chunk(struct install_disk *disk, const unsigned char *bytes, size
  * Blocks. Errors: E_INSTALL, errno. */
 int slot_carry(struct step_context *context, const struct slot_writer *slot,
 	const struct buf *record, struct err *err) MUST_USE;
+
+/* Appends the paths in /etc that slot_carry() copies. Errors: -ENOMEM. */
+int slot_list_settings(const struct env *env, struct strlist *ret) MUST_USE;
+
+/* True if the target's file was created or changed after the image was built. */
+bool slot_is_edited(const struct env *env, const char *path) MUST_USE;
+
+/* Gives the ext4 whose first 4096 bytes are at start a random UUID. Errors: E_INSTALL if that would break its checksums; errno. */
+int slot_renew_uuid(unsigned char *start, char ret_old[37], char ret_new[37],
+	struct err *err) MUST_USE;
+
+/* Gives the partitions of the node OS random PARTUUIDs. Errors: errno. */
+int slot_renew_partuuids(struct gpt *gpt, struct err *err) MUST_USE;
+
+/* Gives the root and /var that were just written random UUIDs. buffer is as for install_wipe(). Blocks. Errors: errno. */
+int slot_renew_filesystems(
+	const struct install_disk *disk, unsigned char *buffer, struct err *err) MUST_USE;
+
+/* Replaces each occurrence of a text in a file of the target, if that exists. Errors: errno. */
+int slot_replace_text(const struct env *env, const char *path, const char *from,
+	const char *to, struct err *err) MUST_USE;
+
+/* For the identity step; these do nothing for an OS without slots. Adds the udev rule that a /var with the image's UUID needs. */
+void slot_ids_edit(const struct step_context *context, struct edits *ret);
+
+/* True if fstab still names /var as the image does. */
+bool slot_ids_are_shared(const struct step_context *context) MUST_USE;
+
+/* Makes fstab name this disk's /var and, for a new installation, the boot entry name its root. Errors: E_ROOT, errno. */
+int slot_ids_apply(
+	const struct step_context *context, bool is_new, struct err *err) MUST_USE;
 
 #endif

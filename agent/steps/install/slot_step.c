@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The step `slot` carries out what upgrade_next() has decided about the node OS. */
-#include "steps/install/slot_trial.h"
+#include "steps/install/node_os.h"
 
 #include <errno.h>
 #include <string.h>
@@ -50,8 +50,7 @@ static struct str_path record_of(const struct slots_state *state, bool is_idle)
 		is_idle ? slot_state_idle(state) : state->slot);
 }
 
-static int slot_compute(
-	struct step_context *context, struct edits *ret, struct err *err UNUSED)
+static int slot_compute(struct step_context *context, struct edits *ret, struct err *err)
 {
 	const struct str_path record = record_of(
 		&context->plan->install.disk->slots, context->facts->tries_slot);
@@ -59,13 +58,16 @@ static int slot_compute(
 
 	ret->step = NULL;
 	edits_add_record(ret, RECORD_SLOT, BUF_OF(record.text), "which slot this is");
-	if (next->os == OS_WRITE)
+	if (next->os == OS_WRITE || next->os == OS_TRY_PARAMETERS)
 		edits_add_record(ret, RECORD_OS_UPDATE, BUF_OF(""), "an update begins");
 	else if (next->os == OS_NOTHING || next->os == OS_FORGET)
 		edits_add_absent(ret, RECORD_OS_UPDATE, "no update is in progress");
 	else if (next->os_why.code)
-		strlist_printf(&ret->warnings, "this machine keeps its OS: %s",
+		strlist_printf(&ret->warnings, "this machine keeps its %s: %s",
+			next->replaces_os ? "OS" : "kernel parameters",
 			next->os_why.text);
+	if (next->os == OS_TRY || next->os == OS_SET_PARAMETERS)
+		TRY(slot_entry_edit(context->env, context->role, ret, err));
 	return 0;
 }
 
@@ -79,10 +81,15 @@ static int slot_check(struct step_context *context, const struct step *step UNUS
 	if (action == OS_NOTHING || action == OS_POSTPONE)
 		return 0;
 	TRY(slot_store_read(context->env, &state, &slot, err));
+	if (action == OS_WRITE && *context->slot_losses)
+		strlist_add(&ret->warnings, context->slot_losses);
 	if (action == OS_WRITE && !context->has_written_slot)
 		strlist_add(&ret->changes, "write the image to the idle slot");
 	else if (action == OS_TRY && state.phase != SLOT_TRIAL)
 		strlist_add(&ret->changes, "start the new OS once, on trial");
+	else if (action == OS_TRY_PARAMETERS && state.phase != SLOT_TRIAL)
+		strlist_add(&ret->changes,
+			"start the OS once with its new kernel parameters, on trial");
 	else if (action == OS_FAIL && state.phase != SLOT_FAILED)
 		strlist_add(&ret->changes, "record that the update has failed");
 	else if (action == OS_FORGET && state.phase != SLOT_UNUSED)
@@ -112,18 +119,23 @@ static int find_idle(struct step_context *context, const struct slots_state *sta
 	return 0;
 }
 
+static int prepare_trial(const struct step_context *context, struct slots_state *state,
+	const char *image, struct err *err)
+{
+	state->reason[0] = '\0';
+	(void)str_copy(state->role, sizeof(state->role), context->plan->next.os_role);
+	(void)str_copy(state->next_image, sizeof(state->next_image), image);
+	return unit_install(context->env, SETTLE_UNIT, err);
+}
+
 static int write_idle(
 	struct step_context *context, struct slots_state *state, struct err *err)
 {
 	const struct str_path record = record_of(state, true);
 	struct slot_writer slot = {.needs_raid = state->is_mirrored};
 
-	TRY(unit_install(context->env, SETTLE_UNIT, err));
+	TRY(prepare_trial(context, state, context->role->os.install.image.sha256, err));
 	state->phase = SLOT_WRITING;
-	state->reason[0] = '\0';
-	(void)str_copy(state->role, sizeof(state->role), context->plan->next.os_role);
-	(void)str_copy(state->next_image, sizeof(state->next_image),
-		context->role->os.install.image.sha256);
 	TRY(slot_store_write(context->env, state, err));
 	TRY(find_idle(context, state, &slot, err));
 	TRY(slot_write(context, &slot, err));
@@ -156,7 +168,9 @@ static int slot_apply(
 	TRY(slot_store_read(context->env, &state, &slot, err));
 	if (next->os == OS_WRITE)
 		return write_idle(context, &state, err);
-	if (next->os == OS_TRY && context->facts->tries_slot)
+	if (next->os == OS_TRY_PARAMETERS)
+		TRY(prepare_trial(context, &state, state.image, err));
+	if (plan_is_on_trial(context->plan, context->facts))
 		return begin_trial(context, &state, err);
 	if (next->os == OS_FAIL)
 		return slot_store_fail(context->env, &state, next->os_why.text, err);

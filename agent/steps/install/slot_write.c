@@ -10,56 +10,11 @@
 #include <unistd.h>
 
 #include "base/fs.h"
-#include "base/le.h"
-#include "base/random.h"
 #include "formats/gpt.h"
 #include "model/disk/slot_state.h"
 #include "steps/install/install_parts.h"
 
 #define CHUNK ((size_t)GPT_HEAD_BYTES)
-
-/* In the ext4 superblock (Documentation/filesystems/ext4/super.rst). */
-enum {
-	SUPER = 1024,
-	MAGIC = 0x38,
-	INCOMPAT = 0x60,
-	RO_COMPAT = 0x64,
-	UUID = 0x68,
-	CHECKSUM = 0x3fc
-};
-enum {
-	INCOMPAT_CSUM_SEED = 0x2000,
-	RO_COMPAT_GDT_CSUM = 0x10,
-	RO_COMPAT_METADATA_CSUM = 0x400
-};
-
-static uint32_t crc32c(const unsigned char *bytes, size_t len)
-{
-	uint32_t crc = ~0U;
-
-	while (len--) {
-		crc ^= *bytes++;
-		for (int bit = 0; bit < 8; bit++)
-			crc = crc >> 1 ^ (crc & 1 ? 0x82f63b78U : 0);
-	}
-	return crc;
-}
-
-/* The initramfs finds its root by UUID, and two images may have the same one. */
-static int renew_uuid(struct slot_writer *slot, unsigned char *super, struct err *err)
-{
-	if (le_read(super + MAGIC, 2) != 0xef53 ||
-		(le_read(super + RO_COMPAT, 4) &
-				(RO_COMPAT_GDT_CSUM | RO_COMPAT_METADATA_CSUM) &&
-			!(le_read(super + INCOMPAT, 4) & INCOMPAT_CSUM_SEED)))
-		return err_set(err, E_INSTALL,
-			"the image's root must be ext4 with the feature metadata_csum_seed");
-	uuid_format(super + UUID, slot->image_uuid);
-	TRY(random_bytes(super + UUID, 16, err));
-	uuid_format(super + UUID, slot->uuid);
-	le_write(super + CHECKSUM, 4, crc32c(super, CHECKSUM));
-	return 0;
-}
 
 /* This only has to detect a faulty disk, because the digest covers the download. */
 static uint64_t add_to_checksum(uint64_t sum, const void *chunk)
@@ -159,7 +114,8 @@ int slot_write(struct step_context *context, struct slot_writer *slot, struct er
 		return err_errno(err, fd < 0 ? errno : ENOMEM, "open '%s'", slot->path);
 	TRY(install_stream(context, &disk, err));
 	TRY(read_back(&disk, CHUNK, slot->root.size_bytes, slot->checksum, err));
-	TRY(renew_uuid(slot, disk.memory + SUPER, err));
+	/* The initramfs finds its root by UUID, and two images may have the same one. */
+	TRY(slot_renew_uuid(disk.memory, slot->image_uuid, slot->uuid, err));
 	TRY(install_disk_put(&disk, disk.memory, CHUNK, 0, err));
 	return read_back(&disk, 0, CHUNK, add_to_checksum(0, memory), err);
 }

@@ -14,8 +14,9 @@
 #include "host/kexec/arm64.h"
 #include "host/mount.h"
 #include "model/cmdline.h"
+#include "model/disk/slots.h"
 #include "model/storage.h"
-#include "steps/install/slot_trial.h"
+#include "steps/install/node_os.h"
 #include "steps/root/root_parts.h"
 
 #define INITRD_BYTES_MAX (1LL << 30)
@@ -123,14 +124,23 @@ static void name_by_place(
 			root->number);
 }
 
-static bool is_slot(const struct facts *facts, const struct fact_partition *root)
+/* Moves the parameters of os.cmdline out of an entry of the node OS, or replaces them with the role's, which are on trial.
+ * With os.root, nothing keeps the entry up to date. */
+static void split_added(
+	const struct step_context *context, struct buf *entry, struct buf *ret)
 {
-	for (size_t i = 0; i < facts->disk_count; i++)
-		if (facts->disks[i].slots.format &&
-			plan_belongs_to(
-				facts, &facts->disks[i], storage_disk_of(facts, root)))
-			return true;
-	return false;
+	char *mark = entry->len ? strstr(entry->bytes, SLOT_ENTRY_MARK) : NULL;
+	const char *own = slots_added_parameters(context->role);
+
+	if (context->plan->next.os == OS_TRY_PARAMETERS ||
+		role_root_is_named(&context->role->os.root))
+		buf_printf(ret, "%s%s", *own ? " " : "", own);
+	else if (mark)
+		buf_add_str(ret, mark + strlen(SLOT_ENTRY_MARK));
+	if (mark) {
+		*mark = '\0';
+		entry->len = strlen(entry->bytes);
+	}
 }
 
 static const char *other_way(const struct step_context *context)
@@ -196,7 +206,9 @@ int kexec_find(
 	const char *words = kexec_words(context->role);
 	const struct fact_partition *root = NULL;
 	struct buf cmdline CLEANUP(buf_done) = BUF_INIT,
-			   for_init CLEANUP(buf_done) = BUF_INIT;
+			   for_init CLEANUP(buf_done) = BUF_INIT,
+			   added CLEANUP(buf_done) = BUF_INIT;
+	bool is_slot = false;
 	char *dashes;
 
 	*ret = (struct kexec_plan){.kernel = ""};
@@ -204,15 +216,20 @@ int kexec_find(
 	for (size_t i = 0; i < context->plan->count; i++)
 		if (context->plan->steps[i].root)
 			root = context->plan->steps[i].root;
+	is_slot = slots_find_disk(facts, root);
+	if (is_slot && *slots_added_parameters(context->role))
+		words = NULL;
 	if (words)
 		buf_add_str(&cmdline, words);
 	else
 		kexec_find_installed(context, root, ret, &cmdline);
+	if (is_slot && !words)
+		split_added(context, &cmdline, &added);
 	/* The checks have judged the newest one. */
 	if (!ret->kernel[0] || (facts->kernel_refused &&
 				       !strstr(ret->kernel, facts->target.newest_kernel)))
 		TRY(find_kernel(context, ret, err));
-	if (!cmdline.len || (!words && root && !kexec_names_root(cmdline.bytes)))
+	if (!cmdline.len || (!words && root && !cmdline_names_root(cmdline.bytes)))
 		TRY(add_default_cmdline(context->env, root, &cmdline, err));
 	/* The kernel reads no word behind "--". */
 	dashes = cmdline.len ? strstr(cmdline.bytes, " -- ") : NULL;
@@ -222,7 +239,7 @@ int kexec_find(
 		cmdline.len = strlen(cmdline.bytes);
 	}
 	/* Each update gives the root another UUID. */
-	if (words && root && is_slot(facts, root))
+	if (words && root && is_slot)
 		buf_printf(&cmdline, " root=UUID=%s", root->uuid);
 	if (!words && ret->initrd[0])
 		name_by_place(facts, root, &cmdline);
@@ -230,7 +247,7 @@ int kexec_find(
 		TRY(add_own_words(context->env, &cmdline, err));
 	if (context->behind)
 		buf_add_str(&cmdline, KEXEC_BEHIND_WORD);
-	buf_add_str(&cmdline, buf_text(&for_init));
+	buf_printf(&cmdline, "%s%s", buf_text(&added), buf_text(&for_init));
 	if (!str_copy(ret->cmdline, sizeof(ret->cmdline), buf_text(&cmdline)))
 		return err_set(
 			err, E_KERNEL, "kexec: the kernel command line is too long");
@@ -347,14 +364,15 @@ int kexec_load(const struct step_context *context, const struct kexec_plan *plan
 	int kernel CLEANUP(fd_close) = open_plain_kernel(env, plan->kernel, err);
 	int initrd CLEANUP(fd_close) = -1;
 	struct buf guard CLEANUP(buf_done) = BUF_INIT;
-	const struct buf *more = context->facts->tries_slot ? &guard : context->behind;
+	const bool is_trial = plan_is_on_trial(context->plan, context->facts);
+	const struct buf *more = is_trial ? &guard : context->behind;
 	char cmdline[sizeof(plan->cmdline)];
 	unsigned long flags = 0;
 
 	if (kernel < 0)
 		return err_wrap(err, "kexec");
 	(void)str_copy(cmdline, sizeof(cmdline), plan->cmdline);
-	if (context->facts->tries_slot)
+	if (is_trial)
 		TRY(slot_trial_pack(context, &guard, cmdline, sizeof(cmdline), err));
 	if (more || strchr(plan->initrd, ' ') || strcmp(plan->initrd, plan->kernel) == 0)
 		initrd = join_initrds(env, plan, more, err);

@@ -55,9 +55,6 @@ int kexec_read_cmdline(
 void kexec_find_installed(const struct step_context *context,
 	const struct fact_partition *root, struct kexec_plan *ret, struct buf *ret_words);
 
-/* True when a command line has the word root=. */
-bool kexec_names_root(const char *words) MUST_USE;
-
 /* Finds a section of the unified kernel image that is open as fd; false for any other file. */
 bool kexec_find_section(int fd, const char *name, struct boot_section *ret) MUST_USE;
 

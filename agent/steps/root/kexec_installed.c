@@ -223,11 +223,6 @@ static bool find_entry(int fd, bool is_efi, struct kexec_plan *ret, struct buf *
 	return found;
 }
 
-bool kexec_names_root(const char *words)
-{
-	return str_has_prefix(words, "root=") || strstr(words, " root=");
-}
-
 /* Whether the words start the OS on root (NULL: one that is on no disk of facts), as far as that
  * can be seen here: an entry may be for another OS of the machine. */
 static bool is_for_root(
@@ -292,7 +287,7 @@ void kexec_find_installed(const struct step_context *context,
 	add_words(buf_text(&words), ret_words);
 	/* A kernel without an initramfs would not find the root by its UUID. */
 	is_good = is_for_root(context->facts, root, buf_text(ret_words)) &&
-		  (!found || ret->initrd[0] || kexec_names_root(buf_text(ret_words)));
+		  (!found || ret->initrd[0] || cmdline_names_root(buf_text(ret_words)));
 	if (!found || !is_good)
 		ret->kernel[0] = ret->initrd[0] = '\0';
 	if (is_good && (!found || ret->initrd[0]))
@@ -304,7 +299,7 @@ void kexec_find_installed(const struct step_context *context,
 			"the boot loader of the installed OS starts another root than %s, so that its words are not used: %s",
 			root->path, ret_words->bytes);
 	/* systemd learns from the boot loader on which disk to look for the root's GPT type. */
-	if (found && !root && !kexec_names_root(buf_text(ret_words)))
+	if (found && !root && !cmdline_names_root(buf_text(ret_words)))
 		log_event(LOG_LEVEL_WARN, "pivot", "warn",
 			"the default entry of a boot loader has no root=, without which its initramfs finds no root after a netboot: add that word to the entry, and rd.luks.name= for LUKS");
 	buf_done(ret_words);

@@ -147,7 +147,7 @@ int kexec_prepare(const struct step_context *context, bool must, enum role_pivot
 	int rc = kexec_find(context, &plan, err);
 
 	/* The firmware would start the proven slot, and the trial is never repeated. */
-	if (context->facts->tries_slot)
+	if (plan_is_on_trial(context->plan, context->facts))
 		return rc < 0 || kexec_check_drivers(context, &plan, err) < 0
 			       ? err->code
 			       : kexec_load(context, &plan, err);

@@ -275,7 +275,11 @@ static int cover_for_resolved(const struct env *env, struct err *err)
 static int write_cmdline(const struct step_context *context, struct err *err)
 {
 	const struct env *env = context->env;
-	const char *words = kexec_words(context->role);
+	const struct upgrade_next *next = &context->plan->next;
+	/* systemd must not act on parameters that have failed their trial, or still await it. */
+	const char *words = next->os_why.code && next->os && !next->replaces_os
+				    ? NULL
+				    : kexec_words(context->role);
 	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
 	struct cmdline cmdline CLEANUP(cmdline_done) = {.text = NULL};
 	struct strlist left_out CLEANUP(strlist_done) = STRLIST_INIT;
@@ -322,7 +326,7 @@ static int pivot_apply(
 	struct step_context *context, const struct step *step, struct err *err)
 {
 	enum role_pivot pivot = context->plan->pivot;
-	bool must = context->behind || context->facts->tries_slot ||
+	bool must = context->behind || plan_is_on_trial(context->plan, context->facts) ||
 		    !may_keep_kernel(context) || !has_modules(context);
 	struct strlist known CLEANUP(strlist_done) = STRLIST_INIT;
 	struct err why = ERR_INIT;

@@ -6,13 +6,16 @@
  */
 #include "steps/root/root.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 
 #include "base/fs.h"
 #include "base/log.h"
 #include "host/mount.h"
+#include "model/disk/slots.h"
 #include "model/storage.h"
 #include "steps/ops.h"
 #include "steps/root/root_parts.h"
@@ -143,6 +146,26 @@ static int read_fstab(struct root_run *run, struct fstab *ret, struct err *err)
 	return 0;
 }
 
+/* The name in the image's fstab fits the /var of every machine that an earlier release has installed, and that of no new one. */
+static int find_own_var(
+	const struct facts *facts, const struct fact_partition *root, struct fstab *fstab)
+{
+	const struct fact_disk *disk = slots_find_disk(facts, root);
+
+	for (size_t i = 0; disk && i < fstab->count; i++) {
+		char **spec = &fstab->items[i].spec, *own = NULL;
+
+		if (strcmp(*spec, SLOTS_IMAGE_VAR) != 0)
+			continue;
+		own = strdup(PATH(SLOTS_VAR_LINK, disk->slots.id));
+		if (!own)
+			return -ENOMEM;
+		free(*spec);
+		*spec = own;
+	}
+	return 0;
+}
+
 static int mount_all(
 	struct root_run *run, const struct fact_partition *root, struct err *err)
 {
@@ -158,6 +181,7 @@ static int mount_all(
 	TRY(root_mount_others(run, &fstab, "/etc", err));
 	if (env_is_mounted(run->env, "/etc"))
 		TRY(read_fstab(run, &fstab, err));
+	TRY(OOM_IF(find_own_var(run->facts, root, &fstab) < 0, err));
 	TRY(OOM_IF(root_add_by_type(run->env, run->facts, root, &fstab) < 0, err));
 	return root_mount_others(run, &fstab, NULL, err);
 }

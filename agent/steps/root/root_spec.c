@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "model/disk/slots.h"
 #include "model/install.h"
 #include "model/storage.h"
 #include "steps/root/root_parts.h"
@@ -114,6 +115,19 @@ static bool has_array_link(
 	return false;
 }
 
+static bool has_var_link(
+	const struct facts *facts, const char *spec, const struct fact_partition *part)
+{
+	for (const struct fact_disk *disk = facts->disks;
+		disk < facts->disks + facts->disk_count; disk++)
+		if (disk->slots.format &&
+			strcmp(spec, PATH(SLOTS_VAR_LINK, disk->slots.id)) == 0 &&
+			part == slots_filesystem(
+					facts, slots_primary(facts, disk), SLOT_VAR))
+			return true;
+	return false;
+}
+
 /* Every build of an image has the same labels, so a disk that this machine has installed takes precedence. */
 static void add_match(const struct facts *facts, const struct fact_partition *part,
 	const struct fact_partition *found[2])
@@ -159,7 +173,8 @@ int root_resolve_spec(const struct facts *facts, const char *spec,
 			if (!storage_member_name(part->type) &&
 				(has_tag(part, tag, value) ||
 					storage_has_link(disk, part, spec) ||
-					has_array_link(facts, spec, part)) &&
+					has_array_link(facts, spec, part) ||
+					has_var_link(facts, spec, part)) &&
 				!(found[0] && storage_is_same(facts, found[0], part)))
 				add_match(facts, part, found);
 		}

@@ -45,6 +45,13 @@ stop() { # ID SECONDS
 	signal "$1" "$grace"
 }
 
+# Without the API, the runtime still knows the grace periods, but not which pods serve others.
+[ -e "$list" ] || for id in $(crictl ps --quiet); do
+	seconds=$(crictl inspect --output go-template --template '{{index .status.annotations "io.kubernetes.pod.terminationGracePeriod"}}' "$id")
+	[ "$seconds" -le 120 ] 2>/dev/null || seconds=120
+	echo "1 $id $seconds"
+done >"$list"
+
 for stage in 1 2; do
 	while read -r own id seconds; do
 		[ "$own" = $stage ] || continue

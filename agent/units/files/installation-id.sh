@@ -1,0 +1,9 @@
+#!/bin/sh
+# Written by promenade. Prints the ID of the node OS installation whose /var is the block device $1, or an array on it.
+device=/sys/class/block/$1
+for member in "$device"/slaves/* "$device"; do
+	grep -qsx 5 "$member/partition" || continue
+	disk=$(readlink -f "$member/..")
+	dd if="/dev/${disk##*/}" bs=512 skip=1024 count=1 status=none | sed -n 's/^id=\([0-9a-f]*\)$/\1/p' | grep . && exit 0
+done
+exit 1
