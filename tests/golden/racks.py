@@ -185,6 +185,25 @@ def case_validate_finds_what_would_fail_later():
     validate("{apiVersion: promenade/v1, kind: Role, name: a}", "role 'a' is good", 0)
 
 
+def case_validate_knows_the_node_os():
+    def said(keys, serve="nodeOS: true"):
+        return commands.output(AGENT, "validate", "-", input=f"serve: {{{serve}}}\ndefaults: {{{keys}}}\n{ONE}")
+
+    def mount(kind):
+        return f'node: {{units: [{{name: mnt.mount, content: "[Mount]\\nWhat=a\\nType={kind}\\n"}}]}}'
+
+    xfs = "os: {disks: [{mount: /srv, filesystem: xfs}]}"
+    assert "Wi-Fi: wifis" in said("network: {wifis: {wlan0: {dhcp4: true}}}")
+    assert "--out FILE cifs-utils" in said(mount("cifs"))
+    assert "does not reach the netboot kernel" in said("os: {cmdline: iommu=pt, pivot: switch-root}")
+    assert not re.search("lacks a package|does not reach", said(mount("nfs4")) + said(xfs) + said("os: {cmdline: iommu=pt}"))
+    with tempfile.TemporaryDirectory() as scratch:
+        pathlib.Path(scratch, "os.raw.zst").touch()
+        for packages, is_lacking in (("apt 1\nxfsprogs-doc 1\n", True), ("apt 1\nxfsprogs 1\n", False)):
+            pathlib.Path(scratch, "os.raw.zst.packages").write_text(packages)
+            assert ("--out FILE xfsprogs" in said(xfs, f"image: {scratch}/os.raw.zst")) == is_lacking
+
+
 def case_damaged_ssh_keys():
     with tempfile.TemporaryDirectory() as scratch:
         for kind in ("ed25519", "ecdsa", "rsa"):

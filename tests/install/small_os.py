@@ -37,7 +37,7 @@ def add_programs(tree):
         add_program(tree, "/" + path, path)
 
 
-def make(variant, has_raid=True, slot_mib=112):
+def make(variant, has_raid=True, slot_mib=112, files=None):
     """Returns the image, compressed. Every variant has the same UUIDs."""
     with tempfile.TemporaryDirectory() as scratch:
         tree, esp, root, var, image = (pathlib.Path(scratch, name) for name in ("tree", "esp", "root", "var", "image"))
@@ -46,11 +46,12 @@ def make(variant, has_raid=True, slot_mib=112):
         (tree / "usr/lib/systemd/systemd").write_text(INIT)
         uuid = node_disk.ID_PREFIX + "13"
         os_tree.write(tree, {"usr/lib/variant": variant, "etc/fstab": f"UUID={node_disk.VAR_UUID} /var ext4 x-systemd.device-timeout=15min 0 2\n",
-                             "boot/grub/grub.cfg": f"root=UUID={uuid}\n", "usr/local/of-image": variant, "etc/ssh": None, "srv": None, "var": None})
+                             "boot/grub/grub.cfg": f"root=UUID={uuid}\n", "usr/local/of-image": variant, "etc/ssh": None, "srv": None, "var": None,
+                             **(files or {})})
         add_programs(tree)
         esp.write_bytes(b"boot loader".ljust(1 << 20, b"\0"))
         run("mkfs.ext4", "-q", "-b", "4096", "-O", "metadata_csum_seed", "-U", uuid, "-d", tree, root, "24M")
-        run("mkfs.ext4", "-q", "-b", "4096", "-U", node_disk.VAR_UUID, var, "12M")
+        run("mkfs.ext4", "-q", "-b", "4096", "-O", "metadata_csum_seed", "-U", node_disk.VAR_UUID, var, "12M")
         node_disk.write_disk(image, esp, root, var)
         node_disk.write_slot_state(image, has_raid, slot_mib)
         run("zstd", "-q", image)

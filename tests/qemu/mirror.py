@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
 """The mirror on Debian's kernel, in two small VMs of storage.py, with a kill at each write. Words choose cases by name."""
+import contextlib
 import pathlib
 import sys
 import tempfile
@@ -87,15 +88,26 @@ CASES = [
     Case("killed_rebuild", "both; kill_at_each_write degraded", "^killed at", "second_alone old"),
 ]
 
+# For a boot of storage.py. It leaves the role and three blank disks, as it has found them.
+SHARED_CASE = Case("node_os_mirror", f"cp /promenade/role.yaml /role; ({HELPERS}both; pull a; mirror_one; write new; insert a; mirror_one; "
+                   "complete && second_alone new && pull b && { mirror_one; has_data new; } && echo caught up; insert b; blank a b; insert c); "
+                   "cp /role /promenade/role.yaml", "^caught up$")
 
-def main():
+
+@contextlib.contextmanager
+def hardware():
+    """What a Kind needs for these cases."""
     with tempfile.TemporaryDirectory() as scratch:
         image = pathlib.Path(scratch, "image")
         image.write_bytes(small_os.make("one", slot_mib=26))
         image.chmod(0o755)
         programs = (str(image), *(f"{storage.TOP}/build/musl/{name}" for name in ("mirror_one", "install/install_one")))
-        storage.main({name: storage.Kind("dm-mod raid1", "true", cases, HELPERS, programs=programs, disk_mib=86, discard="unmap",
-                                         devices=(BIG_SECTORS,))
+        yield {"programs": programs, "disk_mib": 86, "discard": "unmap", "devices": (BIG_SECTORS,)}
+
+
+def main():
+    with hardware() as more:
+        storage.main({name: storage.Kind("dm-mod raid1", "true", cases, HELPERS, **more)
                       for name, cases in (("mirror", CASES[:-1]), ("rebuild", CASES[-1:]))}, "mirror_one")
 
 

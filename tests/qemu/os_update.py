@@ -87,11 +87,31 @@ class Story:
         self.identity = self.read_identity()
 
     def case_update(self):
+        self.host.ssh("echo edited >/etc/motd")
         self.change_image("second")
-        self.await_journal("has the reboot lock(.|\n)*works with its new OS(.|\n)*released the reboot lock")
+        self.await_journal(r"OS update removes the edits in /etc/motd\\\"(.|\n)*has the reboot lock(.|\n)*works with its new OS(.|\n)*released the reboot lock")
         assert self.host.ssh("cat /usr/lib/variant") == "second"
         assert self.read_identity() == self.identity
         self.await_starts(2)
+
+    def case_power_button(self):
+        """The pod has a hook, and needs time to stop."""
+        pod = json.loads(json.dumps(POD))
+        pod["metadata"]["name"], pod["spec"]["terminationGracePeriodSeconds"] = "slow", 60
+        pod["spec"]["containers"][0].update(
+            command=["sh", "-c", "trap 'busybox sleep 5; echo stop >>/data/slow; exit' TERM; echo start >>/data/slow; busybox sleep 99999 & wait"],
+            lifecycle={"preStop": {"exec": {"command": ["sh", "-c", "echo hook >>/data/slow"]}}})
+        self.host.type("sudo lab/kubectl apply -f -", input=json.dumps(pod))
+        wait.until("the pod runs", lambda: self.get("namespaces/default/pods/slow")["status"]["phase"] == "Running", 600, pause=5)
+        uid = self.get("namespaces/default/pods/slow")["metadata"]["uid"]
+        self.console.vm.qmp("system_powerdown")
+        self.console.says("Power down", 900)
+        self.boot()
+        wait.until(lambda: self.host.ssh("cat /var/volume/slow", status=None),
+                   lambda: self.host.ssh("cat /var/volume/slow", status=None) == "start\nhook\nstop\nstart\n", 1200, pause=20)
+        pods = self.get("pods")["items"]
+        assert uid in [one["metadata"]["uid"] for one in pods] and not [one for one in pods if one["status"]["phase"] in ("Failed", "Succeeded")], pods
+        self.host.type("sudo lab/kubectl delete pod slow")
 
     def await_journal(self, pattern):
         log = self.host.home / "lab/serve/machines.jsonl"

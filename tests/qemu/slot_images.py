@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Variants of the built node OS."""
 import json
+import os
 import sys
 
 from testrig import TOP
@@ -11,6 +12,7 @@ import image_frames  # noqa: E402
 import node_disk  # noqa: E402
 
 MENU = "/boot/grub/grub.cfg"
+LOADERS = ("/usr/lib/shim/shimx64.efi.signed", "/usr/lib/grub/x86_64-efi-signed/grubx64.efi.signed")
 # Kernel parameters for an emulated CPU, which qemu/rig.py explains.
 EMULATED = "no_timer_check mitigations=off norandmaps systemd.default_device_timeout_sec=600"
 PANICS = {"/usr/sbin/init": "#!/bin/sh\nexit 1\n"}
@@ -21,9 +23,9 @@ NO_NETWORK = {"/usr/lib/systemd/systemd-networkd": "#!/bin/sh\nexit 1\n"}
 NO_KUBELET = {"/usr/lib/systemd/system-generators/break": '#!/bin/sh\nln -s /dev/null "$2/kubelet.service"\n'}
 
 
-def make(path, files=None, slot_mib=4096):
+def make(path, files=None, slot_mib=4096, source=TOP / "build/node-os.raw.zst"):
     """Writes a raw image in which /usr/lib/variant has the file's name, and these scripts replace their files."""
-    run("zstd", "-qdf", "--sparse", (TOP / "build/node-os.raw.zst").resolve(), "-o", path)
+    run("zstd", "-qdf", "--sparse", os.path.realpath(source), "-o", path)
     root = json.loads(run("sfdisk", "--json", path))["partitiontable"]["partitions"][2]
     menu = run("debugfs", "-R", f"cat {MENU}", f"{path}?offset={root['start'] * 512}").replace(" quiet", f" quiet {EMULATED}")
     for name, text in {"/usr/lib/variant": path.stem, MENU: menu, **(files or {})}.items():
@@ -31,6 +33,12 @@ def make(path, files=None, slot_mib=4096):
         script.write_text(text)
         script.chmod(0o755)
         run("debugfs", "-w", "-f", "-", f"{path}?offset={root['start'] * 512}", input=f"rm {name}\nwrite {script} {name}\n")
+    # Bytes after the end of a boot loader make it another one, which starts just the same without Secure Boot.
+    for name in LOADERS:
+        loader = path.with_suffix(".file")
+        run("debugfs", "-R", f"dump {name} {loader}", f"{path}?offset={root['start'] * 512}")
+        loader.write_bytes(loader.read_bytes() + path.stem.encode())
+        run("debugfs", "-w", "-f", "-", f"{path}?offset={root['start'] * 512}", input=f"rm {name}\nwrite {loader} {name}\n")
     node_disk.write_slot_state(path, True, slot_mib)
     return path.name
 

@@ -24,7 +24,7 @@ ONLY_UEFI = ("case_a_boot_from_diverged_halves_uses_one", "case_a_netboot_report
 
 
 class Lab:
-    def __init__(self, name, install, firmware="bios"):
+    def __init__(self, name, install, firmware="bios", os_keys="", **image):
         tree = laptop.clean_tree()
         namespace.enter("net", "mount", "proc")
         run("mount", "-t", "tmpfs", "-o", "mode=755", "work", WORK)
@@ -34,21 +34,21 @@ class Lab:
         host.type("sudo apt install -y ./promenade_*.deb")
         host.type("promenade new")
         host.edit("^version:(.|\n)*?^serve:$", "serve:\n  runtime: false\n  cmdline: console=ttyS0 quiet no_timer_check mitigations=off norandmaps")
-        host.edit("nodeOS: .*", "image: " + slot_images.make(host.home / "first.raw", slot_mib=1024))
-        host.edit("^    install:$", f"    install:\n      {install}")
+        host.edit("nodeOS: .*", "image: " + slot_images.make(host.home / "first.raw", slot_mib=1200, **image))
+        host.edit("^    install:$", f"    {os_keys}\n    install:\n      {install}")
         host.edit(r"^machines:.*", f"machines: [{{name: one, match: {{mac: '{machine.DEFAULT_MAC}'}}}}]")
         self.serve()
 
     def serve(self):
         self.terminal = self.host.serve("sudo promenade serve lab.yaml")
 
-    def boot(self, disks, netboot=True):
+    def boot(self, disks, netboot=True, first=""):
         extra = []
         for name in disks:
             if not (WORK / name).exists():
-                run("truncate", "-s", "3300M", WORK / name)
+                run("truncate", "-s", "3700M", WORK / name)
             extra += ["-drive", f"if=none,id={name},file={WORK / name},format=raw,discard=unmap,detect-zeroes=unmap",
-                      "-device", f"virtio-blk-pci,drive={name},serial=disk-{name},addr={ord(name) - 80:x}" + ("" if netboot else f",bootindex={ord(name)}")]
+                      "-device", f"virtio-blk-pci,drive={name},serial=disk-{name},addr={ord(name) - 80:x}" + ("" if netboot else f",bootindex={0 if name == first else ord(name)}")]
         return laptop.Server(self.logs, lambda line: print(f"    console: {line}", flush=True), survives_panic=True, firmware=self.firmware, cpus=1,
                              accel=accel.choose(TOP / "build/vmlinuz", TOP / "build/qemu"), sets_boot_order=netboot, watchdog=True, extra=extra)
 
@@ -58,7 +58,7 @@ class Lab:
     def page_shows(self, key, pattern):
         def view():
             return json.loads(self.host.run("sudo cat lab/serve/page/rack/rack.json"))["machines"][0]
-        wait.until(view, lambda: re.search(pattern, view().get(key, "")), 400, pause=1)
+        wait.until(view, lambda: re.search(pattern, str(view().get(key, ""))), 400, pause=1)
 
     def update(self, disks):
         slot_images.serve(self.host, self.terminal, "second")
@@ -116,8 +116,16 @@ class Mirror(Lab):
             if self.firmware == "uefi":
                 self.shows("grep -la p.r.o.m.e.n.a.d.e /sys/firmware/efi/efivars/Boot0* | wc -l", "^2\n")
 
-    def case_update(self):
-        self.update("ab")
+    def check_loaders(self, variant):
+        """Each loader of a variant ends with its name."""
+        self.shows("for disk in a b; do mount -o ro /dev/vd${disk}2 /mnt && tail -qc 6 /mnt/EFI/*/*.[eE][fF][iI]; umount /mnt; done", f"^({variant}){{8}}$")
+
+    def case_update_with_a_disk_missing(self):
+        self.update("a")
+        with self.boot("ab"):
+            self.await_complete()
+            self.shows("cat /usr/lib/variant /var/data", "^seconddata\n$")
+            self.check_loaders("second")
 
     def run_alone(self, disk, data):
         with self.boot(disk, netboot=False):

@@ -513,4 +513,8 @@ def main(kinds, action):
 
 
 if __name__ == "__main__":
-    main(KINDS, "volumes find root")
+    import mirror
+
+    with mirror.hardware() as more:
+        KINDS["usr_on_md"] = dataclasses.replace(KINDS["usr_on_md"], cases=[mirror.SHARED_CASE, *KINDS["usr_on_md"].cases], **more)
+        main(KINDS, "volumes find root")

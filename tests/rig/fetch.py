@@ -80,13 +80,17 @@ def clean_roots():
                                      *map(boots.artifacts.package_tree, boots.SIGNED_LOADERS)])
 
 
+def storage_servers():
+    return load("tests/qemu", "storage_servers").tree()
+
+
 def netdevsim():
     module = load("qemu", "artifacts")
     return subprocess.run([TOP / "qemu/nic/netdevsim.sh", module.kernel_release(module.kernel_folder())], check=True)
 
 
 FETCHERS = {one.__name__: one for one in (packages, loaders, artifacts, guests, kube, images, network_root, cloud_root,
-                                          initrds, clean_roots, netdevsim)}
+                                          initrds, clean_roots, storage_servers, netdevsim)}
 
 if __name__ == "__main__":
     if len(sys.argv) < 2 or sys.argv[1] not in FETCHERS:

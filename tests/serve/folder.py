@@ -23,6 +23,14 @@ def read_policy():
     return {str(path.relative_to(folder / "promenade/policy")): path.read_text() for path in folder.rglob("*") if path.is_file()}
 
 
+def case_microcode_goes_first():
+    """The kernel finds it nowhere else."""
+    sh("cp -a /run/bin /run/copy; echo 070701 microcode. >/run/copy/microcode.cpio; mount --bind /run/copy /run/bin")
+    write(*pair())
+    promenade("serve", "--write", DOCUMENT)
+    assert (LAB / "serve/www/initramfs.cpio.zst").read_bytes().startswith(b"070701 microcode.\n" + INITRAMFS)
+
+
 def case_smallest_document():
     first, worker = Machine("cp", 11), Machine("w1", 21, "serial")
     save(f"version: '1.34.2'\nmachines:\n- {{name: cp, match: {{mac: '{first.mac}'}}}}\n- {{name: w1, match: {{serial: CZ21}}}}\n")

@@ -291,6 +291,27 @@ def case_a_fallback_is_not_prepared():
         assert re.findall(r"(\d) of 2 machines are prepared", serve.said())[-1] == "1"
 
 
+def case_the_image_age_and_shared_storage_names():
+    machines = [Machine(f"w{number}", 20 + number) for number in (1, 2, 3)]
+    write(*machines, version=None, archives=None)
+
+    def report(machine, name):
+        machine.tells("os", "Debian", os={"version": "Debian", "date": int(time.time()) - 40 * 86400, "names": {"/etc/iscsi/initiatorname.iscsi": name}})
+
+    with Serve() as serve, Browser() as browser:
+        for machine, name in zip(machines, ("iqn.a", "iqn.b", "iqn.a"), strict=True):
+            report(machine, name)
+        browser.shows("the same name in /etc/iscsi/initiatorname.iscsi", "#needs")
+        browser.value("location.hash = 'w2'")
+        browser.shows("image age\n40 d", "#detail")
+        serve.settle()
+    with Serve():
+        view = LAB / "serve/page/rack/rack.json"
+        assert [group["machines"] for group in json.loads(view.read_text())["sharedNames"]] == [["w1", "w3"]]
+        report(machines[2], "iqn.c")
+        until(lambda: "sharedNames" not in view.read_text())
+
+
 def case_release_and_markup():
     first, worker = pair()
     odd, stranger = Machine("w2", 22, serial=MARKUP), Machine("stranger", 99, serial=MARKUP)

@@ -20,10 +20,12 @@ from testrig.commands import run
 
 sys.path += [str(TOP / name) for name in ("tests/qemu", "tests/serve")]
 import laptop  # noqa: E402
+import storage_servers  # noqa: E402
 from stage import processes, tree  # noqa: E402
 
 INSTALL = manual.commands("rig.md")[0]
 RIG, REAL, HOURS = ".promenade/rigs/default", "192.0.2.80", 3 * 3600
+SERVER = "198.19.251.1"
 # The flannel image that is built here has BusyBox.
 PODS = {"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "hello"}, "spec": {
     "selector": {"matchLabels": {"app": "hello"}}, "template": {"metadata": {"labels": {"app": "hello"}}, "spec": {"containers": [
@@ -86,6 +88,22 @@ def change_while_running(user):
     assert user.kubectl("get nodes -l rack=a -oname").split() == ["node/cp-1", "node/worker-1"] and state() == before
 
 
+def mount_volumes(user):
+    """The servers are on the boot server's address, in the rig's network."""
+    inside = next(pid for pid, name in processes().items() if name == "dnsmasq")
+    servers = storage_servers.Servers(user.root.parent / "servers", ("nsenter", f"--net=/proc/{inside}/ns/net"))
+    volumes = {"iscsi": {"targetPortal": SERVER, "iqn": storage_servers.TARGET, "lun": 1, "fsType": "ext4"},
+               "nfs": {"server": SERVER, "path": storage_servers.EXPORT}}
+    user.kubectl("apply -f -", input=json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "volumes"}, "spec": {
+        "nodeName": "worker-1", "restartPolicy": "Never", "volumes": [{"name": kind, kind: source} for kind, source in volumes.items()],
+        "containers": [{"name": "writer", "image": versions.FLANNEL, "command": ["busybox", "sh", "-c", "echo data >/iscsi/file; echo data >/nfs/file"],
+                        "volumeMounts": [{"name": kind, "mountPath": f"/{kind}"} for kind in volumes]}]}}))
+    wait.until(lambda: user.kubectl("describe pod volumes"), lambda: servers.read_nfs("file") == servers.read_iscsi("file") == "data\n", 600, pause=5)
+    user.kubectl("delete pod volumes")
+    wait.until("the node logs out", lambda: "Initiator:" not in servers.tgtadm("--mode target --op show"), 120, pause=2)
+    servers.stop()
+
+
 def cluster(user):
     user.give(user.cache, ".cache/promenade/rig")
     before = user.list_files(), processes(), socket.if_nameindex()
@@ -97,6 +115,7 @@ def cluster(user):
     boot = "get node worker-1 -ojsonpath={.status.nodeInfo.bootID}"
     first_boot = user.kubectl(boot)
     change_while_running(user)
+    mount_volumes(user)
     # flannel's CNI plugin does not flush its record of a pod, and can never delete a pod whose record is empty.
     user.kubectl(f"exec {user.pods()['worker-1']['metadata']['name']} -- busybox sync")
     user.rig("power off worker-1")
