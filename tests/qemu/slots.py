@@ -46,7 +46,7 @@ class Lab:
         extra = []
         for name in disks:
             if not (WORK / name).exists():
-                run("truncate", "-s", "3700M", WORK / name)
+                run("truncate", "-s", "3900M", WORK / name)
             extra += ["-drive", f"if=none,id={name},file={WORK / name},format=raw,discard=unmap,detect-zeroes=unmap",
                       "-device", f"virtio-blk-pci,drive={name},serial=disk-{name},addr={ord(name) - 80:x}" + ("" if netboot else f",bootindex={0 if name == first else ord(name)}")]
         return laptop.Server(self.logs, lambda line: print(f"    console: {line}", flush=True), survives_panic=True, firmware=self.firmware, cpus=1,
