@@ -31,8 +31,8 @@ TOOLS = {"mmdebstrap": "mmdebstrap", "sfdisk": "fdisk", "mkfs.fat": "dosfstools"
 ZSTD_LEVEL = 12
 # The root is never on such a volume, and the iSCSI hook would copy the initiator name into the initramfs.
 UNUSED_HOOKS = ("hooks/iscsi", "hooks/lvm2", "hooks/xfs", "scripts/local-*/iscsi")
-# For CDs, netboots and Debian's installer.
-UNUSED_LOADERS = ("*/gcd*.efi*", "*/grubnet*.efi*")
+# For CDs, netboots and Debian's installer, and the unsigned copies.
+UNUSED_LOADERS = ("*/gcd*.efi*", "*/grubnet*.efi*", "*/monolithic/*")
 
 
 def mirror_arguments() -> list[str]:
@@ -91,25 +91,29 @@ def build(arch: architectures.Architecture, kernel: str, extra: list[str], out: 
 
 
 def read_previous(options: argparse.Namespace) -> previous_image.Choices:
-    """The output file may be anything, because it is replaced."""
     if options.previous:
         return previous_image.read(options.previous)
     try:
-        if options.out.is_file():
+        if options.out.is_file() and options.out.stat().st_size:
             return previous_image.read(options.out)
     except ValueError as error:
-        print(f"promenade-node-os: {error}; it is replaced", file=sys.stderr)
+        raise ValueError(f"{error}\nTo build without its additional packages, remove that file first.") from error
     return previous_image.Choices(architectures.TARGET, set())
+
+
+def by_name(words: list[str]) -> dict[str, str]:
+    """A word is one or more of NAME, NAME=VERSION and NAME/SUITE. Of two for one package, the later counts."""
+    return {re.split("[=/]", package)[0]: package for word in words for package in word.replace(",", " ").split()}
 
 
 def choose(options: argparse.Namespace) -> tuple[architectures.Architecture, list[str]]:
     """Returns the architecture and the additional packages."""
     previous = read_previous(options)
-    named = {name for word in options.packages for name in word.replace(",", " ").split()}
-    kept = previous.packages - standard_packages(previous.arch) - {name.partition("=")[0] for name in named}
-    if unknown := set(options.without) - kept:
-        raise ValueError(f"--without: not an additional package of the previous image: {' '.join(sorted(unknown))}")
-    return options.arch or previous.arch, sorted((kept - set(options.without)) | named)
+    packages = by_name([*previous.packages - standard_packages(previous.arch), *options.packages])
+    for name in by_name(options.without):
+        if not packages.pop(name, None):
+            raise ValueError(f"--without: not an additional package of the previous image: {name}")
+    return options.arch or previous.arch, sorted(packages.values())
 
 
 def main() -> None:

@@ -48,6 +48,7 @@ systemctl --quiet enable iscsid.socket
 # Nothing loads these on demand, and Longhorn checks for them.
 put /usr/lib/modules-load.d/promenade-os.conf dm_crypt iscsi_tcp nvme_tcp
 cp /build/lvmlocal.conf /etc/lvm
+install -m 644 /build/*.rules /usr/lib/udev/rules.d
 
 # kubelet, each container's shim and most pods share root's limits.
 put /usr/lib/sysctl.d/60-promenade-os.conf 'fs.inotify.max_user_instances = 8192' 'fs.inotify.max_user_watches = 1048576'
@@ -55,7 +56,7 @@ put /usr/lib/sysctl.d/60-promenade-os.conf 'fs.inotify.max_user_instances = 8192
 put /usr/lib/systemd/networkd.conf.d/promenade-os.conf '[Network]' ManageForeignRoutes=no ManageForeignRoutingPolicyRules=no \
 	ManageForeignNextHops=no
 
-for name in shut-down-pods update-boot-loaders; do
+for name in shut-down-pods unmount-volumes update-boot-loaders; do
 	install -D "/build/$name.sh" "/usr/lib/promenade-os/$name"
 done
 install -m 644 /build/*.service /usr/lib/systemd/system

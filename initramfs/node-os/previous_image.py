@@ -26,17 +26,19 @@ def find_leaves(status: str) -> set[str]:
 
 def read(image: Path) -> Choices:
     """Raises ValueError unless the file is a node OS image."""
-    with tempfile.NamedTemporaryFile(prefix="node-os-", dir="/var/tmp") as raw:
+    with tempfile.TemporaryDirectory(prefix="node-os-", dir="/var/tmp") as scratch:
+        raw = Path(scratch, "image")
+
         def run(*words: str | Path) -> str:
             done = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False)
             if done.returncode:
-                raise ValueError(f"'{image}' is not a node OS image: {done.stderr.strip()}")
+                raise ValueError(f"cannot read '{image}' as a node OS image: {done.stderr.strip()}")
             return done.stdout
 
-        run("zstd", "-qdf", "--sparse", "-o", raw.name, "--", image.resolve())
-        partitions = json.loads(run("sfdisk", "--json", raw.name))["partitiontable"].get("partitions", [])
+        run("zstd", "-qdf", "--sparse", "-o", raw, "--", image.resolve())
+        partitions = json.loads(run("sfdisk", "--json", raw))["partitiontable"].get("partitions", [])
         start = next((one["start"] * 512 for one in partitions if one.get("name") == "promenade-a"), 0)
-        status, extra = (run("debugfs", "-R", f"cat /usr/lib/sysimage/{name}", f"{raw.name}?offset={start}") for name in ("dpkg/status", "extra-packages"))
+        status, extra = (run("debugfs", "-R", f"cat /usr/lib/sysimage/{name}", f"{raw}?offset={start}") for name in ("dpkg/status", "extra-packages"))
     for arch in architectures.TABLE:
         if f"Package: grub-efi-{arch.debian}-signed\n" in status:
             # The images of earlier releases do not list their additional packages.

@@ -7,6 +7,7 @@
 
 #include "host/probe/probe.h"
 #include "host/systemd.h"
+#include "role/role_decode.h"
 #include "units/units.h"
 
 #define STOP_UNIT "promenade-stop-pods.service"
@@ -153,6 +154,8 @@ static int add_pod(void *list, const json_t *pod, struct err *err)
 {
 	const bool serves_others =
 		drain_is_storage(pod) ||
+		role_has_word("rook-ceph-mds rook-ceph-mon rook-ceph-osd",
+			json_find_text(pod, "metadata.labels.app")) ||
 		api_json_find(
 			json_find(pod, "metadata.ownerReferences"), "kind", "DaemonSet");
 

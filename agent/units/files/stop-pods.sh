@@ -3,6 +3,7 @@
 # The script $1-ID, if it exists, is a container's preStop hook.
 set -u
 list=$1
+unmount=/usr/lib/promenade-os/unmount-volumes # only the node OS has it
 
 # The runtime puts a container's ID into the name of its cgroup.
 processes() { # ID
@@ -59,6 +60,7 @@ for stage in 1 2; do
 	done <"$list"
 	wait
 	# The next stage may serve the volumes.
-	timeout 60 sync
+	timeout --kill-after=5 60 sync
+	[ $stage = 2 ] || [ ! -x $unmount ] || $unmount
 done
 exit 0

@@ -27,6 +27,7 @@ update() { # PACKAGE SOURCE TARGET...
 	record=$esp/EFI/debian/$package.version
 	version=$(dpkg-query --show --showformat '${Version}' "$package")
 	installed=$(cat "$record" 2>/dev/null || :)
+	dpkg --validate-version "$installed" 2>/dev/null || installed=
 	dpkg --compare-versions "$version" ge "$installed" || return 0
 	for target; do
 		replace "$source" "$esp/EFI/$target"
