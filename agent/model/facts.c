@@ -149,6 +149,7 @@ static const struct fact_field top_fields[] = {
 	FIELD(struct facts, target.has_modules, BOOL),
 	TEXT(struct facts, target.newest_kernel),
 	FIELD(struct facts, target.has_newer_build, FLAG),
+	FIELD(struct facts, target.has_parameters, FLAG),
 	FIELD(struct facts, target.overlay, INT),
 	FIELD(struct facts, target.has_containerd, BOOL),
 	FIELD(struct facts, target.has_docker, BOOL),

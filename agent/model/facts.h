@@ -64,7 +64,8 @@ struct fact_target {
 	bool has_modules;    /* /lib/modules/RELEASE/modules.dep of the running kernel */
 	char newest_kernel[128]; /* the newest release with modules there, or "" */
 	bool has_newer_build; /* of the running kernel's version, or of the netboot's microcode */
-	int overlay;          /* newest_kernel: 1 it has overlay, 0 not, -1 unknown */
+	bool has_parameters; /* os.cmdline has added some to the node OS's boot entry */
+	int overlay;         /* newest_kernel: 1 it has overlay, 0 not, -1 unknown */
 	bool has_containerd;
 	bool has_docker;
 	bool has_kubelet;

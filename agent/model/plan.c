@@ -7,6 +7,7 @@
 
 #include "base/architecture.h"
 #include "formats/version.h"
+#include "model/disk/slots.h"
 #include "model/storage.h"
 #include "role/cloud/variables.h"
 
@@ -514,7 +515,7 @@ int plan_make(const struct facts *facts, const struct role *role,
 	/* Before its first boot has ended, only the disk shows that an OS is the node OS. */
 	if (!has_slots(ret, role)) {
 		ret->next.os = OS_NOTHING;
-		ret->next.has_parameters = false;
+		ret->next.has_parameters = ret->next.withholds_cmdline = false;
 	}
 	add_gates(facts, role, ret);
 	if (install.disk)
@@ -529,10 +530,18 @@ int plan_make(const struct facts *facts, const struct role *role,
 void plan_enter(const struct facts *facts, const struct role *role,
 	const struct fact_partition *root, struct plan *ret)
 {
-	bool kexec = (role->os.pivot == ROLE_PIVOT_KEXEC || !facts->target.has_modules) &&
+	const struct fact_disk *disk =
+		role_root_is_named(&role->os.root) ? NULL : slots_find_disk(facts, root);
+	const bool has_parameters = disk && facts->target.has_parameters;
+	bool kexec = (role->os.pivot == ROLE_PIVOT_KEXEC || !facts->target.has_modules ||
+			     (has_parameters && slots_allow_kexec(role))) &&
 		     facts->target.newest_kernel[0];
 
 	*ret = (struct plan){.complete = facts->target.known, .as_is = true};
+	/* The role is stored before its parameters are tried, so only those in the boot entry are known to work. */
+	ret->next.withholds_cmdline =
+		disk && slots_allow_kexec(role) &&
+		(has_parameters || disk->slots.phase != SLOT_UNUSED);
 	add_root(facts, root, ret);
 	if (!ret->complete)
 		return;

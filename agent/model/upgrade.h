@@ -86,6 +86,8 @@ struct upgrade_next {
 	enum os_action os;
 	bool replaces_os; /* the role has another image */
 	bool has_parameters; /* those of os.cmdline are tried, added or removed, which takes a kexec */
+	bool withholds_cmdline; /* the role's os.cmdline has failed its trial, or still awaits it */
+	bool is_member;   /* of a cluster, before this boot */
 	char os_role[17]; /* the start of the role's digest, for a trial */
 	struct err os_why;
 };

@@ -63,7 +63,7 @@ NODE = [
         "The steps that have run once [after the OS was installed](install.md#what-is-written), with the disk's GUID, "
         "and the digest of the installed image."),
     Row("SLOT", f"{ETC}/slot", PRIVATE, "KEY=VALUE", "", "Which slot of the node OS this is, and the ID of its [slot state](node-os.md#slot-state)."),
-    Row("OS_UPDATE", f"{ETC}/os-update", PUBLIC, "presence", "", "An OS update is in progress or has failed."),
+    Row("OS_UPDATE", f"{ETC}/os-update", PUBLIC, "presence", "", "An OS update is in progress or has failed. It has one line if the machine was not in a cluster before."),
     Row("SLOT_STAMPS", f"{ETC}/artifacts/", PUBLIC, "lines", "", "After an OS update: the stamps of the artifacts in this slot."),
     Row("DISKS", f"{ETC}/disks", PUBLIC, "lines", "", "The data disks and raw disks, and where they are connected."),
     Row("MADE", f"{ETC}/made", PRIVATE, "lines", "",

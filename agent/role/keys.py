@@ -420,11 +420,11 @@ ROLE = [
         newer kernel than the netboot image, otherwise `switch-root`. A custom `init`, or a `cmdline` without `root=`
         on another OS than the node OS, also implies `switch-root`."""),
     Key("os.cmdline", CMDLINE, "cmdline", """
-        Kernel parameters for kexec, including `root=`. The default, `installed`, takes the kernel, initramfs and
+        Kernel parameters. On the node OS, give only those to add, without `root=`; node-os.md has the details. On another
+        OS, they are the whole command line for kexec, including `root=`. The default, `installed`, takes the kernel, initramfs and
         parameters from the OS's default boot entry, and adds the netboot's consoles. With `switch-root`, custom
         parameters follow the visible netboot parameters in `/proc/cmdline`. If this key is set and the netboot kernel
-        is too old for the NICs, the machine starts the OS's newer kernel with kexec. On the node OS, parameters without
-        `root=` are added to the boot entry, and reach the kernel however the machine starts."""),
+        is too old for the NICs, the machine starts the OS's newer kernel with kexec."""),
     Key("os.init", PATH.default("/sbin/init"), "init", "The binary that `switch-root` starts."),
     Key("os.modules", map_with(), None, """
         An archive of the netboot kernel's modules, for `switch-root` into an OS that lacks them. Default: such an OS

@@ -195,13 +195,19 @@ def case_validate_knows_the_node_os():
     xfs = "os: {disks: [{mount: /srv, filesystem: xfs}]}"
     assert "Wi-Fi: wifis" in said("network: {wifis: {wlan0: {dhcp4: true}}}")
     assert "--out FILE cifs-utils" in said(mount("cifs"))
-    assert "does not reach the netboot kernel" in said("os: {cmdline: iommu=pt, pivot: switch-root}")
-    assert not re.search("lacks a package|does not reach", said(mount("nfs4")) + said(xfs) + said("os: {cmdline: iommu=pt}"))
+    assert "--out FILE cifs-utils davfs2'" in said(
+        'node: {files: [{path: /etc/systemd/system/a.mount, content: "What = //nas/a\\n"}, {path: /etc/fstab, content: "a /b davfs rw\\n"}]}')
+    assert "no ZFS" in said(mount(" zfs"))
+    assert "no netplan for wakeonlan" in said("network: {ethernets: {eno1: {dhcp4: true, wakeonlan: true}}}")
+    assert "which os.pivot keeps running" in said("os: {cmdline: iommu=pt, pivot: switch-root}")
+    for keys in (mount("nfs4"), xfs, "os: {cmdline: iommu=pt}", "os: {cmdline: installed, pivot: switch-root}"):
+        assert not re.search("lacks packages|does not reach", said(keys))
     with tempfile.TemporaryDirectory() as scratch:
         pathlib.Path(scratch, "os.raw.zst").touch()
         for packages, is_lacking in (("apt 1\nxfsprogs-doc 1\n", True), ("apt 1\nxfsprogs 1\n", False)):
             pathlib.Path(scratch, "os.raw.zst.packages").write_text(packages)
-            assert ("--out FILE xfsprogs" in said(xfs, f"image: {scratch}/os.raw.zst")) == is_lacking
+            assert (f"--out {scratch}/os.raw.zst xfsprogs" in said(xfs, f"image: {scratch}/os.raw.zst")) == is_lacking
+        assert "os.raw.zst cloud-init" in said("os: {install: {userData: '#cloud-config'}}", f"image: {scratch}/os.raw.zst")
 
 
 def case_damaged_ssh_keys():

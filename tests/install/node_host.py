@@ -43,14 +43,16 @@ class Host(slots.Node):
             self.assertEqual(self.read(4, ISCSI), expected)
 
     def test_an_update_names_its_losses_and_keeps_what_fstab_needs(self):
-        self.ask(small_os.make("one", files={**packages("a", "forgotten"), "etc/lvm/lvm.conf": "one", "etc/issue": ""}))
+        self.ask(small_os.make("one", files={**packages("a", "forgotten"), "etc/lvm/lvm.conf": "one = 1", "etc/issue": ""}))
         self.boot("running one")
-        kept = {"etc/crypttab": "data UUID=1 /etc/keys/data.key\n", "etc/keys/data.key": "key", "etc/smb secret": "password",
+        kept = {"etc/crypttab": "data UUID=1 /etc/keys/data.key\n", "etc/keys/data.key": "key", "etc/smb secret": "password", "etc/hosts": self.read(3, "etc/hosts") + "10.0.0.9 nas\n",
                 "etc/fstab": self.read(3, "etc/fstab") + "//nas/a /mnt cifs noauto,credentials=/etc/smb\\040secret 0 0\n"}
         time.sleep(1)  # the image's times have whole seconds
-        self.put(3, {**kept, **packages("a", "forgotten", "by-apt"), "etc/issue": "edited", "etc/sysctl.d/own.conf": ""})
-        self.ask(small_os.make("two", files={**packages("a"), "etc/crypttab": "", "etc/lvm/lvm.conf": "two"}))
-        self.boot('removes the packages forgotten, by-apt; and the edits in /etc/issue, /etc/sysctl.d/own.conf".*running two')
+        self.put(3, {**kept, **packages("a", "forgotten", "by-apt"), "etc/issue": "edited", "etc/sysctl.d/own.conf": "",
+                     "etc/.secret": "", "etc/lvm/lvmlocal.conf": "local {\n\t# system_id = x\n}\n"})
+        self.ask(small_os.make("two", files={**packages("a"), "etc/crypttab": "", "etc/lvm/lvm.conf": "two", "etc/lvm/lvmlocal.conf": "filter"}))
+        self.boot('removes the packages forgotten, by-apt; and the edits in /etc/.secret, /etc/issue, /etc/lvm/lvmlocal.conf, /etc/sysctl.d/own.conf".*running two')
+        self.assertEqual(self.read(4, "etc/lvm/lvmlocal.conf"), "filter")
         self.assertEqual({name: self.read(4, name) for name in (*kept, "etc/lvm/lvm.conf")}, {**kept, "etc/lvm/lvm.conf": "two"})
 
     def test_an_installation_beside_a_retired_disk_has_its_own_ids(self):
@@ -68,10 +70,12 @@ class Host(slots.Node):
 
     def test_the_var_of_an_earlier_release_keeps_its_uuid(self):
         """Both disks are made to look as 77ea51b0 left them."""
+        old = f"UUID={small_os.node_disk.VAR_UUID} /mnt/old ext4 noauto 0 0\n"
+
         def install_as_released():
             self.install()
             run("tune2fs", "-U", small_os.node_disk.VAR_UUID, f"{self.disk.loop}p5")
-            self.put(3, {"etc/fstab": f"UUID={small_os.node_disk.VAR_UUID} /var ext4 defaults 0 2\n"})
+            self.put(3, {"etc/fstab": f"UUID={small_os.node_disk.VAR_UUID} /var ext4 defaults 0 2\n{old}"})
         install_as_released()
         retired, self.disk = self.disk, self.new_disk(360, name="own")
         self.use()
@@ -83,7 +87,7 @@ class Host(slots.Node):
         ids, written = self.ids(self.disk), retired.sectors_written()
         for _ in range(2):
             self.assertNotIn("not mounted", self.boot("running one"))
-        self.assertEqual(self.read(3, "etc/fstab"), f"/dev/disk/by-installation/{self.state()['id']}-var /var ext4 defaults 0 2\n")
+        self.assertEqual(self.read(3, "etc/fstab"), f"/dev/disk/by-installation/{self.state()['id']}-var /var ext4 defaults 0 2\n{old}")
         self.assertEqual((self.ids(self.disk), retired.sectors_written()), (ids, written))
         self.assertIn("by-installation/%c-var", self.read(3, "etc/udev/rules.d/90-promenade-var.rules"))
 
@@ -96,6 +100,18 @@ class Host(slots.Node):
         self.assertIsNone(self.read(3, "etc/default/grub.d/promenade.cfg"))
         self.ask("one")
         self.assertNotIn("rolled back", self.boot("running one"))
+
+    def test_parameters_are_rolled_back_with_their_image(self):
+        self.install(SETTLE + "; cat /proc/cmdline")
+        self.role(slots.image_of(small_os.make("two")), "disk: {serial: S-vda}", "node: {installAgent: true}", root="cmdline: systemd.unit=bad,")
+        for _ in range(2):
+            self.assertNotIn("systemd.unit=bad", self.boot("keeps its OS.*running one"))
+
+    def test_a_role_with_its_own_fstab_keeps_the_uuid_that_it_names(self):
+        line = f"UUID={small_os.node_disk.VAR_UUID} /var ext4 defaults 0 2"
+        self.role(slots.image_of(small_os.make("one")), "disk: {serial: S-vda}", f"node: {{files: [{{path: /etc/fstab, content: '{line}'}}]}}")
+        self.assertNotIn("not mounted", self.boot("running one"))
+        self.assertIn(small_os.node_disk.VAR_UUID, self.ids(self.disk))
 
 
 def main():

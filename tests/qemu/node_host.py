@@ -56,7 +56,7 @@ class Fresh(HostLab):
     """Its first cases share one boot."""
 
     def __init__(self):
-        super().__init__("fresh", "trialSeconds: 150", os_keys=f"cmdline: '{PARAMETERS}'")
+        super().__init__("fresh", "trialSeconds: 150\n      disk: {serial: disk-a}", os_keys=f"cmdline: '{PARAMETERS}'")
         self.servers, self.console = storage_servers.Servers(WORK / "servers"), None
 
     def ssh(self, script):
@@ -91,7 +91,7 @@ class Fresh(HostLab):
             assert ("rpcbind" in self.ssh(LISTENERS)) == (version == "3")
 
     def case_lvm_is_activated_only_on_local_disks(self):
-        everything = "--config devices/global_filter=[]"
+        everything = """--config 'devices/global_filter=["a|.*|"]'"""
         self.ssh(f"truncate -s 64M /var/guest; disk=$(losetup -f --show /var/guest); vgcreate {everything} guest $disk; "
                  f"lvcreate {everything} -an -Zn -l 2 guest; losetup -d $disk; vgcreate own /dev/vdb; lvcreate -an -Zn -l 2 own")
         self.ssh(f"iscsiadm -m discovery -t st -p {laptop.HOST}; iscsiadm -m node -T {TARGET} --login; udevadm settle; "
@@ -102,6 +102,11 @@ class Fresh(HostLab):
         self.shows("dmsetup ls", "own-lvol0")
         assert "guest" not in self.ssh("dmsetup ls; vgs")
         self.ssh("nvme disconnect-all")
+
+    def case_an_md_array_in_a_volume_stays_stopped(self):
+        said = self.ssh("truncate -s 16M /var/array; disk=$(losetup -f --show /var/array); mdadm --create -q -R -f -l 1 -n 1 /dev/md9 $disk; udevadm settle; "
+                        "mdadm --stop /dev/md9; udevadm trigger --action=add --settle $disk; lsblk -dno FSTYPE $disk; cat /proc/mdstat")
+        assert "linux_raid_member" in said and "loop" not in said, said
 
     def case_the_power_button_unmounts_volumes(self):
         volume = "/var/lib/kubelet/plugins/iscsi"

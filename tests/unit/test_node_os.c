@@ -103,6 +103,7 @@ static struct upgrade_next decide(
 			.role_name = "w1",
 			.role_version = "1.34.1"},
 		.role = "role", .boot = "2", .has_other_parameters = true,
+		.has_same_cmdline = strstr(situation, "as before"),
 		.is_guarded = strstr(situation, "guarded"),
 		.has_answer = strstr(situation, "works")};
 	struct role role CLEANUP(role_done) = {.name = NULL};
@@ -130,6 +131,10 @@ static void parameters_are_tried_once(void **state UNUSED)
 	assert_int_equal(decide(UPGRADE_AT_BOOT, SLOT_TRIAL, "").os, OS_FAIL);
 	assert_int_equal(decide(UPGRADE_AT_SETTLE, SLOT_TRIAL, "").os, OS_FAIL);
 	assert_int_equal(decide(UPGRADE_AT_BOOT, SLOT_FAILED, "").os, OS_POSTPONE);
+	assert_true(decide(UPGRADE_AT_BOOT, SLOT_FAILED, "").withholds_cmdline);
+	assert_true(decide(UPGRADE_AT_STALE_BOOT, SLOT_UNUSED, "").withholds_cmdline);
+	assert_false(decide(UPGRADE_AT_STALE_BOOT, SLOT_UNUSED, "as before")
+			     .withholds_cmdline);
 	assert_int_equal(decide(UPGRADE_AT_SETTLE, SLOT_FAILED, "").os, OS_NOTHING);
 }
 
@@ -190,6 +195,7 @@ static bool is_newer(const char *package, const char *version)
 	assert_int_equal(env_set_target(&root.env, root.path, &err), 0);
 	temp_root_text(&root, "etc/os-release", "ID=debian\n");
 	temp_root_text(&root, "lib/modules/6.12.9+deb13-amd64/modules.dep", "");
+	temp_root_text(&root, "boot/vmlinuz-6.12.9+deb13-amd64", "");
 	temp_root_text(&root, "proc/sys/kernel/version",
 		"#1 SMP PREEMPT_DYNAMIC Debian 6.12.9-9 (2026-01-02)\n");
 	temp_root_text(&root, "etc/microcode-packages",

@@ -147,9 +147,10 @@ int settle_os(struct service *service, struct survey *survey, struct err *err)
 	struct upgrade_next next = upgrade_next(&survey->records, &facts, &node->role);
 
 	if (next.os == OS_TEST) {
-		/* Outside a rollout, a node may be NotReady for other reasons, as a new one without a pod network is. */
+		/* A node that joins in this boot may be NotReady for other reasons, such as a missing pod network. */
 		const bool is_lenient = slot_state_is_of_parameters(state) &&
-					survey->records.lock.state != TURN_REBOOTS;
+					fs_line_is(node->env.target_fd, RECORD_OS_UPDATE,
+						"no member yet");
 
 		facts.answer.code = await_node(node, is_lenient, &facts.answer);
 		facts.has_answer = true;

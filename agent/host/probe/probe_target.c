@@ -10,6 +10,7 @@
 #include "host/probe/packages.h"
 #include "host/probe/probe.h"
 #include "formats/version.h"
+#include "model/disk/slots.h"
 #include "model/plan.h"
 #include "record/record.h"
 #include "role/role.h"
@@ -201,8 +202,11 @@ int probe_target(struct env *env, struct facts *facts, struct err *err)
 		target.newest_kernel[0]
 			? probe_module(env->target_fd, target.newest_kernel, "overlay")
 			: -1;
-	target.has_newer_build = env->initramfs && target.has_modules &&
-				 has_newer_build(env, facts->kernel);
+	target.has_newer_build =
+		env->initramfs &&
+		fs_exists(env->target_fd, PATH("boot/vmlinuz-%s", facts->kernel)) &&
+		target.has_modules && has_newer_build(env, facts->kernel);
+	target.has_parameters = fs_exists(env->target_fd, SLOTS_PARAMETERS_PATH);
 	probe_programs(env->target_fd, &target);
 	if (!is_of_other_machine(env->target_fd, facts)) {
 		target.prepared = fs_exists(env->target_fd, RECORD_ROLE);

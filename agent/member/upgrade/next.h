@@ -40,6 +40,7 @@ struct upgrade_facts {
 	bool is_live; /* it differs, and only in ways that need none (member/live/live.h) */
 	bool has_parameters;       /* the boot entry has some of os.cmdline */
 	bool has_other_parameters; /* those are not the role's */
+	bool has_same_cmdline;     /* as the last good role */
 	bool is_guarded;           /* this boot is a trial of the node OS */
 	bool has_left;
 	bool is_running;         /* kubelet or etcd */

@@ -24,16 +24,9 @@ bool upgrade_wants_os(const struct upgrade_records *records, const struct role *
 	       !str_has_prefix(role->os.install.image.sha256, records->slots.image);
 }
 
-static bool allows_kexec(const struct role *role)
-{
-	return role->os.pivot == ROLE_PIVOT_KEXEC ||
-	       (role->os.pivot == ROLE_PIVOT_AUTOMATIC &&
-		       strcmp(role->os.init, "/sbin/init") == 0);
-}
-
 static bool can_try_parameters(const struct role *role)
 {
-	return role->node.install_agent && allows_kexec(role);
+	return role->node.install_agent && slots_allow_kexec(role);
 }
 
 bool upgrade_wants_parameters(const struct upgrade_records *records,
@@ -126,6 +119,14 @@ static enum os_action at_settle(const struct upgrade_records *records,
 	return why->code ? OS_FAIL : OS_COMMIT;
 }
 
+/* An earlier release showed os.cmdline to the OS without a trial, and the OS may depend on that. */
+static bool is_untried_but_in_use(
+	const struct upgrade_records *records, const struct upgrade_facts *facts)
+{
+	return facts->has_same_cmdline && !facts->has_parameters &&
+	       records->slots.phase == SLOT_UNUSED;
+}
+
 enum os_action upgrade_next_os(const struct upgrade_records *records,
 	const struct upgrade_facts *facts, const struct role *role,
 	struct upgrade_next *next)
@@ -142,8 +143,12 @@ enum os_action upgrade_next_os(const struct upgrade_records *records,
 			!facts->has_parameters))
 		return OS_NOTHING;
 	action = at_boot(records, facts, role, next);
+	next->is_member = facts->member.joined;
+	next->withholds_cmdline = (action == OS_FAIL || action == OS_POSTPONE) &&
+				  facts->has_other_parameters &&
+				  !is_untried_but_in_use(records, facts);
 	next->has_parameters =
-		allows_kexec(role) &&
+		slots_allow_kexec(role) &&
 		(action == OS_TRY_PARAMETERS ||
 			(action == OS_SET_PARAMETERS ? *slots_added_parameters(role)
 						     : facts->has_parameters));

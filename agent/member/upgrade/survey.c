@@ -163,6 +163,9 @@ int survey_read(struct env *env, const struct role *role, const struct buf *text
 	facts->has_other_settings = has_other_settings(env, role, survey);
 	facts->has_parameters = slot_entry_has_parameters(env);
 	facts->has_other_parameters = slot_entry_differs(env, role);
+	facts->has_same_cmdline =
+		role->os.cmdline && survey->earlier.os.cmdline &&
+		strcmp(role->os.cmdline, survey->earlier.os.cmdline) == 0;
 	facts->is_guarded = fs_read(env->run_fd, "proc/cmdline", CMDLINE_BYTES_MAX,
 				    &cmdline, NULL) == 0 &&
 			    strstr(buf_text(&cmdline), " " GUARD_VARIABLE "=");

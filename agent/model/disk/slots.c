@@ -17,6 +17,22 @@ const char *slots_added_parameters(const struct role *role)
 		       : "";
 }
 
+bool slots_allow_kexec(const struct role *role)
+{
+	return role->os.pivot == ROLE_PIVOT_KEXEC ||
+	       (role->os.pivot == ROLE_PIVOT_AUTOMATIC &&
+		       strcmp(role->os.init, "/sbin/init") == 0);
+}
+
+bool slots_role_names_image_var(const struct role *role)
+{
+	for (size_t i = 0; i < role->node.file_count; i++)
+		if (strcmp(role->node.files[i].path, "/etc/fstab") == 0 &&
+			strstr(role->node.files[i].content, SLOTS_IMAGE_VAR_UUID))
+			return true;
+	return false;
+}
+
 const struct fact_disk *slots_find_disk(
 	const struct facts *facts, const struct fact_partition *filesystem)
 {

@@ -12,12 +12,21 @@
 #define SLOTS_IMAGE_VAR_UUID "70726f6d-6e6f-8465-8000-000000000015"
 #define SLOTS_IMAGE_VAR "UUID=" SLOTS_IMAGE_VAR_UUID
 /* The name of such a /var by the ID of its installation (units/files/installation-var.rules). */
-#define SLOTS_VAR_LINK "/dev/disk/by-installation/%s-var"
+#define SLOTS_VAR_LINKS "/dev/disk/by-installation/"
+#define SLOTS_VAR_LINK SLOTS_VAR_LINKS "%s-var"
+/* The parameters that os.cmdline has added to the boot entry. update-grub reads this file when apt installs a kernel. */
+#define SLOTS_PARAMETERS_PATH "/etc/default/grub.d/promenade.cfg"
 
 struct role;
 
 /* The kernel parameters that the role adds to the boot entry of the node OS, or "". Borrowed. */
 const char *slots_added_parameters(const struct role *role) MUST_USE;
+
+/* False if the role asks for another way to start the OS. */
+bool slots_allow_kexec(const struct role *role) MUST_USE;
+
+/* True if the role writes its own fstab, which depends on the UUID that /var has in the image. */
+bool slots_role_names_image_var(const struct role *role) MUST_USE;
 
 /* The disk with slots that holds this file system, itself or through its mirror, or NULL. */
 const struct fact_disk *slots_find_disk(

@@ -1,98 +1,173 @@
 /* SPDX-License-Identifier: MIT */
-/* Warns about settings that need a package which the node OS lacks. */
+/* Warns about settings that the node OS cannot carry out. */
 #include "site/publish/parts.h"
 
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"
+#include "formats/fstab.h"
 #include "formats/json.h"
+#include "role/role_decode.h"
 
-static const struct need {
-	const char *what, *package;
-	const char *path, *key,
-		*text; /* in a role: the value at path, or a key of that list's items, contains the text */
-	bool is_standard; /* initramfs/node-os/packages has it, but an image of an earlier release may not */
-} needs[] = {
-	{"node.engine", "docker.io", "node.engine.name", NULL, "docker", false},
-	{"virtualAddress", "keepalived", NULL, .is_standard = true},
-	{"an xfs in os.disks", "xfsprogs", "os.disks", "filesystem", "xfs", true},
-	{"an NFS mount in node.units", "nfs-common", "node.units", "content",
-		"\nType=nfs", true},
-	{"an SMB mount in node.units", "cifs-utils", "node.units", "content",
-		"\nType=cifs", false},
-	{"an SMB mount in node.units", "cifs-utils", "node.units", "content",
-		"\nType=smb3", false},
-	{"a CephFS mount in node.units", "ceph-common", "node.units", "content",
-		"\nType=ceph", false},
-	{"a GlusterFS mount in node.units", "glusterfs-client", "node.units", "content",
-		"\nType=glusterfs", false},
-	{"an SSHFS mount in node.units", "sshfs", "node.units", "content",
-		"\nType=fuse.sshfs", false},
+/* initramfs/node-os/packages has these, but an image of an earlier release may not. */
+#define STANDARD "keepalived nfs-common xfsprogs"
+
+static const struct {
+	const char *types, *package;
+} mount_helpers[] = {{"nfs nfs4", "nfs-common"}, {"cifs smb3", "cifs-utils"},
+	{"ceph", "ceph-common"}, {"glusterfs", "glusterfs-client"},
+	{"fuse.sshfs sshfs", "sshfs"}, {"davfs", "davfs2"}};
+
+struct review {
+	const struct site *site;
+	struct buf installed; /* one package per line, for a serve.image */
+	char lacking[256], purposes[512];
 };
 
-static bool is_needed(
-	const struct site *site, const json_t *role, const struct need *need)
+static void review_done(struct review *review)
 {
-	const json_t *list = need->key ? json_find(role, need->path) : NULL;
-
-	if (!need->path)
-		return site->document.shared.virtual_address.address;
-	for (size_t i = 0; i < json_array_size(list); i++)
-		if (strstr(json_text_at(json_array_get(list, i), need->key), need->text))
-			return true;
-	return !need->key && strstr(json_find_text(role, need->path), need->text);
+	buf_done(&review->installed);
 }
 
 /* promenade-node-os lists an image's packages in a file beside it. Of any other image, nothing is known. */
-static bool is_lacking(
-	const struct site *site, const struct architecture *arch, const struct need *need)
+static bool read_packages(struct review *review, const char *image)
 {
-	struct buf list CLEANUP(buf_done) = BUF_INIT;
-	char name[PATH_MAX], path[PATH_MAX];
+	char path[PATH_MAX];
 	int fd CLEANUP(fd_close) = -1;
 
-	if (site->document.serve.node_os)
-		return !need->is_standard;
-	if (site_arch_rename(site, arch, site->document.serve.image, name,
-		    &(struct err)ERR_INIT) < 0)
-		return false;
-	site_path_beside(site, name, path);
+	site_path_beside(review->site, image, path);
 	fd = open(PATH("%s.packages", path), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	return fd >= 0 && fs_read_fd(fd, path, FS_TEXT_MAX, &list, NULL) == 0 &&
-	       !strstr(buf_text(&list), PATH("\n%s ", need->package)) &&
-	       !str_has_prefix(buf_text(&list), PATH("%s ", need->package));
+	return fd >= 0 &&
+	       fs_read_fd(fd, path, FS_TEXT_MAX, &review->installed, NULL) == 0;
 }
 
-static bool keeps_kernel(const json_t *role)
+static bool has_package(const struct review *review, const char *package)
 {
-	const char *init = json_find_text(role, "os.init");
+	if (review->site->document.serve.node_os)
+		return role_has_word(STANDARD, package);
+	for (const char *line = buf_text(&review->installed); *line;
+		line = str_next_line(line))
+		if (str_has_prefix(line, PATH("%s ", package)))
+			return true;
+	return false;
+}
 
-	return strcmp(json_find_text(role, "os.pivot"), "switch-root") == 0 ||
-	       (!*json_find_text(role, "os.pivot") && *init &&
-		       strcmp(init, "/sbin/init") != 0);
+static void require(struct review *review, const char *package, const char *purpose)
+{
+	const size_t len = strlen(review->lacking);
+
+	if (has_package(review, package) || role_has_word(review->lacking, package))
+		return;
+	(void)snprintf(review->lacking + len, sizeof(review->lacking) - len, "%s%s",
+		len ? " " : "", package);
+	str_add_item(review->purposes, sizeof(review->purposes), "%s", purpose);
+}
+
+static void review_mount(struct review *review, const char *name, const char *type)
+{
+	for (size_t i = 0; i < ARRAY_LEN(mount_helpers); i++)
+		if (role_has_word(mount_helpers[i].types, type))
+			require(review, mount_helpers[i].package,
+				PATH("the %s mount in %.60s", type, name));
+	if (strcmp(type, "zfs") == 0)
+		screen_say_once(review->site->screen,
+			"warning: the node OS has no ZFS for the mount in %.60s", name);
+}
+
+static void review_file(struct review *review, const char *name, const char *text)
+{
+	struct fstab fstab CLEANUP(fstab_done) = {NULL, 0};
+
+	if (strcmp(name, "/etc/fstab") == 0)
+		IGNORE_RESULT(fstab_parse(text, strlen(text), &fstab));
+	for (size_t i = 0; i < fstab.count; i++)
+		review_mount(review, name, fstab.items[i].type);
+	for (; *text && str_has_suffix(name, ".mount"); text = str_next_line(text)) {
+		char word[32];
+
+		if (sscanf(text, " Type = %31s", word) == 1)
+			review_mount(review, name, word);
+		if (sscanf(text, " What = //%31s", word) == 1)
+			review_mount(review, name, "cifs");
+	}
+}
+
+static void review_packages(struct review *review, const json_t *role)
+{
+	const json_t *disks = json_find(role, "os.disks"),
+		     *units = json_find(role, "node.units"),
+		     *files = json_find(role, "node.files");
+	json_t *nics = (json_t *)json_find(role, "network.ethernets"), *nic;
+	const char *key;
+
+	if (strcmp(json_find_text(role, "node.engine.name"), "docker") == 0)
+		require(review, "docker.io", "node.engine");
+	if (review->site->document.shared.virtual_address.address)
+		require(review, "keepalived", "virtualAddress");
+	for (size_t i = 0; i < json_array_size(disks); i++)
+		if (strcmp(json_text_at(json_array_get(disks, i), "filesystem"), "xfs") ==
+			0)
+			require(review, "xfsprogs", "XFS in os.disks");
+	for (size_t i = 0; i < json_array_size(units); i++)
+		review_file(review, json_text_at(json_array_get(units, i), "name"),
+			json_text_at(json_array_get(units, i), "content"));
+	for (size_t i = 0; i < json_array_size(files); i++)
+		review_file(review, json_text_at(json_array_get(files, i), "path"),
+			json_text_at(json_array_get(files, i), "content"));
+	json_object_foreach(nics, key,
+		nic) if (json_object_get(nic, "wakeonlan") &&
+			 !has_package(review,
+				 "netplan.io")) screen_say_once(review->site->screen,
+		"warning: the node OS has no netplan for wakeonlan: run 'ethtool -s NIC wol g' in a unit instead");
+}
+
+/* Returns the key that keeps the netboot kernel running although the role adds parameters, or NULL. */
+static const char *find_key_against_parameters(const json_t *role)
+{
+	const char *init = json_find_text(role, "os.init"),
+		   *pivot = json_find_text(role, "os.pivot"),
+		   *cmdline = json_find_text(role, "os.cmdline");
+
+	if (!*cmdline || strcmp(cmdline, "installed") == 0)
+		return NULL;
+	if (*pivot)
+		return strcmp(pivot, "switch-root") == 0 ? "os.pivot" : NULL;
+	return *init && strcmp(init, "/sbin/init") != 0 ? "os.init" : NULL;
 }
 
 int site_review_node_os(const struct site *site, const json_t *role, struct err *err)
 {
 	const struct cluster_document *document = &site->document;
 	const struct architecture *arch = site_arch_of_role(role);
+	const char *against = find_key_against_parameters(role);
+	struct review review CLEANUP(review_done) = {.site = site};
+	char image[PATH_MAX] = "FILE";
 
-	for (const struct need *need = needs; need < needs + ARRAY_LEN(needs); need++)
-		if (is_needed(site, role, need) && is_lacking(site, arch, need))
-			screen_say_once(site->screen,
-				"warning: the node OS lacks a package that %s needs: build it with 'promenade-node-os%s --out FILE %s', and set serve.image to that file",
-				need->what, site_arch_tag(" --arch ", arch, "").text,
-				need->package);
-	if (!document->serve.node_os)
+	if (!document->serve.node_os &&
+		(site_arch_rename(site, arch, document->serve.image, image,
+			 &(struct err)ERR_INIT) < 0 ||
+			!read_packages(&review, image)))
 		return 0;
-	if (json_find(role, "os.install.userData"))
+	if (json_find(role, "os.install.userData") && document->serve.node_os)
 		return err_set(err, E_ROLE,
-			"the node OS has no cloud-init for os.install.userData: use node.files and node.units, or a serve.image");
-	if (json_find(role, "os.cmdline") && keeps_kernel(role))
+			"the node OS has no cloud-init for os.install.userData: use node.files and node.units, or a serve.image that has it");
+	if (json_find(role, "os.install.userData"))
+		require(&review, "cloud-init", "os.install.userData");
+	review_packages(&review, role);
+	if (*review.lacking)
 		screen_say_once(site->screen,
-			"warning: os.cmdline does not reach the netboot kernel, which os.pivot or os.init keeps running: remove that key, or use serve.cmdline");
-	if (document->version && !document->serve.runtime &&
+			"warning: the node OS lacks packages for %s: run 'promenade-node-os%s --out %s %s'%s",
+			review.purposes, site_arch_tag(" --arch ", arch, "").text, image,
+			review.lacking,
+			document->serve.node_os ? ", and set serve.image to that file"
+						: "");
+	if (against)
+		screen_say_once(site->screen,
+			"warning: os.cmdline does not reach the netboot kernel, which %s keeps running: remove %s, or use serve.cmdline",
+			against, against);
+	if (document->serve.node_os && document->version && !document->serve.runtime &&
 		tree_child(tree_child(document->tree.root, "serve"), "runtime"))
 		screen_say_once(site->screen,
 			"warning: the node OS has no container runtime, and serve.runtime is false");

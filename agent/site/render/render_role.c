@@ -264,7 +264,7 @@ static int check_role(struct render *render, const struct cluster_machine *machi
 			machine->name, variables_find_unfilled(&role));
 	if (*role.network.ignored)
 		strlist_printf(&render->files->gaps,
-			"these keys in 'network' work only in an OS with netplan, and the node OS has neither netplan nor Wi-Fi: %s",
+			"these keys in 'network' work only in an OS with netplan, and the default node OS has neither netplan nor Wi-Fi: %s",
 			role.network.ignored);
 	if (!render->control_plane.name && role_runs_control_plane(&role)) {
 		render->control_plane = role;

@@ -285,7 +285,8 @@ int install_disk_begin(
 	TRY(gpt_parse(disk->memory + HEAD, &disk->gpt, err));
 	disk->slots = slot_state_parse(head + SLOT_STATE_OFFSET);
 	disk->spread = install_spread(&disk->gpt, disk->sector_bytes);
-	if (disk->slots.format && !disk->keeps_ids)
+	disk->keeps_ids |= !disk->slots.format || !slot_has_standard_ids(&disk->gpt);
+	if (!disk->keeps_ids)
 		TRY(slot_renew_partuuids(&disk->gpt, err));
 	TRY(check_fit(disk, err));
 	TRY(install_keep_find(disk, err));
@@ -483,7 +484,7 @@ int install_disk_finish(struct install_disk *disk, struct err *err)
 	TRY(install_disk_put(
 		disk, head + 2 * sector, GPT_HEAD_BYTES - 2 * sector, 2 * sector, err));
 	TRY(install_spread_finish(disk, disk->memory + SPARE, err));
-	if (disk->slots.format && !disk->keeps_ids)
+	if (!disk->keeps_ids)
 		TRY(slot_renew_filesystems(disk, disk->memory + SPARE, err));
 	if (read_layout(disk, fd, &layout, err) < 0) {
 		/* The head of an ISO has a signature, with which the disk is not blank. */

@@ -47,7 +47,7 @@ struct install_disk {
 	const struct facts *facts;
 	const struct role_install *role;
 	const struct install_choice *choice;
-	bool keeps_ids;    /* of the node OS, because os.root may name one */
+	bool keeps_ids;    /* of the node OS, because the role may name one */
 	bool is_rehearsal; /* the image is judged, and nothing is written */
 	struct slot_writer
 		*slot; /* not NULL: only the image's root is written, to a slot */

@@ -11,6 +11,7 @@
 #include "host/probe/block.h"
 #include "host/probe/probe.h"
 #include "host/volume/md.h"
+#include "model/disk/slots.h"
 #include "record/record.h"
 #include "steps/install/artifact_probe.h"
 #include "steps/install/install_parts.h"
@@ -49,7 +50,8 @@ static int pass_image(struct step_context *context, bool is_rehearsal, struct er
 		.facts = &now,
 		.role = &context->role->os.install,
 		.choice = &choice,
-		.keeps_ids = role_root_is_named(&context->role->os.root),
+		.keeps_ids = role_root_is_named(&context->role->os.root) ||
+			     slots_role_names_image_var(context->role),
 		.is_rehearsal = is_rehearsal};
 
 	TRY(choose_again(context, &now, &choice, err));

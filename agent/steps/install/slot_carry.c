@@ -29,9 +29,9 @@
 	"bin boot dev etc initrd.img initrd.img.old lib lib32 lib64 libx32 lost+found opt proc run sbin sys tmp usr var vmlinuz vmlinuz.old"
 
 static const char *const identity[] = {"/etc/cni", "/etc/fstab", "/etc/hostid",
-	"/etc/iscsi/initiatorname.iscsi", "/etc/kubernetes", "/etc/machine-id",
-	"/etc/nvme/host*", "/etc/openvswitch/system-id.conf", RECORD_ETC_DIR,
-	"/etc/ssh/ssh_host_*"};
+	"/etc/hosts", "/etc/iscsi/initiatorname.iscsi", "/etc/kubernetes",
+	"/etc/machine-id", "/etc/nvme/host*", "/etc/openvswitch/system-id.conf",
+	RECORD_ETC_DIR, "/etc/ssh/ssh_host_*"};
 /* The devices in fstab depend on these. The new image's version replaces one that nobody has edited. */
 static const char *const storage[] = {"/etc/crypttab", "/etc/cryptsetup-keys.d/*",
 	"/etc/integritytab", "/etc/veritytab", "/etc/iscsi/iscsid.conf",
@@ -106,6 +106,19 @@ static void list_named_files(
 	}
 }
 
+/* lvm2 installs a file without any setting. If apt did that, it must not replace the image's filter. */
+static bool is_stock_lvm_file(const struct env *env, const char *path)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+
+	if (!str_has_prefix(path, "/etc/lvm/lvm") || env_read(env, path, &text, NULL) < 0)
+		return false;
+	for (const char *line = buf_text(&text); *line; line = str_next_line(line))
+		if (line[strcspn(line, "#=\n")] == '=')
+			return false;
+	return true;
+}
+
 int slot_list_settings(const struct env *env, struct strlist *ret)
 {
 	struct strlist others CLEANUP(strlist_done) = STRLIST_INIT;
@@ -121,7 +134,8 @@ int slot_list_settings(const struct env *env, struct strlist *ret)
 
 		for (size_t k = 0; k < ret->count; k++)
 			is_listed |= str_is_beneath(others.items[i], ret->items[k]);
-		if (!is_listed && slot_is_edited(env, others.items[i]))
+		if (!is_listed && slot_is_edited(env, others.items[i]) &&
+			!is_stock_lvm_file(env, others.items[i]))
 			strlist_add(ret, others.items[i]);
 	}
 	return others.failed || ret->failed ? -ENOMEM : 0;

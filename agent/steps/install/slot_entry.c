@@ -9,8 +9,6 @@
 #include "model/disk/slots.h"
 #include "steps/install/slot_parts.h"
 
-/* update-grub reads this file when apt installs a kernel. */
-#define DEFAULTS_PATH "/etc/default/grub.d/promenade.cfg"
 #define PLAIN "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-.,:/=@+"
 
 /* For both GRUB and the shell. */
@@ -27,7 +25,7 @@ static void add_quoted(struct buf *ret, const char *text)
 	buf_add_str(ret, quote);
 }
 
-/* The end of GRUB's `linux` command, and the contents of DEFAULTS_PATH. Both stay empty without parameters. */
+/* The end of GRUB's `linux` command, and the contents of SLOTS_PARAMETERS_PATH. Both stay empty without parameters. */
 static int format(const struct role *role, struct buf *ret_words,
 	struct buf *ret_defaults, struct err *err)
 {
@@ -51,22 +49,28 @@ static int format(const struct role *role, struct buf *ret_words,
 
 bool slot_entry_has_parameters(const struct env *env)
 {
-	return fs_exists(env->target_fd, DEFAULTS_PATH);
+	return fs_exists(env->target_fd, SLOTS_PARAMETERS_PATH);
 }
 
 bool slot_entry_differs(const struct env *env, const struct role *role)
 {
 	struct buf words CLEANUP(buf_done) = BUF_INIT,
 			 wanted CLEANUP(buf_done) = BUF_INIT,
-			 found CLEANUP(buf_done) = BUF_INIT;
+			 found CLEANUP(buf_done) = BUF_INIT,
+			 menu CLEANUP(buf_done) = BUF_INIT;
 
+	/* A power failure may have come between the two writes of slot_entry_edit(). */
+	if (!*slots_added_parameters(role) &&
+		env_read(env, SLOT_MENU_PATH, &menu, NULL) == 0 &&
+		strstr(buf_text(&menu), SLOT_ENTRY_MARK))
+		return true;
 	return format(role, &words, &wanted, &(struct err)ERR_INIT) == 0 &&
-	       env_read_optional(env, DEFAULTS_PATH, &found, &(struct err)ERR_INIT) ==
-		       0 &&
+	       env_read_optional(
+		       env, SLOTS_PARAMETERS_PATH, &found, &(struct err)ERR_INIT) == 0 &&
 	       strcmp(buf_text(&wanted), buf_text(&found)) != 0;
 }
 
-/* DEFAULTS_PATH comes last, because it says that the entry has been changed. */
+/* SLOTS_PARAMETERS_PATH comes last, because it says that the entry has been changed. */
 int slot_entry_edit(const struct env *env, const struct role *role, struct edits *ret,
 	struct err *err)
 {
@@ -91,8 +95,8 @@ int slot_entry_edit(const struct env *env, const struct role *role, struct edits
 	if (old.len)
 		edits_add_file(ret, SLOT_MENU_PATH, &menu, 0644, "os.cmdline");
 	if (words.len)
-		edits_add_file(ret, DEFAULTS_PATH, &defaults, 0644, "os.cmdline");
+		edits_add_file(ret, SLOTS_PARAMETERS_PATH, &defaults, 0644, "os.cmdline");
 	else
-		edits_add_absent(ret, DEFAULTS_PATH, "os.cmdline adds nothing");
+		edits_add_absent(ret, SLOTS_PARAMETERS_PATH, "os.cmdline adds nothing");
 	return 0;
 }

@@ -9,6 +9,7 @@
 #include "base/fs.h"
 #include "base/le.h"
 #include "base/random.h"
+#include "formats/fstab.h"
 #include "model/disk/slots.h"
 #include "steps/edit/own_units.h"
 
@@ -59,6 +60,15 @@ int slot_renew_uuid(
 	uuid_format(super + UUID, ret_new);
 	le_write(super + CHECKSUM, 4, crc32c(super, CHECKSUM));
 	return 0;
+}
+
+bool slot_has_standard_ids(struct gpt *gpt)
+{
+	struct gpt_partition part;
+
+	/* The first field of ID_PREFIX in initramfs/node-os/node_disk.py. */
+	return gpt_partition(gpt, SLOT_VAR, &part) &&
+	       le_read(gpt_entry(gpt, SLOT_VAR) + 16, 4) == 0x70726f6d;
 }
 
 int slot_renew_partuuids(struct gpt *gpt, struct err *err)
@@ -129,13 +139,30 @@ void slot_ids_edit(const struct step_context *context, struct edits *ret)
 	edits_add_unit(ret, "installation-var.rules", NULL);
 }
 
+/* Returns the line of fstab if it names /var as the image does. Another line may name a retired disk so. */
+static struct str_path find_shared_line(const struct step_context *context)
+{
+	struct buf text CLEANUP(buf_done) = BUF_INIT;
+	struct fstab fstab CLEANUP(fstab_done) = {NULL, 0};
+	const struct fstab_entry *entry = NULL;
+	const char *line = NULL;
+
+	if (find_var(context) && !slots_role_names_image_var(context->role) &&
+		env_read(context->env, FSTAB_PATH, &text, NULL) == 0 &&
+		fstab_parse(buf_text(&text), text.len, &fstab) == 0)
+		entry = fstab_find(&fstab, "/var");
+	if (!entry || strcmp(entry->spec, SLOTS_IMAGE_VAR) != 0)
+		return (struct str_path){""};
+	line = buf_text(&text);
+	for (unsigned int number = 1; number < entry->line; number++)
+		line = str_next_line(line);
+	line += strspn(line, " \t");
+	return str_path("%.*s", (int)strcspn(line, "\n"), line);
+}
+
 bool slot_ids_are_shared(const struct step_context *context)
 {
-	struct buf fstab CLEANUP(buf_done) = BUF_INIT;
-
-	return find_var(context) &&
-	       env_read(context->env, FSTAB_PATH, &fstab, NULL) == 0 &&
-	       strstr(buf_text(&fstab), SLOTS_IMAGE_VAR);
+	return *find_shared_line(context).text;
 }
 
 /* Only the boot entry still has the UUID that the root had in the image, so it is changed last. */
@@ -159,14 +186,18 @@ static int adopt_root(const struct step_context *context, struct err *err)
 int slot_ids_apply(const struct step_context *context, bool is_new, struct err *err)
 {
 	const struct fact_partition *var = find_var(context);
+	struct str_path line, spec;
 
 	if (!var)
 		return 0;
 	if (is_new && !role_root_is_named(&context->role->os.root))
 		TRY(adopt_root(context, err));
-	return slot_replace_text(context->env, FSTAB_PATH, SLOTS_IMAGE_VAR,
-		strcmp(var->uuid, SLOTS_IMAGE_VAR_UUID) == 0
-			? PATH(SLOTS_VAR_LINK, context->plan->install.disk->slots.id)
-			: PATH("UUID=%s", var->uuid),
-		err);
+	line = find_shared_line(context);
+	if (!*line.text)
+		return 0;
+	spec = strcmp(var->uuid, SLOTS_IMAGE_VAR_UUID) == 0
+		       ? str_path(SLOTS_VAR_LINK, context->plan->install.disk->slots.id)
+		       : str_path("UUID=%s", var->uuid);
+	return slot_replace_text(context->env, FSTAB_PATH, line.text,
+		PATH("%s%s", spec.text, line.text + strlen(SLOTS_IMAGE_VAR)), err);
 }

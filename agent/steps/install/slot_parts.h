@@ -48,6 +48,9 @@ bool slot_is_edited(const struct env *env, const char *path) MUST_USE;
 int slot_renew_uuid(unsigned char *start, char ret_old[37], char ret_new[37],
 	struct err *err) MUST_USE;
 
+/* True if promenade-node-os has made this table. Another image may name its partitions in ways that the agent does not rewrite. */
+bool slot_has_standard_ids(struct gpt *gpt) MUST_USE;
+
 /* Gives the partitions of the node OS random PARTUUIDs. Errors: errno. */
 int slot_renew_partuuids(struct gpt *gpt, struct err *err) MUST_USE;
 

@@ -59,7 +59,9 @@ static int slot_compute(struct step_context *context, struct edits *ret, struct 
 	ret->step = NULL;
 	edits_add_record(ret, RECORD_SLOT, BUF_OF(record.text), "which slot this is");
 	if (next->os == OS_WRITE || next->os == OS_TRY_PARAMETERS)
-		edits_add_record(ret, RECORD_OS_UPDATE, BUF_OF(""), "an update begins");
+		edits_add_record(ret, RECORD_OS_UPDATE,
+			BUF_OF(next->is_member ? "" : "no member yet\n"),
+			"an update begins");
 	else if (next->os == OS_NOTHING || next->os == OS_FORGET)
 		edits_add_absent(ret, RECORD_OS_UPDATE, "no update is in progress");
 	else if (next->os_why.code)

@@ -217,7 +217,8 @@ int kexec_find(
 		if (context->plan->steps[i].root)
 			root = context->plan->steps[i].root;
 	is_slot = slots_find_disk(facts, root);
-	if (is_slot && *slots_added_parameters(context->role))
+	if (is_slot && (*slots_added_parameters(context->role) ||
+			       context->plan->next.withholds_cmdline))
 		words = NULL;
 	if (words)
 		buf_add_str(&cmdline, words);

@@ -275,11 +275,8 @@ static int cover_for_resolved(const struct env *env, struct err *err)
 static int write_cmdline(const struct step_context *context, struct err *err)
 {
 	const struct env *env = context->env;
-	const struct upgrade_next *next = &context->plan->next;
-	/* systemd must not act on parameters that have failed their trial, or still await it. */
-	const char *words = next->os_why.code && next->os && !next->replaces_os
-				    ? NULL
-				    : kexec_words(context->role);
+	const char *words =
+		context->plan->next.withholds_cmdline ? NULL : kexec_words(context->role);
 	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
 	struct cmdline cmdline CLEANUP(cmdline_done) = {.text = NULL};
 	struct strlist left_out CLEANUP(strlist_done) = STRLIST_INIT;

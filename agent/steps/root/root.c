@@ -152,12 +152,20 @@ static int find_own_var(
 {
 	const struct fact_disk *disk = slots_find_disk(facts, root);
 
-	for (size_t i = 0; disk && i < fstab->count; i++) {
+	for (size_t i = 0; i < fstab->count; i++) {
 		char **spec = &fstab->items[i].spec, *own = NULL;
 
-		if (strcmp(*spec, SLOTS_IMAGE_VAR) != 0)
+		if (strcmp(fstab->items[i].file, "/var") != 0)
 			continue;
-		own = strdup(PATH(SLOTS_VAR_LINK, disk->slots.id));
+		if (disk && strcmp(*spec, SLOTS_IMAGE_VAR) == 0)
+			own = strdup(PATH(SLOTS_VAR_LINK, disk->slots.id));
+		else if (
+			!disk &&
+			str_has_prefix(*spec,
+				SLOTS_VAR_LINKS)) /* the ID was lost with the slot state */
+			own = strdup(SLOTS_IMAGE_VAR);
+		else
+			continue;
 		if (!own)
 			return -ENOMEM;
 		free(*spec);
