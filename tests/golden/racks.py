@@ -7,6 +7,7 @@ import json
 import pathlib
 import random
 import re
+import shutil
 import tempfile
 
 import yaml
@@ -186,8 +187,14 @@ def case_validate_finds_what_would_fail_later():
 
 
 def case_validate_knows_the_node_os():
+    with tempfile.TemporaryDirectory() as scratch:
+        pathlib.Path(scratch, "node-os.raw.zst").write_text("an image")
+        check_node_os_warnings(shutil.copy(AGENT, scratch))
+
+
+def check_node_os_warnings(agent):
     def said(keys, serve="nodeOS: true"):
-        return commands.output(AGENT, "validate", "-", input=f"serve: {{{serve}}}\ndefaults: {{{keys}}}\n{ONE}")
+        return commands.output(agent, "validate", "-", input=f"serve: {{{serve}}}\ndefaults: {{{keys}}}\n{ONE}")
 
     def mount(kind):
         return f'node: {{units: [{{name: mnt.mount, content: "[Mount]\\nWhat=a\\nType={kind}\\n"}}]}}'
@@ -203,7 +210,7 @@ def case_validate_knows_the_node_os():
     for keys in (mount("nfs4"), xfs, "os: {cmdline: iommu=pt}", "os: {cmdline: installed, pivot: switch-root}"):
         assert not re.search("lacks packages|does not reach", said(keys))
     with tempfile.TemporaryDirectory() as scratch:
-        pathlib.Path(scratch, "os.raw.zst").touch()
+        pathlib.Path(scratch, "os.raw.zst").write_text("an image")
         for packages, is_lacking in (("apt 1\nxfsprogs-doc 1\n", True), ("apt 1\nxfsprogs 1\n", False)):
             pathlib.Path(scratch, "os.raw.zst.packages").write_text(packages)
             assert (f"--out {scratch}/os.raw.zst xfsprogs" in said(xfs, f"image: {scratch}/os.raw.zst")) == is_lacking

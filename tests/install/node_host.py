@@ -103,13 +103,13 @@ class Host(slots.Node):
 
     def test_parameters_are_rolled_back_with_their_image(self):
         self.install(SETTLE + "; cat /proc/cmdline")
-        self.role(slots.image_of(small_os.make("two")), "disk: {serial: S-vda}", "node: {installAgent: true}", root="cmdline: systemd.unit=bad,")
+        self.role(slots.image_of("two"), "disk: {serial: S-vda}", "node: {installAgent: true}", root="cmdline: systemd.unit=bad,")
         for _ in range(2):
             self.assertNotIn("systemd.unit=bad", self.boot("keeps its OS.*running one"))
 
     def test_a_role_with_its_own_fstab_keeps_the_uuid_that_it_names(self):
         line = f"UUID={small_os.node_disk.VAR_UUID} /var ext4 defaults 0 2"
-        self.role(slots.image_of(small_os.make("one")), "disk: {serial: S-vda}", f"node: {{files: [{{path: /etc/fstab, content: '{line}'}}]}}")
+        self.role(slots.image_of("one"), "disk: {serial: S-vda}", f"node: {{files: [{{path: /etc/fstab, content: '{line}'}}]}}")
         self.assertNotIn("not mounted", self.boot("running one"))
         self.assertIn(small_os.node_disk.VAR_UUID, self.ids(self.disk))
 

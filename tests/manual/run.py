@@ -85,7 +85,7 @@ def main():
         run(AGENT, "new", work / "new.yaml")
         for name in ("login-ca", "harbor-ca"):
             x509.create(work / name)
-        os_tree.write(work, {"harbor.password": "a", "os-2.raw.zst": "a", "debian-13-generic-amd64.qcow2": "a", "debian-13-generic-arm64.qcow2": "a",
+        os_tree.write(work, {"harbor.password": "a", "my-os.raw.zst": "a", "debian-13-generic-amd64.qcow2": "a", "debian-13-generic-arm64.qcow2": "a",
                              "team.yaml": "{apiVersion: v1, kind: Namespace, metadata: {name: a}}"})
         for page in PAGES:
             name = page.relative_to(TOP)
