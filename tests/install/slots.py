@@ -156,7 +156,7 @@ class Data(Node):
         self.assertRegex(fstab, "/var/lib/etcd ext4 .*required-by=kubelet.*\n.*/srv/a xfs ")
         self.ask("one", "generation: 2", rules)
         self.boot("running one")
-        self.assertEqual(self.read(3, "etc/fstab"), fstab)
+        self.assertEqual(self.read(3, "etc/fstab").splitlines()[1:], fstab.splitlines()[1:])  # /var is new
         self.assertEqual((self.on_disk(small, "member/db"), self.on_disk(large, "file"), raw.path.stat().st_blocks), ("etcd", "volume", 0))
 
     def test_links_to_a_data_disk_survive_an_update(self):

@@ -34,7 +34,8 @@ class Servers:
             run("ln", "-sfn", target, self.root / link)
         for name in ("dev", "proc"):
             run("mount", "--rbind", f"/{name}", self.root / name)
-        run("mount", "-t", "tmpfs", "export", self.root / EXPORT[1:])
+        run("mkfs.ext4", "-q", work / "export", "32M")  # NFS-Ganesha exports no tmpfs
+        run("mount", "-o", "loop", work / "export", self.root / EXPORT[1:])
         self.log, self.processes = work / "log", []
         self.start("/usr/sbin/rpcbind", "-f")
         self.start("/usr/sbin/tgtd", "-f")
@@ -46,6 +47,7 @@ class Servers:
         self.tgtadm("--mode target --op bind --tid 1 --initiator-address ALL")
         self.start("/usr/bin/ganesha.nfsd", "-F", "-L", "STDERR", "-f", "/etc/ganesha.conf", "-p", "/run/ganesha.pid")
         wait.until(lambda: commands.tail(self.log, 40), lambda: "NFS SERVER INITIALIZED" in self.log.read_text(), 60, process=self.processes[-1])
+        assert "Could not create export" not in self.log.read_text(), commands.tail(self.log, 40)
 
     def start(self, *words):
         self.processes.append(commands.start(*self.enter, *words, log=self.log))
