@@ -5,7 +5,7 @@ after every journal line. Each time: no crash and no sanitizer report, a failure
 the next run without faults ends with exactly the tree of a run that was never disturbed. boot.py then
 does the like with whole boots.
 
-usage: run.py [--every N]   N > 1 takes every N-th point of apply only"""
+usage: run.py [--every N]   N > 1 takes every N-th effect only"""
 import argparse
 import collections
 import concurrent.futures
@@ -182,10 +182,10 @@ def take_back(bench):
             for key in sorted(before.keys() | after.keys()) if before.get(key) != after.get(key)]
 
 
-def boots(count):
+def boots(count, every):
     """The shares of boot.py run beside each other."""
     program = os.path.join(TOP, "tests/fault/boot.py")
-    shares = [subprocess.Popen([sys.executable, program, f"{i}/{count}"], stdin=subprocess.DEVNULL,
+    shares = [subprocess.Popen([sys.executable, program, f"{i * every}/{count * every}"], stdin=subprocess.DEVNULL,
                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
               for i in range(count)]
     for share in shares:
@@ -230,7 +230,7 @@ def main():
             for name, problems in pool.map(work, jobs):
                 tally.add(name, problems)
         print(f"{len(bench.recovered)} different trees were left behind")
-    boots(2)
+    boots(2, every)
     tally.finish()
 
 

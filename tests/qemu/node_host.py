@@ -187,7 +187,8 @@ class Released(HostLab):
             head = retired.read(1 << 20)
             retired.seek(head.index(b"\nid=") + 4)
             retired.write(b"0" * 16)
-        run("tune2fs", "-U", "random", f"{WORK / 'a'}?offset={json.loads(run('sfdisk', '--json', WORK / 'a'))['partitiontable']['partitions'][2]['start'] * 512}")
+        root = json.loads(run("sfdisk", "--json", WORK / "a"))["partitiontable"]["partitions"][2]
+        run("debugfs", "-w", "-R", "ssv uuid random", f"{WORK / 'a'}?offset={root['start'] * 512}")
 
     def check_own_var(self):
         self.shows("lsblk -no SERIAL /dev/$(lsblk -no PKNAME $(findmnt -no SOURCE /var)); ls /dev/disk/by-installation | wc -l", "^disk-b\n2\n")
