@@ -191,7 +191,7 @@ class Released(HostLab):
         run("debugfs", "-w", "-R", "ssv uuid random", f"{WORK / 'a'}?offset={root['start'] * 512}")
 
     def check_own_var(self):
-        self.shows("lsblk -no SERIAL /dev/$(lsblk -no PKNAME $(findmnt -no SOURCE /var)); ls /dev/disk/by-installation | wc -l", "^disk-b\n2\n")
+        self.shows("lsblk -dno SERIAL /dev/$(lsblk -no PKNAME $(findmnt -no SOURCE /var)); ls /dev/disk/by-installation | wc -l", "^disk-b\n2\n")
         assert self.read_identity() == self.identity
 
     def case_a_failed_update_rolls_back_beside_a_retired_disk(self):

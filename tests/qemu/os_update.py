@@ -37,7 +37,7 @@ class Story:
         self.host = host = laptop.Laptop(inputs["tree"], work, self.show)
         quickstart.set_up(options, inputs, host, work)
         host.edit("^version:.*", "version: " + quickstart.images.kubeadm_version(Path(inputs["files"]["/kubelet"]).parent))
-        host.edit("^defaults:$", "update: {everyMinutes: 1440}\ndefaults:")
+        host.edit("^update: .*", "update: {everyMinutes: 1440}")
         host.edit("^    install:$", "    disks: [{disk: {maxGiB: 8}, mount: /var/lib/etcd}]\n    install:\n      trialSeconds: 3600")
         host.edit(r"^machines:.*", f"machines: [{{name: one, role: control-plane, advertiseAddress: {laptop.SERVER}, match: {{mac: '{machine.DEFAULT_MAC}'}}}}]")
         for name, size in (("os", "32G"), ("etcd", "4G")):
