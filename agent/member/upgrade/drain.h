@@ -55,8 +55,10 @@ int drain_forget(
  * where systemd does not run the target. Errors: those of api_each() and systemd_call(); errno. */
 int drain_stop_at_shutdown(const struct drain_target *target, struct err *err) MUST_USE;
 
-/* The two files in /run that such a stop needs. Errors: errno; for the list, those of api_each(). */
+/* Writes the script in /run that such a stop runs. Errors: errno. */
 int drain_write_stop_script(const struct env *env, struct err *err) MUST_USE;
+
+/* Writes the list of containers for that script. Errors: those of api_each(); errno. */
 int drain_write_stop_list(const struct drain_target *target, struct err *err) MUST_USE;
 
 /* Uncordons the node if drain_node() has cordoned it. Blocks for two calls. Errors: those of
