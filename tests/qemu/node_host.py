@@ -216,6 +216,7 @@ class Released(HostLab):
 
     def case_an_installation_gives_the_same_machine(self):
         (self.host.home / ".ssh/known_hosts").unlink()
+        run("truncate", "-s", "13G", WORK / "c")
         with self.boot("c") as console:
             console.says("state=switch", 900, "state=held")
             self.shows("systemctl is-system-running --wait; systemctl start rpc-statd && echo started", "started")
