@@ -94,7 +94,8 @@ class Fresh(HostLab):
         everything = """--config 'devices/global_filter=["a|.*|"]'"""
         self.ssh(f"truncate -s 64M /var/guest; disk=$(losetup -f --show /var/guest); vgcreate {everything} guest $disk; "
                  f"lvcreate {everything} -an -Zn -l 2 guest; losetup -d $disk; vgcreate own /dev/vdb; lvcreate -an -Zn -l 2 own")
-        self.ssh(f"iscsiadm -m discovery -t st -p {laptop.HOST}; iscsiadm -m node -T {TARGET} --login; udevadm settle; "
+        self.ssh(f"iscsiadm -m discovery -t st -p {laptop.HOST}; iscsiadm -m node -T {TARGET} --login; "
+                 "timeout 120 sh -c 'until ls /dev/disk/by-path/*-lun-2; do sleep 1; done'; "
                  "dd if=/var/guest of=$(ls /dev/disk/by-path/*-lun-2) bs=1M count=4 conv=fsync")
         self.ssh(NVME)
         self.ssh("losetup -f /var/guest; sleep 3; udevadm settle; rm -f /run/lvm/*_online/*; udevadm trigger --action=add --subsystem-match=block --settle")
