@@ -61,6 +61,10 @@ for name in shut-down-pods unmount-volumes update-boot-loaders; do
 done
 install -m 644 /build/*.service /usr/lib/systemd/system
 systemctl --quiet enable promenade-boot-loaders.service promenade-shutdown.service
+# Each container is a scope, and systemd would otherwise stop them all as soon as the shutdown begins.
+for prefix in cri-containerd crio docker; do
+	put "/usr/lib/systemd/system/$prefix-.scope.d/promenade-shutdown.conf" '[Unit]' Before=promenade-shutdown.service
+done
 put /usr/lib/systemd/system/promenade-settle.service.d/boot-loaders.conf '[Unit]' OnSuccess=promenade-boot-loaders.service
 
 # By default mdadm adds a late disk to a running array. If both have run separately, the kernel may then take them to be in sync.
