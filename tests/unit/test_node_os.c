@@ -178,7 +178,8 @@ static void random_status_files(void **state UNUSED)
 		for (const char *rest = text.bytes; packages_next(&rest, &package);)
 			buf_printf(&found, "%s=%s ", package.name, package.version);
 		assert_string_equal(buf_text(&found), buf_text(&wanted));
-		text.bytes[draw(&seed, text.len)] = '\0';
+		if (text.len)
+			text.bytes[draw(&seed, text.len)] = '\0';
 		for (const char *rest = text.bytes; packages_next(&rest, &package);)
 			assert_int_equal(package.name[0], 'p');
 	}
