@@ -109,6 +109,9 @@ def record(tree):
 
 def check(expected):
     role, state, data = expected["role"], expected["slot state"], expected["data disk"]
+    # The first boot migrates the name of /var, whose UUID every machine of these releases shares.
+    root = expected["stored"]["root"]
+    root["etc/fstab"] = root["etc/fstab"].replace(f"UUID={small_os.node_disk.VAR_UUID} /var ", f"/dev/disk/by-installation/{state['id']}-var /var ")
     with contextlib.ExitStack() as stack:
         node = Node(stack, netboot.AGENTS["loop"])  # PID 1 must be the static binary
         with node.os.mounted(SLOT_B) as top:
@@ -134,6 +137,7 @@ def check(expected):
         # A reinstallation loses all records. It recognizes its own disk by the GUID, and the data disk by the UUID.
         role["os"]["install"]["generation"] = 2
         node.boot(role, "step=install state=done.*running four")
-        require_same("after a reinstallation", node.read(SLOT_A, "etc/fstab")["etc/fstab"], expected["stored"]["root"]["etc/fstab"])
+        var = run("blkid", "-p", "-sUUID", "-ovalue", f"{node.os.loop}p{VAR}").strip()
+        require_same("after a reinstallation", node.read(SLOT_A, "etc/fstab")["etc/fstab"], re.sub(r"\A\S+", f"UUID={var}", root["etc/fstab"]))
         require_same("the data disk after a reinstallation", node.data_disk(), data)
         require_same("the blocks of the raw disk", os.stat(node.raw.path).st_blocks, 0)

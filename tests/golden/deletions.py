@@ -63,7 +63,7 @@ HARMLESS = {
         "'etcd' needs one of", "a second, empty one", "the OS has no mkfs."),
     "the command only lists the disks, and asks for a confirmation": ("type: erase ", "erase all|NAME"),
     "it is an edit of the operator's own input, and the message quotes what is removed": (
-        "remove pci=nomsi", "remove node.installAgent", "or remove that key", "remove it from the role",
+        "remove pci=nomsi", "keeps running: remove %s", "remove node.installAgent", "or remove that key", "remove it from the role",
         "^remove one", "an invisible character; delete it", "of a web page; delete this line",
         "more follows; delete that", "this one closes; delete it", "delete this []",
         "remove that flag from etcd's static pod", "remove serve.ipxeDrivers", "Docker uses the last value of a key",

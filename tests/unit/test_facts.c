@@ -168,7 +168,7 @@ static void every_field_makes_the_round(void **state)
 	assert_memory_equal(again.swaps, facts.swaps, sizeof(*facts.swaps));
 	assert_memory_equal(&again.target, &facts.target, sizeof(facts.target));
 	/* The members of the structs of facts.h, counted there. */
-	assert_int_equal(seed - 5, 121);
+	assert_int_equal(seed - 5, 123);
 }
 
 static void refuse(const char *text, size_t len, const char *word)
