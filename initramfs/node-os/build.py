@@ -97,7 +97,7 @@ def read_previous(options: argparse.Namespace) -> previous_image.Choices:
         if options.out.is_file() and options.out.stat().st_size:
             return previous_image.read(options.out)
     except ValueError as error:
-        raise ValueError(f"{error}\nTo build without its additional packages, remove that file first.") from error
+        print(f"promenade-node-os: warning: {error}\nNo additional packages are taken from that file, which is replaced.", file=sys.stderr)
     return previous_image.Choices(architectures.TARGET, set())
 
 

@@ -10,6 +10,9 @@ from typing import NamedTuple
 
 import architectures
 
+# Messages of zstd, sfdisk and debugfs that say nothing about the file's contents.
+HOST_FAILURE = "(?i)no space left|quota exceeded|file too large|input/output error|write error|memory"
+
 
 class Choices(NamedTuple):
     arch: architectures.Architecture
@@ -25,12 +28,15 @@ def find_leaves(status: str) -> set[str]:
 
 
 def read(image: Path) -> Choices:
-    """Raises ValueError unless the file is a node OS image."""
+    """Raises ValueError if the file is not a node OS image, and OSError if it may be one but cannot be examined."""
+    image.open("rb").close()
     with tempfile.TemporaryDirectory(prefix="node-os-", dir="/var/tmp") as scratch:
         raw = Path(scratch, "image")
 
         def run(*words: str | Path) -> str:
             done = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False)
+            if done.returncode < 0 or (done.returncode and re.search(HOST_FAILURE, done.stderr)):
+                raise OSError(f"cannot unpack '{image}' in /var/tmp: {done.stderr.strip() or f'{words[0]} was killed'}")
             if done.returncode:
                 raise ValueError(f"cannot read '{image}' as a node OS image: {done.stderr.strip()}")
             return done.stdout

@@ -2,8 +2,11 @@
 # SPDX-License-Identifier: MIT
 """What promenade-node-os takes over from the previous image, and the archive of microcode."""
 import argparse
+import contextlib
+import io
 import os
 import pathlib
+import resource
 import struct
 import sys
 import tempfile
@@ -48,12 +51,21 @@ class Builder(unittest.TestCase):
         self.write_image({})
         self.assertEqual(self.choose()[1], ["cifs-utils"])
 
-    def test_an_unreadable_image_stops_the_build(self):
+    def test_any_other_file_is_replaced_with_a_warning(self):
         self.write_image({})
-        self.out.write_bytes(self.out.read_bytes()[:-20])
-        self.assertRaisesRegex(ValueError, "cannot read .* as a node OS image", self.choose)
-        self.out.write_bytes(b"")
-        self.assertEqual(self.choose("htop")[1], ["htop"])
+        for contents in (self.out.read_bytes()[:-20], b"text"):
+            self.out.write_bytes(contents)
+            with contextlib.redirect_stderr(io.StringIO()) as messages:
+                self.assertEqual(self.choose("htop")[1], ["htop"])
+            self.assertRegex(messages.getvalue(), "warning: cannot read .* as a node OS image")
+
+    def test_a_lack_of_space_does_not_drop_the_packages(self):
+        self.write_image({})
+        limits = resource.getrlimit(resource.RLIMIT_FSIZE)
+        self.addCleanup(resource.setrlimit, resource.RLIMIT_FSIZE, limits)
+        resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, limits[1]))
+        self.assertRaisesRegex(OSError, "cannot unpack", self.choose)
+        resource.setrlimit(resource.RLIMIT_FSIZE, limits)
 
     def test_each_microcode_update_appears_once_and_aligned(self):
         first, second = ((bytes([byte]) * 32 + struct.pack("<I", 1024)).ljust(1024, b"\0") for byte in (1, 2))
