@@ -55,6 +55,16 @@ class Host(slots.Node):
         self.assertEqual(self.read(4, "etc/lvm/lvmlocal.conf"), "filter")
         self.assertEqual({name: self.read(4, name) for name in (*kept, "etc/lvm/lvm.conf")}, {**kept, "etc/lvm/lvm.conf": "two"})
 
+    def test_a_host_with_volume_groups_gets_no_filter_that_could_hide_them(self):
+        kept = {"etc/lvm/lvmlocal.conf": "# no settings\n", "etc/lvm/backup/data": "data {}\n"}
+        self.ask(small_os.make("one", files={"etc/lvm/lvmlocal.conf": kept["etc/lvm/lvmlocal.conf"]}))
+        self.boot("running one")
+        time.sleep(1)
+        self.put(3, {"etc/lvm/backup/data": kept["etc/lvm/backup/data"]})
+        self.ask(small_os.make("two", files={"etc/lvm/lvmlocal.conf": "filter"}))
+        self.boot("running two")
+        self.assertEqual({name: self.read(4, name) for name in kept}, kept)
+
     def test_an_installation_beside_a_retired_disk_has_its_own_ids(self):
         self.install()
         retired, ids = self.disk, self.ids(self.disk)

@@ -104,10 +104,12 @@ class Fresh(HostLab):
         assert "guest" not in self.ssh("dmsetup ls; vgs")
         self.ssh("nvme disconnect-all")
 
-    def case_an_md_array_in_a_volume_stays_stopped(self):
-        said = self.ssh("truncate -s 16M /var/array; disk=$(losetup -f --show /var/array); mdadm --create -q -R -f -l 1 -n 1 /dev/md9 $disk; udevadm settle; "
-                        "mdadm --stop /dev/md9; udevadm trigger --action=add --settle $disk; lsblk -dno FSTYPE $disk; cat /proc/mdstat")
-        assert "linux_raid_member" in said and "loop" not in said, said
+    def case_an_md_array_in_a_volume_starts_only_if_the_host_created_it(self):
+        for creator in ("guest", "$(cat /etc/hostname)"):
+            said = self.ssh(f"file=$(mktemp -p /var); truncate -s 16M $file; disk=$(losetup -f --show $file); "
+                            f"mdadm --create -q -R -f -l 1 -n 1 --homehost={creator} /dev/md9 $disk; udevadm settle; mdadm --stop /dev/md9; "
+                            "udevadm trigger --action=add --settle $disk; udevadm info $disk; cat /proc/mdstat")
+            assert "linux_raid_member" in said and ("raid1 loop" in said) == (creator != "guest"), said
 
     def case_the_power_button_unmounts_volumes(self):
         volume = "/var/lib/kubelet/plugins/iscsi"

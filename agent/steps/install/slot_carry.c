@@ -28,6 +28,10 @@
 #define OF_THE_OS                                                                        \
 	"bin boot dev etc initrd.img initrd.img.old lib lib32 lib64 libx32 lost+found opt proc run sbin sys tmp usr var vmlinuz vmlinuz.old"
 
+#define LVM_BACKUPS                                                                      \
+	"/etc/lvm/backup/*" /* one for each volume group that the host has used */
+#define LVM_FILTER "/etc/lvm/lvmlocal.conf"
+
 static const char *const identity[] = {"/etc/cni", "/etc/fstab", "/etc/hostid",
 	"/etc/hosts", "/etc/iscsi/initiatorname.iscsi", "/etc/kubernetes",
 	"/etc/machine-id", "/etc/nvme/host*", "/etc/openvswitch/system-id.conf",
@@ -35,10 +39,10 @@ static const char *const identity[] = {"/etc/cni", "/etc/fstab", "/etc/hostid",
 /* The devices in fstab depend on these. The new image's version replaces one that nobody has edited. */
 static const char *const storage[] = {"/etc/crypttab", "/etc/cryptsetup-keys.d/*",
 	"/etc/integritytab", "/etc/veritytab", "/etc/iscsi/iscsid.conf",
-	"/etc/iscsi/ifaces", "/etc/iscsi/nodes", "/etc/iscsi/send_targets",
-	"/etc/lvm/devices/*", "/etc/lvm/lvm.conf", "/etc/lvm/lvmlocal.conf",
-	"/etc/mdadm/mdadm.conf", "/etc/multipath", "/etc/multipath.conf",
-	"/etc/nvme/config.json", "/etc/nvme/discovery.conf", "/etc/zfs/zpool.cache"};
+	"/etc/iscsi/ifaces", "/etc/iscsi/nodes", "/etc/iscsi/send_targets", LVM_BACKUPS,
+	"/etc/lvm/devices/*", "/etc/lvm/lvm.conf", LVM_FILTER, "/etc/mdadm/mdadm.conf",
+	"/etc/multipath", "/etc/multipath.conf", "/etc/nvme/config.json",
+	"/etc/nvme/discovery.conf", "/etc/zfs/zpool.cache"};
 /* These can name further files, such as keys and credentials. */
 static const char *const tables[] = {
 	"/etc/fstab", "/etc/crypttab", "/etc/integritytab", "/etc/veritytab"};
@@ -106,17 +110,25 @@ static void list_named_files(
 	}
 }
 
-/* lvm2 installs a file without any setting. If apt did that, it must not replace the image's filter. */
-static bool is_stock_lvm_file(const struct env *env, const char *path)
+static bool has_settings(const struct env *env, const char *path)
 {
 	struct buf text CLEANUP(buf_done) = BUF_INIT;
 
-	if (!str_has_prefix(path, "/etc/lvm/lvm") || env_read(env, path, &text, NULL) < 0)
-		return false;
+	IGNORE_RESULT(env_read(env, path, &text, NULL));
 	for (const char *line = buf_text(&text); *line; line = str_next_line(line))
 		if (line[strcspn(line, "#=\n")] == '=')
-			return false;
-	return true;
+			return true;
+	return false;
+}
+
+/* A host without an LVM filter gets the image's, unless it has volume groups, which that filter might hide. */
+static bool is_own_setting(const struct env *env, const char *path)
+{
+	struct strlist groups CLEANUP(strlist_done) = STRLIST_INIT;
+
+	if (strcmp(path, LVM_FILTER) != 0 || has_settings(env, path))
+		return slot_is_edited(env, path);
+	return fs_glob(env->target_fd, LVM_BACKUPS, &groups) < 0 || groups.count;
 }
 
 int slot_list_settings(const struct env *env, struct strlist *ret)
@@ -134,8 +146,7 @@ int slot_list_settings(const struct env *env, struct strlist *ret)
 
 		for (size_t k = 0; k < ret->count; k++)
 			is_listed |= str_is_beneath(others.items[i], ret->items[k]);
-		if (!is_listed && slot_is_edited(env, others.items[i]) &&
-			!is_stock_lvm_file(env, others.items[i]))
+		if (!is_listed && is_own_setting(env, others.items[i]))
 			strlist_add(ret, others.items[i]);
 	}
 	return others.failed || ret->failed ? -ENOMEM : 0;

@@ -21,7 +21,7 @@
 /* The OS or the agent writes these by itself. */
 static const char *const generated[] = {"/etc/.pwd.lock", "/etc/.updated",
 	"/etc/.resolv.conf*", "/etc/*-", "*promenade*", "/etc/hostname",
-	"/etc/ld.so.cache", "/etc/lvm/archive", "/etc/lvm/backup", "/etc/mtab"};
+	"/etc/ld.so.cache", "/etc/lvm/archive", "/etc/mtab"};
 
 /* The root directory is created with the file system. No file of an image is newer than that. */
 bool slot_is_edited(const struct env *env, const char *path)
