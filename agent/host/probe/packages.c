@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "host/probe/packages.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -39,12 +40,66 @@ bool packages_next(const char **rest, struct package *ret)
 	return false;
 }
 
+/* A tilde sorts before the end of a version, and letters before all other characters. */
+static int rank(char c)
+{
+	if (c == '~')
+		return -1;
+	if (!c || isdigit((unsigned char)c))
+		return 0;
+	return (unsigned char)c + (isalpha((unsigned char)c) ? 0 : 256);
+}
+
+/* Compares alternately text and numbers. */
+static int compare_part(const char *a, const char *b)
+{
+	while (*a || *b) {
+		unsigned long long number_a = 0, number_b = 0;
+
+		for (; rank(*a) || rank(*b); a++, b++)
+			if (*a != *b)
+				return rank(*a) - rank(*b);
+		while (isdigit((unsigned char)*a))
+			number_a = number_a * 10 + (unsigned int)(*a++ - '0');
+		while (isdigit((unsigned char)*b))
+			number_b = number_b * 10 + (unsigned int)(*b++ - '0');
+		if (number_a != number_b)
+			return number_a < number_b ? -1 : 1;
+	}
+	return 0;
+}
+
+/* A version is [EPOCH:]UPSTREAM[-REVISION] (deb-version(7)). Modifies it. */
+static void split_version(char *version, const char *ret[3])
+{
+	const char *epoch = strchr(version, ':') ? strsep(&version, ":") : "";
+	char *hyphen = strrchr(version, '-');
+
+	if (hyphen)
+		*hyphen = '\0';
+	ret[0] = epoch;
+	ret[1] = version;
+	ret[2] = hyphen ? hyphen + 1 : "";
+}
+
+static bool is_newer(struct package a, struct package b)
+{
+	const char *parts_a[3], *parts_b[3];
+	int order = 0;
+
+	split_version(a.version, parts_a);
+	split_version(b.version, parts_b);
+	for (size_t i = 0; i < ARRAY_LEN(parts_a) && !order; i++)
+		order = compare_part(parts_a[i], parts_b[i]);
+	return order > 0;
+}
+
 bool packages_have_newer(const char *status, const struct package *other)
 {
 	struct package package;
 
 	while (packages_next(&status, &package))
 		if (strcmp(package.name, other->name) == 0)
-			return strverscmp(package.version, other->version) > 0;
+			return is_newer(package, *other);
 	return false;
 }
