@@ -206,6 +206,7 @@ def check_node_os_warnings(agent):
         'node: {files: [{path: /etc/systemd/system/a.mount, content: "What = //nas/a\\n"}, {path: /etc/fstab, content: "a /b davfs rw\\n"}]}')
     assert "no ZFS" in said(mount(" zfs"))
     assert "no netplan for wakeonlan" in said("network: {ethernets: {eno1: {dhcp4: true, wakeonlan: true}}}")
+    assert "wakeonlan" not in said("network: {ethernets: {eno1: {dhcp4: true, wakeonlan: false}}}")
     assert "which os.pivot keeps running" in said("os: {cmdline: iommu=pt, pivot: switch-root}")
     for keys in (mount("nfs4"), xfs, "os: {cmdline: iommu=pt}", "os: {cmdline: installed, pivot: switch-root}"):
         assert not re.search("lacks packages|does not reach", said(keys))

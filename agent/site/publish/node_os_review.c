@@ -94,13 +94,21 @@ static void review_file(struct review *review, const char *name, const char *tex
 	}
 }
 
+static bool uses_wake_on_lan(const json_t *role)
+{
+	json_t *nics = (json_t *)json_find(role, "network.ethernets");
+
+	for (void *at = json_object_iter(nics); at; at = json_object_iter_next(nics, at))
+		if (json_is_true(json_find(json_object_iter_value(at), "wakeonlan")))
+			return true;
+	return false;
+}
+
 static void review_packages(struct review *review, const json_t *role)
 {
 	const json_t *disks = json_find(role, "os.disks"),
 		     *units = json_find(role, "node.units"),
 		     *files = json_find(role, "node.files");
-	json_t *nics = (json_t *)json_find(role, "network.ethernets"), *nic;
-	const char *key;
 
 	if (strcmp(json_find_text(role, "node.engine.name"), "docker") == 0)
 		require(review, "docker.io", "node.engine");
@@ -116,11 +124,9 @@ static void review_packages(struct review *review, const json_t *role)
 	for (size_t i = 0; i < json_array_size(files); i++)
 		review_file(review, json_text_at(json_array_get(files, i), "path"),
 			json_text_at(json_array_get(files, i), "content"));
-	json_object_foreach(nics, key,
-		nic) if (json_object_get(nic, "wakeonlan") &&
-			 !has_package(review,
-				 "netplan.io")) screen_say_once(review->site->screen,
-		"warning: the node OS has no netplan for wakeonlan: run 'ethtool -s NIC wol g' in a unit instead");
+	if (uses_wake_on_lan(role) && !has_package(review, "netplan.io"))
+		screen_say_once(review->site->screen,
+			"warning: the node OS has no netplan for wakeonlan: run 'ethtool -s NIC wol g' in a unit instead");
 }
 
 /* Returns the key that keeps the netboot kernel running although the role adds parameters, or NULL. */
