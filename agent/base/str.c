@@ -86,6 +86,16 @@ int buf_add_list(struct buf *buf, const struct strlist *list, const char *separa
 	return buf->failed ? -ENOMEM : 0;
 }
 
+int buf_add_shell_escaped(struct buf *buf, const char *text)
+{
+	for (; *text; text++)
+		if (*text == '\'')
+			buf_add_str(buf, "'\\''");
+		else
+			buf_add(buf, text, 1);
+	return buf->failed ? -ENOMEM : 0;
+}
+
 const char *buf_text(const struct buf *buf)
 {
 	return buf->bytes ? buf->bytes : "";
@@ -389,6 +399,15 @@ int buf_add_shown(struct buf *buf, const char *text)
 	(void)str_show(buf->bytes + buf->len, room, text);
 	buf->len += strlen(buf->bytes + buf->len);
 	return 0;
+}
+
+uint64_t str_hash(const char *bytes, size_t len)
+{
+	uint64_t hash = 0xcbf29ce484222325U;
+
+	for (size_t i = 0; i < len; i++)
+		hash = (hash ^ (unsigned char)bytes[i]) * 0x100000001b3U;
+	return hash;
 }
 
 void str_hex32(const uint8_t bytes[32], char hex[65])

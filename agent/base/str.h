@@ -41,6 +41,9 @@ int buf_add_str(struct buf *buf, const char *text);
 /* Appends formatted text. Errors: -ENOMEM. */
 int buf_printf(struct buf *buf, const char *fmt, ...) PRINTF(2, 3);
 
+/* Appends text for the inside of a shell's single quotes. Errors: -ENOMEM. */
+int buf_add_shell_escaped(struct buf *buf, const char *text);
+
 /* The text, "" when empty; valid until the next change. */
 const char *buf_text(const struct buf *buf) MUST_USE;
 
@@ -183,6 +186,9 @@ bool str_show_args(char *dest, size_t size, const char *fmt, va_list args) PRINT
 
 /* Appends text as str_show() makes it. Errors: -ENOMEM. */
 int buf_add_shown(struct buf *buf, const char *text);
+
+/* FNV-1a with 64 bits. It is not a cryptographic hash. */
+uint64_t str_hash(const char *bytes, size_t len) MUST_USE;
 
 /* 64 lower-case hex digits of 32 bytes into hex[65]. */
 void str_hex32(const uint8_t bytes[32], char hex[65]);

@@ -14,22 +14,12 @@
 #define STOP_LIST "run/promenade/containers"
 #define DEFAULT_GRACE_S 30
 
-/* Appends text for the inside of a shell's single quotes. */
-static void add_escaped(struct buf *script, const char *text)
-{
-	for (; *text; text++)
-		if (*text == '\'')
-			buf_add_str(script, "'\\''");
-		else
-			buf_add(script, text, 1);
-}
-
 /* Appends one shell word that consists of these parts, which end with NULL. */
 static void add_word(struct buf *script, const char *const *parts)
 {
 	buf_add_str(script, " '");
 	for (; *parts; parts++)
-		add_escaped(script, *parts);
+		buf_add_shell_escaped(script, *parts);
 	buf_add_str(script, "'");
 }
 
@@ -82,7 +72,7 @@ static void add_request(struct buf *script, const json_t *request,
 					 json_text_at(header, "value"), NULL});
 	}
 	buf_printf(script, " '%s://", is_tls ? "https" : "http");
-	add_escaped(script, address.text);
+	buf_add_shell_escaped(script, address.text);
 	buf_printf(script, ":%" JSON_INTEGER_FORMAT "%s", json_integer_value(port),
 		*path == '/' ? "" : "/");
 	for (; *path; path++)
@@ -194,6 +184,7 @@ int drain_write_stop_list(const struct drain_target *target, struct err *err)
 int drain_stop_at_shutdown(const struct drain_target *target, struct err *err)
 {
 	static const char *const start[] = {"start", STOP_UNIT, NULL};
+	static const char *const runtimes[] = {"cri-containerd", "crio", "docker"};
 	struct env *env = target->env;
 
 	if (!probe_is_own_kernel(env) || !systemd_runs(env))
@@ -202,5 +193,12 @@ int drain_stop_at_shutdown(const struct drain_target *target, struct err *err)
 	TRY(drain_write_stop_script(env, err));
 	TRY(env_write_run(env, "run/systemd/system/" STOP_UNIT,
 		BUF_OF(unit_text(STOP_UNIT)), 0644, err));
+	/* With the systemd cgroup driver, each container is a scope, which would be stopped as soon as the shutdown begins. */
+	for (size_t i = 0; i < ARRAY_LEN(runtimes); i++)
+		TRY(env_write_run(env,
+			PATH("run/systemd/system/%s-.scope.d/promenade-stop-pods.conf",
+				runtimes[i]),
+			BUF_OF("[Unit]\nBefore=" STOP_UNIT "\n"), 0644, err));
+	TRY(systemd_call(env, (const char *const[]){"daemon-reload", NULL}, err));
 	return systemd_call(env, start, err);
 }
