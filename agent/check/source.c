@@ -18,19 +18,9 @@
 /* Bytes of a PCI configuration space that are read: its standard header. */
 #define CONFIG_BYTES 64U
 
-static uint64_t hash_of(const char *key, bool later)
-{
-	uint64_t hash = later ? 0xcbf29ce484222326ULL : 0xcbf29ce484222325ULL;
-
-	/* FNV-1a */
-	for (const char *p = key; *p; p++)
-		hash = (hash ^ (uint8_t)*p) * 0x100000001b3ULL;
-	return hash;
-}
-
 static size_t slot_of(const struct source *source, const char *key, bool later)
 {
-	size_t slot = (size_t)hash_of(key, later) & (source->room - 1);
+	size_t slot = (size_t)(str_hash(key, strlen(key)) + later) & (source->room - 1);
 
 	while (source->answers[slot].key &&
 		(source->answers[slot].later != later ||

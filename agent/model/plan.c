@@ -7,6 +7,7 @@
 
 #include "base/architecture.h"
 #include "formats/version.h"
+#include "model/cmdline.h"
 #include "model/disk/slots.h"
 #include "model/storage.h"
 #include "role/cloud/variables.h"
@@ -215,7 +216,7 @@ static bool follows_newer_kernel(
 	return role->os.pivot == ROLE_PIVOT_AUTOMATIC &&
 	       strcmp(role->os.init, "/sbin/init") == 0 &&
 	       (!cmdline || strcmp(cmdline, "installed") == 0 ||
-		       strstr(cmdline, "root=") || has_slots(plan, role)) &&
+		       cmdline_names_root(cmdline) || has_slots(plan, role)) &&
 	       version_parse(facts->kernel, &running) == 0 &&
 	       version_parse(facts->target.newest_kernel, &installed) == 0 &&
 	       (version_compare(&installed, &running) > 0 ||

@@ -417,8 +417,8 @@ ROLE = [
         How the installed OS is started. `switch-root` keeps the running kernel, `kexec` starts the installed kernel,
         and `reboot` uses the firmware and boot loader. `reboot` happens once per serial: if the prepared machine
         netboots again, it uses `kexec` if `cmdline` is set, otherwise `switch-root`. Default: `kexec` if the OS has a
-        newer kernel than the netboot image, otherwise `switch-root`. A custom `init`, or a `cmdline` without `root=`
-        on another OS than the node OS, also implies `switch-root`."""),
+        newer kernel than the netboot image or `cmdline` adds parameters to the node OS, otherwise `switch-root`.
+        A custom `init`, or a `cmdline` without `root=` on another OS than the node OS, also implies `switch-root`."""),
     Key("os.cmdline", CMDLINE, "cmdline", """
         Kernel parameters. On the node OS, give only those to add, without `root=`; node-os.md has the details. On another
         OS, they are the whole command line for kexec, including `root=`. The default, `installed`, takes the kernel, initramfs and

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /* Kernel parameters of the node OS, and which of two builds is the newer one. */
+#include "base/fs.h"
 #include "formats/boot_menu.h"
 #include "host/probe/packages.h"
 #include "host/probe/probe.h"
 #include "member/upgrade/next.h"
 #include "model/cmdline.h"
+#include "model/disk/slots.h"
 #include "steps/install/node_os.h"
 #include "unit/temp_root.h"
 
@@ -71,7 +73,7 @@ static void any_value_survives_the_boot_entry(void **state UNUSED)
 	}
 	write_entry(&root, &(struct role){.os.cmdline = (char[]){"root=/dev/b"}}, &plain);
 	assert_string_equal(plain.bytes, PLAIN_MENU);
-	assert_false(slot_entry_has_parameters(&root.env));
+	assert_false(fs_exists(root.env.target_fd, SLOTS_PARAMETERS_PATH));
 	temp_root_close(&root);
 }
 
@@ -216,6 +218,45 @@ static void a_newer_build_is_noticed(void **state UNUSED)
 	assert_false(is_newer("linux-image-6.12.9+deb13-amd64", "6.12.9-8"));
 	assert_true(is_newer("intel-microcode", "3.20261110.1~deb13u1"));
 	assert_false(is_newer("intel-microcode", "3.20260925.1~deb13u1"));
+	assert_true(is_newer("intel-microcode", "3.20260925.1"));
+}
+
+static void random_versions_are_ordered_as_by_dpkg(void **state UNUSED)
+{
+	static const char *const pieces[] = {
+		"0", "1", "02", "10", "~", "+", ".", "a", "Z", "-1"};
+	struct buf script CLEANUP(buf_done) = BUF_INIT;
+	struct temp_root root;
+	unsigned int seed = 64;
+
+	for (int i = 0; i < 300; i++) {
+		struct package pair[2] = {{"p", ""}, {"p", ""}};
+
+		for (size_t k = 0; k < ARRAY_LEN(pair); k++) {
+			struct buf version CLEANUP(buf_done) = BUF_INIT;
+
+			buf_add_str(&version, draw(&seed, 8) ? "1" : "1:1");
+			for (size_t left = draw(&seed, 5); left; left--)
+				buf_add_str(
+					&version, pieces[draw(&seed, ARRAY_LEN(pieces))]);
+			assert_true(str_copy(pair[k].version, sizeof(pair[k].version),
+				buf_text(&version)));
+		}
+		buf_printf(&script, "dpkg --compare-versions %s %s %s && ",
+			pair[0].version,
+			packages_have_newer(
+				PATH("Package: p\nStatus: install ok installed\nVersion: %s\n",
+					pair[0].version),
+				&pair[1])
+				? "gt"
+				: "le",
+			pair[1].version);
+	}
+	temp_root_open(&root);
+	temp_root_text(&root, "compare",
+		buf_add_str(&script, "true") == 0 ? script.bytes : "false");
+	temp_root_shell(&root, "sh compare");
+	temp_root_close(&root);
 }
 
 int main(void)
@@ -225,6 +266,7 @@ int main(void)
 		cmocka_unit_test(parameters_are_tried_once),
 		cmocka_unit_test(failed_parameters_stop_the_rollout),
 		cmocka_unit_test(random_status_files),
+		cmocka_unit_test(random_versions_are_ordered_as_by_dpkg),
 		cmocka_unit_test(a_newer_build_is_noticed)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

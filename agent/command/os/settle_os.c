@@ -150,7 +150,7 @@ int settle_os(struct service *service, struct survey *survey, struct err *err)
 		/* A node that joins in this boot may be NotReady for other reasons, such as a missing pod network. */
 		const bool is_lenient = slot_state_is_of_parameters(state) &&
 					fs_line_is(node->env.target_fd, RECORD_OS_UPDATE,
-						"no member yet");
+						SLOT_UPDATE_BEFORE_JOIN);
 
 		facts.answer.code = await_node(node, is_lenient, &facts.answer);
 		facts.has_answer = true;

@@ -161,7 +161,7 @@ int survey_read(struct env *env, const struct role *role, const struct buf *text
 	facts->leave_is_due = leave_is_due(env, role);
 	TRY(upgrade_digest(buf_text(text), text->len, facts->role, err));
 	facts->has_other_settings = has_other_settings(env, role, survey);
-	facts->has_parameters = slot_entry_has_parameters(env);
+	facts->has_parameters = fs_exists(env->target_fd, SLOTS_PARAMETERS_PATH);
 	facts->has_other_parameters = slot_entry_differs(env, role);
 	facts->has_same_cmdline =
 		role->os.cmdline && survey->earlier.os.cmdline &&

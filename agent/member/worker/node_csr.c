@@ -24,10 +24,8 @@ static const char *const usages[] = {
  * with this name is ours: the answer to an earlier POST was lost. */
 static void set_name(struct node_csr *csr, const char *node)
 {
-	uint64_t hash = 14695981039346656037ULL;
+	const uint64_t hash = str_hash(csr->request.bytes, csr->request.len);
 
-	for (size_t i = 0; i < csr->request.len; i++)
-		hash = (hash ^ (unsigned char)csr->request.bytes[i]) * 1099511628211ULL;
 	(void)snprintf(csr->name, sizeof(csr->name), "node-csr-%s-%08" PRIx32, node,
 		(uint32_t)(hash ^ hash >> 32));
 }

@@ -270,13 +270,11 @@ static void take_nics(struct rack_machine *machine, const json_t *nics)
 	}
 }
 
-/* FNV-1a, cut to what JSON numbers hold exactly. */
+/* The result is cut to what JSON numbers hold exactly. */
 static int64_t hash_name(const char *name)
 {
-	uint64_t hash = *name ? 0xcbf29ce484222325U : 0;
+	const uint64_t hash = *name ? str_hash(name, strlen(name)) : 0;
 
-	for (; *name; name++)
-		hash = (hash ^ (unsigned char)*name) * 0x100000001b3U;
 	return (int64_t)((hash ^ hash >> 32) & ((1ULL << 53) - 1));
 }
 

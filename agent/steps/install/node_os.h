@@ -8,14 +8,14 @@
 /* In a boot entry, the parameters of os.cmdline follow this word, which the kernel ignores. */
 #define SLOT_ENTRY_MARK " promenade.parameters"
 
+/* RECORD_OS_UPDATE holds this line if the machine was not in its cluster when the update began. */
+#define SLOT_UPDATE_BEFORE_JOIN "no member yet"
+
 /* Packs the guard of a trial into an archive for the OS's initramfs, and adds its parameters to cmdline. Errors: E_KERNEL, errno. */
 int slot_trial_pack(const struct step_context *context, struct buf *archive,
 	char *cmdline, size_t size, struct err *err) MUST_USE;
 
-/* True if the target's boot entry has parameters of os.cmdline. */
-bool slot_entry_has_parameters(const struct env *env) MUST_USE;
-
-/* True if those are not the parameters that the role adds. */
+/* True if the target's boot entry does not have exactly the parameters that the role adds. */
 bool slot_entry_differs(const struct env *env, const struct role *role) MUST_USE;
 
 /* Adds the edits that put the role's parameters into the boot entry. Errors: errno. */

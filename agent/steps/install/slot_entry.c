@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#include "base/fs.h"
 #include "model/cmdline.h"
 #include "model/disk/slots.h"
 #include "steps/install/slot_parts.h"
@@ -17,11 +16,7 @@ static void add_quoted(struct buf *ret, const char *text)
 	const char *quote = text[strspn(text, PLAIN)] ? "'" : "";
 
 	buf_add_str(ret, quote);
-	for (; *text; text++)
-		if (*text == '\'')
-			buf_add_str(ret, "'\\''");
-		else
-			buf_add(ret, text, 1);
+	buf_add_shell_escaped(ret, text);
 	buf_add_str(ret, quote);
 }
 
@@ -45,11 +40,6 @@ static int format(const struct role *role, struct buf *ret_words,
 		"# Written by promenade from os.cmdline.\nGRUB_CMDLINE_LINUX_DEFAULT=\"$GRUB_CMDLINE_LINUX_DEFAULT\"");
 	add_quoted(ret_defaults, buf_text(ret_words));
 	return OOM_IF(buf_add_str(ret_defaults, "\n") < 0 || ret_words->failed, err);
-}
-
-bool slot_entry_has_parameters(const struct env *env)
-{
-	return fs_exists(env->target_fd, SLOTS_PARAMETERS_PATH);
 }
 
 bool slot_entry_differs(const struct env *env, const struct role *role)

@@ -60,7 +60,7 @@ static int slot_compute(struct step_context *context, struct edits *ret, struct 
 	edits_add_record(ret, RECORD_SLOT, BUF_OF(record.text), "which slot this is");
 	if (next->os == OS_WRITE || next->os == OS_TRY_PARAMETERS)
 		edits_add_record(ret, RECORD_OS_UPDATE,
-			BUF_OF(next->is_member ? "" : "no member yet\n"),
+			BUF_OF(next->is_member ? "" : SLOT_UPDATE_BEFORE_JOIN "\n"),
 			"an update begins");
 	else if (next->os == OS_NOTHING || next->os == OS_FORGET)
 		edits_add_absent(ret, RECORD_OS_UPDATE, "no update is in progress");
