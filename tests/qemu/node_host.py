@@ -66,6 +66,7 @@ class Fresh(HostLab):
         self.console = self.boot("ad").__enter__()
         self.console.says("kexec into .* on trial", 900, "state=held|state=failed")
         self.terminal.says("works with its new kernel parameters", 900)
+        assert "warning: one:" not in self.terminal.text
         self.check_parameters()
         assert self.ssh("systemctl is-system-running --wait || systemctl --failed") == "running\n"
 

@@ -69,7 +69,9 @@ static void look_in_line(const struct env *env, const struct place *at, const ch
 
 		len = strcspn(line, " \t;&|(){}'\"`");
 		(void)snprintf(path, sizeof(path), "%.*s", (int)len, line);
-		if (!swap_has_switch(path))
+		/* That script activates only the entries of fstab, which this step disables. */
+		if (!swap_has_switch(path) &&
+			!str_has_suffix(path, "/open-iscsi/activate-storage.sh"))
 			look_in_file(env, path, false, ret);
 	}
 }
