@@ -33,9 +33,9 @@
 #define LVM_FILTER "/etc/lvm/lvmlocal.conf"
 
 static const char *const identity[] = {"/etc/cni", "/etc/fstab", "/etc/hostid",
-	"/etc/hosts", "/etc/iscsi/initiatorname.iscsi", "/etc/kubernetes",
-	"/etc/machine-id", "/etc/nvme/host*", "/etc/openvswitch/system-id.conf",
-	RECORD_ETC_DIR, "/etc/ssh/ssh_host_*"};
+	"/etc/hosts", "/etc/.hosts.promenade-saved", "/etc/iscsi/initiatorname.iscsi",
+	"/etc/kubernetes", "/etc/machine-id", "/etc/nvme/host*",
+	"/etc/openvswitch/system-id.conf", RECORD_ETC_DIR, "/etc/ssh/ssh_host_*"};
 /* The devices in fstab depend on these. The new image's version replaces one that nobody has edited. */
 static const char *const storage[] = {"/etc/crypttab", "/etc/cryptsetup-keys.d/*",
 	"/etc/integritytab", "/etc/veritytab", "/etc/iscsi/iscsid.conf",
