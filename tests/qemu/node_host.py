@@ -99,7 +99,8 @@ class Fresh(HostLab):
                  "timeout 120 sh -c 'until ls /dev/disk/by-path/*-lun-2; do sleep 1; done'; "
                  "dd if=/var/guest of=$(ls /dev/disk/by-path/*-lun-2) bs=1M count=4 conv=fsync")
         self.ssh(NVME)
-        self.ssh("losetup -f /var/guest; sleep 3; udevadm settle; rm -f /run/lvm/*_online/*; udevadm trigger --action=add --subsystem-match=block --settle")
+        # With --settle, the trigger would wait for ever for NVMe's hidden path device.
+        self.ssh("losetup -f /var/guest; sleep 3; udevadm settle; rm -f /run/lvm/*_online/*; udevadm trigger --action=add --subsystem-match=block; udevadm settle")
         assert self.ssh("lsblk -dno FSTYPE | grep -c LVM2_member") == "4\n"
         self.shows("dmsetup ls", "own-lvol0")
         assert "guest" not in self.ssh("dmsetup ls; vgs")

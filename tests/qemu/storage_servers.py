@@ -10,7 +10,8 @@ sys.path.append(str(TOP / "tests/cluster/images"))
 import images  # noqa: E402
 
 TARGET, EXPORT = "iqn.2026-01.example:volumes", "/export"
-GANESHA = f"""NFS_CORE_PARAM {{ Protocols = 3, 4; Enable_RQUOTA = false; mount_path_pseudo = true; allow_set_io_flusher_fail = true; }}
+# A request over UDP gets no answer, and sends NFS-Ganesha into an endless loop.
+GANESHA = f"""NFS_CORE_PARAM {{ Protocols = 3, 4; Enable_RQUOTA = false; Enable_UDP = false; mount_path_pseudo = true; allow_set_io_flusher_fail = true; }}
 NFSV4 {{ Graceless = true; Only_Numeric_Owners = true; }}
 NFS_KRB5 {{ Active_krb5 = false; }}
 EXPORT {{ Export_Id = 1; Path = {EXPORT}; Pseudo = {EXPORT}; Access_Type = RW; Squash = No_Root_Squash; SecType = sys; FSAL {{ Name = VFS; }} }}
