@@ -64,7 +64,7 @@ class Lab:
         slot_images.serve(self.host, self.terminal, "second")
         with self.boot(disks) as console:
             console.says("on trial", 900, "state=failed")
-            self.terminal.says("works with its new OS", 900)
+            self.shows("promenade status", "works with its new OS")  # the terminal shows a degraded mirror instead
             self.shows("cat /usr/lib/variant /var/data; pgrep -c promenade-guard; sync", r"^seconddata\n(.*\n)*0\n")
 
 
