@@ -13,6 +13,7 @@ import node_disk  # noqa: E402
 
 MENU = "/boot/grub/grub.cfg"
 LOADERS = ("/usr/lib/shim/shimx64.efi.signed", "/usr/lib/grub/x86_64-efi-signed/grubx64.efi.signed")
+NAME_OFFSET = 78
 # Kernel parameters for an emulated CPU, which qemu/rig.py explains.
 EMULATED = "no_timer_check mitigations=off norandmaps systemd.default_device_timeout_sec=600"
 PANICS = {"/usr/sbin/init": "#!/bin/sh\nexit 1\n"}
@@ -33,11 +34,13 @@ def make(path, files=None, slot_mib=4096, source=TOP / "build/node-os.raw.zst"):
         script.write_text(text)
         script.chmod(0o755)
         run("debugfs", "-w", "-f", "-", f"{path}?offset={root['start'] * 512}", input=f"rm {name}\nwrite {script} {name}\n")
-    # Bytes after the end of a boot loader make it another one, which starts just the same without Secure Boot.
+    # The name, in the text of its DOS stub, makes a boot loader another one, which starts just the same without Secure Boot.
     for name in LOADERS:
         loader = path.with_suffix(".file")
         run("debugfs", "-R", f"dump {name} {loader}", f"{path}?offset={root['start'] * 512}")
-        loader.write_bytes(loader.read_bytes() + path.stem.encode())
+        data = loader.read_bytes()
+        assert data[NAME_OFFSET:].startswith(b"This program"), name
+        loader.write_bytes(data[:NAME_OFFSET] + path.stem.encode() + data[NAME_OFFSET + len(path.stem):])
         run("debugfs", "-w", "-f", "-", f"{path}?offset={root['start'] * 512}", input=f"rm {name}\nwrite {loader} {name}\n")
     node_disk.write_slot_state(path, True, slot_mib)
     return path.name

@@ -117,8 +117,9 @@ class Mirror(Lab):
                 self.shows("grep -la p.r.o.m.e.n.a.d.e /sys/firmware/efi/efivars/Boot0* | wc -l", "^2\n")
 
     def check_loaders(self, variant):
-        """Each loader of a variant ends with its name."""
-        self.shows("for disk in a b; do mount -o ro /dev/vd${disk}2 /mnt && tail -qc 6 /mnt/EFI/*/*.[eE][fF][iI]; umount /mnt; done", f"^({variant}){{8}}$")
+        """Each loader of a variant has its name in it."""
+        read = f"for file in /mnt/EFI/*/*.[eE][fF][iI]; do dd if=$file bs=1 skip={slot_images.NAME_OFFSET} count={len(variant)} status=none; done"
+        self.shows(f"for disk in a b; do mount -o ro /dev/vd${{disk}}2 /mnt && {read}; umount /mnt; done", f"^({variant}){{8}}$")
 
     def case_update_with_a_disk_missing(self):
         self.update("a")
