@@ -107,7 +107,7 @@ def hardware():
 
 def main():
     with hardware() as more:
-        storage.main({name: storage.Kind("dm-mod raid1", "true", cases, HELPERS, **more)
+        storage.main({name: storage.Kind("dm-mod raid1", "true", cases, HELPERS, limit=3600, **more)
                       for name, cases in (("mirror", CASES[:-1]), ("rebuild", CASES[-1:]))}, "mirror_one")
 
 

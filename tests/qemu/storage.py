@@ -88,6 +88,7 @@ class Kind:
     programs: tuple = ()  # beside PROGRAMS
     disk_mib: int = 64  # of vda, vdb, vdc and each DRIVE
     discard: str = "ignore"  # what QEMU does when they are trimmed
+    limit: int = LIMIT
 
 
 # lv NAME WORDS... makes a volume of 24 MiB; root has the file system that is looked for.
@@ -486,7 +487,7 @@ def run(name, kind, cases, action):
         accel=accel.choose(kernel, os.path.join(TOP, "build", "qemu")), extra=extra,
         cmdline="console=ttyS0 quiet no_timer_check mitigations=off norandmaps")
     with machine.Machine(spec) as vm:
-        vm.run(LIMIT, until="^the end")
+        vm.run(kind.limit, until="^the end")
     with open(f"{folder}/console.log", encoding="utf-8", errors="replace") as file:
         return [line.strip() for line in file]
 
