@@ -28,8 +28,8 @@
 #define OF_THE_OS                                                                        \
 	"bin boot dev etc initrd.img initrd.img.old lib lib32 lib64 libx32 lost+found opt proc run sbin sys tmp usr var vmlinuz vmlinuz.old"
 
-#define LVM_BACKUPS                                                                      \
-	"/etc/lvm/backup/*" /* one for each volume group that the host has used */
+/* LVM keeps one for each volume group that the host has used. */
+#define LVM_BACKUPS "/etc/lvm/backup/*"
 #define LVM_FILTER "/etc/lvm/lvmlocal.conf"
 
 static const char *const identity[] = {"/etc/cni", "/etc/fstab", "/etc/hostid",
