@@ -4,9 +4,11 @@
 #include "formats/boot_menu.h"
 #include "host/probe/packages.h"
 #include "host/probe/probe.h"
+#include "host/volume/mirror.h"
 #include "member/upgrade/next.h"
 #include "model/cmdline.h"
 #include "model/disk/slots.h"
+#include "model/raid.h"
 #include "steps/install/node_os.h"
 #include "unit/temp_root.h"
 
@@ -259,12 +261,40 @@ static void random_versions_are_ordered_as_by_dpkg(void **state UNUSED)
 	temp_root_close(&root);
 }
 
+/* In this superblock, every device number but one belongs to a member. */
+static void a_spare_never_gets_the_number_of_a_member(void **state UNUSED)
+{
+	const struct fact_partition member = {.path = "/a",
+					    .number = SLOT_A,
+					    .size_bytes = 4 << 20},
+				    spare = {.path = "/b",
+					    .size_bytes = member.size_bytes};
+	const unsigned long long offset = raid_place(1, member.size_bytes);
+	struct err err = ERR_INIT;
+	struct temp_root root;
+
+	temp_root_open(&root);
+	temp_root_shell(&root, "truncate -s 4M a b");
+	assert_int_equal(mirror_create(&root.env, &member, &err), 0);
+	temp_root_shell(&root,
+		PATH("(head -c 154 /dev/zero; printf '\\377\\377'; head -c 100 /dev/zero) | dd of=a bs=1 seek=%llu conv=notrunc status=none",
+			offset + 256));
+	for (int i = 0; i < 3; i++) {
+		/* No array runs here, so only the superblock is written. */
+		assert_true(mirror_add(&root.env, &member, &spare, &err) < 0);
+		temp_root_shell(&root,
+			PATH("[ $(od -An -tu1 -N1 -j%llu b) = 77 ]", offset + 160));
+	}
+	temp_root_close(&root);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(any_value_survives_the_boot_entry),
 		cmocka_unit_test(parameters_are_tried_once),
 		cmocka_unit_test(failed_parameters_stop_the_rollout),
+		cmocka_unit_test(a_spare_never_gets_the_number_of_a_member),
 		cmocka_unit_test(random_status_files),
 		cmocka_unit_test(random_versions_are_ordered_as_by_dpkg),
 		cmocka_unit_test(a_newer_build_is_noticed)};

@@ -102,13 +102,33 @@ static int control(const struct env *env, const char *array, unsigned long reque
 		       : 0;
 }
 
+/*
+ * The first device number from start on that has no role in the array. The superblock may still list a disk that is gone. The kernel
+ * takes the roles from the newest superblock, so after a power failure a blank disk with that number would count as complete.
+ */
+static uint32_t find_unused_number(const union superblock *super, unsigned int start)
+{
+	const unsigned char *roles = super->bytes + sizeof(super->fields);
+	uint32_t number = 0;
+
+	for (unsigned int i = 0; i < DEVICES; i++) {
+		number = (start + i) % DEVICES;
+		if (number != le32toh(super->fields.dev_number) &&
+			(number >= le32toh(super->fields.max_dev) ||
+				le_read(roles + number * sizeof(uint16_t), 2) >=
+					MD_DISK_ROLE_MAX))
+			break;
+	}
+	return number;
+}
+
 int mirror_add(const struct env *env, const struct fact_partition *member,
 	const struct fact_partition *spare, struct err *err)
 {
 	mdu_disk_info_t info = {.raid_disk = -1};
 	union superblock super;
 	struct stat status;
-	uint8_t distance = 0;
+	uint8_t start = 0;
 
 	if (!read_superblock(env, member, &super) ||
 		fs_stat(env->run_fd, spare->path, true, &status) < 0)
@@ -117,10 +137,8 @@ int mirror_add(const struct env *env, const struct fact_partition *member,
 	if (spare->holder[0])
 		TRY(control(env, spare->holder, (unsigned long)STOP_ARRAY, NULL, err));
 	/* A random number, so that the disk which was replaced is not mistaken for this one if it returns. */
-	TRY(random_bytes(&distance, sizeof(distance), err));
-	super.fields.dev_number = htole32(
-		(le32toh(super.fields.dev_number) + 1 + distance % (DEVICES - 1)) %
-		DEVICES);
+	TRY(random_bytes(&start, sizeof(start), err));
+	super.fields.dev_number = htole32(find_unused_number(&super, start));
 	TRY(write_superblock(env, spare, &super, false, err));
 	info.major = (int)major(status.st_rdev);
 	info.minor = (int)minor(status.st_rdev);
