@@ -75,7 +75,7 @@ def case_an_edit_cancels_only_what_it_no_longer_needs():
         kubelet, _ = server.hold(r"cdn.*v1\.34\.3.*kubelet$"), server.hold(r"cdn.*other\.tgz$")
         write(*machines, version="1.34.3", serve={"sources": {"cni": "https://mirror.example/other.tgz"}}, **FETCHING)
         awaits_view(lambda found: found.get("progress", {}).get("done") == 4)
-        assert len(list(ARTIFACTS.glob("unfinished/*"))) == 2
+        until(lambda: len(list(ARTIFACTS.glob("unfinished/*"))) == 2)
         save("version: [")
         awaits_state("refused")
         write(*machines, Machine("w2", 22), version="1.34.3", **FETCHING)
