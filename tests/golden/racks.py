@@ -207,6 +207,9 @@ def check_node_os_warnings(agent):
     assert "no ZFS" in said(mount(" zfs"))
     assert "no netplan for wakeonlan" in said("network: {ethernets: {eno1: {dhcp4: true, wakeonlan: true}}}")
     assert "wakeonlan" not in said("network: {ethernets: {eno1: {dhcp4: true, wakeonlan: false}}}")
+    for version, sources, warns in (("1.22.17", "", True), ("1.23.17", "", False), ("1.22.17", "containerd: 'https://a.example/containerd-1.7.27.tar.gz'", False)):
+        text = f"version: '{version}'\nserve: {{nodeOS: true, sources: {{{sources}}}}}\n{ONE}"
+        assert ("containerd 2 cannot run" in commands.output(agent, "validate", "-", input=text)) == warns, text
     assert "which os.pivot keeps running" in said("os: {cmdline: iommu=pt, pivot: switch-root}")
     for keys in (mount("nfs4"), xfs, "os: {cmdline: iommu=pt}", "os: {cmdline: installed, pivot: switch-root}"):
         assert not re.search("lacks packages|does not reach", said(keys))

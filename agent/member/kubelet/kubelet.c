@@ -122,6 +122,7 @@ static int collect_flags(
 	const struct role_node *node = &context->role->node;
 	const struct role_kubelet *kubelet = &node->kubelet;
 	const char *socket = sockets[node->engine];
+	const unsigned int minor = params_kubelet_minor(context->role);
 	struct buf labels CLEANUP(buf_done) = BUF_INIT,
 			  taints CLEANUP(buf_done) = BUF_INIT;
 	struct strlist all_taints CLEANUP(strlist_done) = STRLIST_INIT;
@@ -140,6 +141,9 @@ static int collect_flags(
 	TRY(OOM_IF(labels.failed || taints.failed || all_taints.failed, err));
 	add_flag(
 		flags, kubelet, "config-dir", kubelet->config ? KUBELET_DROP_IN_DIR : "");
+	/* Until 1.23, kubelet uses dockershim by default, whatever the endpoint is. */
+	if (node->engine == ROLE_ENGINE_CONTAINERD && minor && minor < 24)
+		add_flag(flags, kubelet, "container-runtime", "remote");
 	add_flag(flags, kubelet, "container-runtime-endpoint", socket ? socket : "");
 	add_flag(flags, kubelet, "hostname-override", context->role->name);
 	TRY(OOM_IF(kubelet_node_ip_flag(context, certain ? node_ip : "", &addresses) < 0,

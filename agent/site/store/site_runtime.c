@@ -11,6 +11,7 @@
 #include "formats/holes.h"
 #include "formats/json.h"
 #include "formats/url.h"
+#include "kube/assets/params.h"
 #include "record/record.h"
 #include "site/store/store.h"
 #include "templates.h"
@@ -142,6 +143,18 @@ static int add_source(struct site *site, const json_t *role, json_t *runtime,
 		source && json_object_set_new(runtime, part->name, source) < 0, err);
 }
 
+/* Before 1.23, kubelet speaks only v1alpha2 of the CRI, which containerd 2.0 has removed. */
+static void review_containerd(const struct site *site, const char *url)
+{
+	const char *version = site->document.version;
+
+	if (version && params_minor_of(version) < 23 &&
+		!strstr(str_base_name(url), "-1."))
+		screen_say_once(site->screen,
+			"warning: containerd 2 cannot run the kubelet of Kubernetes %s: set serve.sources.containerd to a release of containerd 1.7",
+			version);
+}
+
 /* Returns 1 if the role does without the runtime. */
 static int add_sources(struct site *site, json_t *role, struct err *err)
 {
@@ -154,6 +167,9 @@ static int add_sources(struct site *site, json_t *role, struct err *err)
 
 	for (const struct part *part = parts; part < parts + ARRAY_LEN(parts); part++) {
 		TRY(choose_url(site, part, url, err));
+		if (part->kind == SITE_CONTAINERD &&
+			!json_object_get(runtime, part->name))
+			review_containerd(site, url);
 		TRY(add_source(site, role, runtime, part, url, err));
 	}
 	if (!json_object_get(runtime, "containerd") || !json_object_get(runtime, "runc"))

@@ -559,6 +559,10 @@ int engine_containerd(struct step_context *context, const struct exec_flags *fla
 		strlist_printf(&ret->warnings,
 			"kubelet 1.38 and newer do not support containerd %u.%u and may refuse it: upgrade to containerd 2 (package containerd.io, or containerd of the distribution's backports)",
 			work.engine[0], work.engine[1]);
+	if (work.engine[0] >= 2 && params_kubelet_minor(context->role) &&
+		params_kubelet_minor(context->role) < 23)
+		strlist_add(&ret->warnings,
+			"kubelet before 1.23 speaks only v1alpha2 of the CRI, which containerd 2 lacks: use containerd 1.7");
 	TRY(read_files(&work, config, err));
 	if (edit_files(&work, err) < 0)
 		return err_wrap(err, "'%s'", work.file->path);

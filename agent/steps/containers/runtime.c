@@ -66,11 +66,13 @@ static const struct role_source *source_of(
 bool runtime_brings_containerd(const struct step_context *context, unsigned int ret[3])
 {
 	const struct role_source *source = source_of(context, &tools[CONTAINERD]);
-	const char *version = source ? strstr(str_base_name(source->url), "-2.") : NULL;
+	const char *name = source ? str_base_name(source->url) : "";
+	const char *version =
+		strstr(name, "-2.") ? strstr(name, "-2.") : strstr(name, "-1.");
 
 	if (!source)
 		return false;
-	ret[0] = 2;
+	ret[0] = version && version[1] == '1' ? 1 : 2;
 	ret[1] = version ? (unsigned int)strtoul(version + 3, NULL, 10) : 1;
 	ret[2] = 0;
 	return true;
