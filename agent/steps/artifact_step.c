@@ -100,6 +100,23 @@ static int check_space(struct step_context *context, struct err *err)
 	return rc;
 }
 
+int artifact_step_stage(struct step_context *context, struct err *err)
+{
+	struct artifact_list list CLEANUP(artifact_list_done) = ARTIFACT_LIST_INIT;
+
+	for (size_t i = 0; i < context->plan->count; i++) {
+		const struct step *step = &context->plan->steps[i];
+
+		if (plan_runs(context->plan, step->kind) &&
+			context->steps->ops[step->kind]->fetches)
+			TRY(list_step(context, step, &list, err));
+	}
+	TRY(artifact_step_remove_parts(context, err));
+	TRY(artifacts_check_space(
+		context->env, context->fetch, list.items, list.count, err));
+	return artifacts_stage(context->env, context->fetch, list.items, list.count, err);
+}
+
 /* Plugins and modules are never removed: others use them by the name of their directory. */
 static bool is_own(const struct artifact *artifact)
 {

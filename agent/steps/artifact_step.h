@@ -44,6 +44,9 @@ int artifact_step_check(struct step_context *context, const struct step *step,
 int artifact_step_remove_parts(
 	const struct step_context *context, struct err *err) MUST_USE;
 
+/* Fetches and verifies the artifacts of all steps that the plan runs, and publishes none. Blocks. Errors: as artifact_step_apply(). */
+int artifact_step_stage(struct step_context *context, struct err *err) MUST_USE;
+
 /* Publishes all artifacts of the step. Before the first download of a run there must be
  * room for those of the whole plan. Blocks. Errors: those of artifacts_check_space() and
  * artifacts_apply(). */

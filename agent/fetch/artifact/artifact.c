@@ -35,6 +35,7 @@ struct job {
 	struct artifact_place place;
 	struct artifact_stamp old;
 	bool todo;
+	bool only_stages;
 	int fd; /* the staged file with the bytes */
 	struct fetch_stream *stream;
 };
@@ -216,7 +217,8 @@ static int unpack_and_publish(struct job *job, struct err *err)
 
 	if (fd < 0)
 		return fd;
-	fetch_url_printable(job->stream->url, url, sizeof(url));
+	fetch_url_printable(
+		job->stream ? job->stream->url : job->artifact->url, url, sizeof(url));
 	rc = unpack_archive(job->env, &source, &result, err);
 	if (job->artifact->kind == ARTIFACT_FILE) {
 		/* What comes before the damage is kept, as of an archive that is cut off. */
@@ -242,6 +244,16 @@ static bool is_packed(int fd)
 	return n > 0 && compression_of(magic, (size_t)n);
 }
 
+static int job_publish(struct job *job, struct err *err)
+{
+	if (job->only_stages)
+		return 0;
+	return job->artifact->kind == ARTIFACT_FILE &&
+			       !(job->artifact->plain && is_packed(job->fd))
+		       ? artifact_place_publish_file(&job->place, job->fd, err)
+		       : unpack_and_publish(job, err);
+}
+
 /* The archive is not opened before its digest is right. */
 static int job_finish(void *context, struct err *err)
 {
@@ -250,10 +262,7 @@ static int job_finish(void *context, struct err *err)
 
 	TRY(artifact_hash(job->env, job->fd, job->artifact->path, hex, err));
 	TRY(fetch_check_digest(job->stream, hex, job->artifact->sha256, err));
-	return job->artifact->kind == ARTIFACT_FILE &&
-			       !(job->artifact->plain && is_packed(job->fd))
-		       ? artifact_place_publish_file(&job->place, job->fd, err)
-		       : unpack_and_publish(job, err);
+	return job_publish(job, err);
 }
 
 /* Sets the mode and writes the stamp of a file whose bytes are right already. */
@@ -278,7 +287,7 @@ static int job_init(struct job *job, struct err *err)
 	TRY(artifact_place_open(job->env, job->artifact, true, &job->place, err));
 	TRY(look(&job->place, &job->old, &seen, err));
 	job->todo = seen == LOOK_FETCH;
-	if (job->todo)
+	if (job->todo || job->only_stages)
 		return 0;
 	TRY(artifact_place_clean(&job->place, err));
 	return seen == LOOK_DONE ? 0 : fix_file(job, err);
@@ -291,11 +300,27 @@ static void job_done(struct job *job)
 	artifact_place_close(&job->place);
 }
 
+/* Finishes the job without a server, if an earlier run has fetched all its bytes. */
+static int use_staged(struct job *job, struct err *err)
+{
+	char hex[65];
+
+	if (!artifact_place_fetched(&job->place))
+		return 0;
+	job->fd = artifact_place_stage(&job->place, err);
+	if (job->fd < 0)
+		return job->fd;
+	TRY(artifact_hash(job->env, job->fd, job->artifact->path, hex, err));
+	job->todo = strcmp(hex, job->artifact->sha256) != 0;
+	return job->todo ? 0 : job_publish(job, err);
+}
+
 static int fill_stream(struct job *job, struct fetch_stream *stream, struct err *err)
 {
 	struct stat st;
 
-	job->fd = artifact_place_stage(&job->place, err);
+	if (job->fd < 0)
+		job->fd = artifact_place_stage(&job->place, err);
 	if (job->fd < 0)
 		return job->fd;
 	if (fstat(job->fd, &st) < 0)
@@ -334,6 +359,9 @@ static int run_jobs(struct job *jobs, size_t count, struct fetch *fetch,
 
 	for (size_t i = 0; i < count; i++)
 		TRY(job_init(&jobs[i], err));
+	for (size_t i = 0; i < count; i++)
+		if (jobs[i].todo)
+			TRY(use_staged(&jobs[i], err));
 	for (size_t i = 0; i < count; i++) {
 		if (jobs[i].todo && !fetch)
 			return err_set(err, E_NET, "there is no network to fetch '%s' by",
@@ -348,7 +376,8 @@ static int run_jobs(struct job *jobs, size_t count, struct fetch *fetch,
 	return rc;
 }
 
-int artifacts_apply(struct env *env, struct fetch *fetch,
+/* Each job starts as a copy of the template. */
+static int run_all(const struct job *template, struct fetch *fetch,
 	const struct artifact *artifacts, size_t count,
 	const struct fetch_progress *progress, struct err *err)
 {
@@ -357,7 +386,7 @@ int artifacts_apply(struct env *env, struct fetch *fetch,
 	int rc = jobs && streams ? 0 : ERR_OOM(err);
 
 	for (size_t i = 0; rc == 0 && i < count; i++) {
-		jobs[i].env = env;
+		jobs[i] = *template;
 		jobs[i].artifact = &artifacts[i];
 		jobs[i].place.parent_fd = -1;
 		jobs[i].fd = -1;
@@ -370,4 +399,18 @@ int artifacts_apply(struct env *env, struct fetch *fetch,
 	free(streams);
 	free(jobs);
 	return rc;
+}
+
+int artifacts_apply(struct env *env, struct fetch *fetch,
+	const struct artifact *artifacts, size_t count,
+	const struct fetch_progress *progress, struct err *err)
+{
+	return run_all(&(struct job){.env = env}, fetch, artifacts, count, progress, err);
+}
+
+int artifacts_stage(struct env *env, struct fetch *fetch,
+	const struct artifact *artifacts, size_t count, struct err *err)
+{
+	return run_all(&(struct job){.env = env, .only_stages = true}, fetch, artifacts,
+		count, NULL, err);
 }

@@ -71,6 +71,10 @@ int artifacts_apply(struct env *env, struct fetch *fetch,
 	const struct artifact *artifacts, size_t count,
 	const struct fetch_progress *progress, struct err *err) MUST_USE;
 
+/* Only fetches and verifies them. A later artifacts_apply() then needs no server. Errors: as that function. */
+int artifacts_stage(struct env *env, struct fetch *fetch,
+	const struct artifact *artifacts, size_t count, struct err *err) MUST_USE;
+
 /* What is at path, as the digest by which a role or made_thing names it: of a file's
  * bytes or of those that it was unpacked from, of a link's target, of the archive that a
  * directory was unpacked from; "" when it is none of these, or a directory that was
