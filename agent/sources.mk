@@ -119,7 +119,7 @@ SRC_member/identity := \
 SRC_member/kubelet := \
 	kubelet kubelet_unit prerequisites
 SRC_member/live := \
-	addresses health live restarts rollout
+	addresses health live live_upgrade restarts rollout runtime_calls
 SRC_member/running := \
 	leases processes restart rotation self_host
 SRC_member/steps := \

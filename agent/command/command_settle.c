@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* `promenade settle`: run by a unit after the boot of an upgrade (member/upgrade/settle.h). */
+/* `promenade settle`: run by a unit after an upgrade (member/upgrade/settle.h). */
 #include <string.h>
 
 #include "command/command_update.h"
 #include "command/service.h"
 #include "command/os/settle_os.h"
+#include "member/live/rollout.h"
 #include "member/upgrade/settle.h"
 #include "record/record.h"
 
@@ -34,6 +35,16 @@ static int go_back(struct service *service, const struct upgrade_record *record,
 	return service_reboot(service, err);
 }
 
+/* They have been waiting for the control planes, which no change of the lock shows. */
+static void wake_workers(struct node *node, const char *version)
+{
+	struct turn turn CLEANUP(turn_done) = {.env = &node->env, .role = &node->role};
+	struct err ignored = ERR_INIT; /* they also poll */
+
+	if (node->role.cluster.update.on_change && turn_open(&turn, &ignored) == 0)
+		IGNORE_RESULT(rollout_wake(&turn, version, &ignored));
+}
+
 static int finish(struct service *service, struct upgrade_record *record, struct err *err)
 {
 	struct node *node = &service->node;
@@ -51,6 +62,8 @@ static int finish(struct service *service, struct upgrade_record *record, struct
 		rc = settle_cluster(&node->env, &node->role, record, &kept, err);
 	if (rc < 0)
 		return rc;
+	if (rc == 0)
+		wake_workers(node, record->to.kubernetes);
 	for (size_t i = 0; i < kept.count; i++)
 		service_tell(service, REPORT_WARN, "%s", kept.items[i]);
 	service_tell(service, REPORT_SUCCESS, "this machine is on Kubernetes %s%s",

@@ -234,10 +234,11 @@ static int follow(struct service *service, struct turn *turn, const struct role 
 	return rc < 0 && err_class(rc) == ERR_CLASS_RETRY ? UPDATE_WAITS : rc;
 }
 
-/* offer is NULL before the server has been asked. NEXT_REFUSE becomes the error. */
+/* offer and change are NULL before the server has been asked. NEXT_REFUSE becomes the error. */
 static int decide(struct node *node, const struct turn *turn, const struct offer *offer,
-	enum effect_cost cost, struct upgrade_next *ret, struct err *err)
+	const struct role_change *change, struct upgrade_next *ret, struct err *err)
 {
+	const enum effect_cost cost = offer ? change->cost : COST_NONE;
 	const struct role *role = offer ? &offer->role : &node->role;
 	struct survey survey CLEANUP(survey_done) = {
 		.facts = {.moment = offer ? UPGRADE_AT_OFFER : UPGRADE_AT_TIMER}};
@@ -247,6 +248,7 @@ static int decide(struct node *node, const struct turn *turn, const struct offer
 	survey.facts.generation = node->role.cluster.update.generation;
 	survey.facts.has_other_revision = cost == COST_REBOOT;
 	survey.facts.is_live = cost > COST_NONE && cost < COST_REBOOT;
+	survey.facts.has_live_version = survey.facts.is_live && change->upgrade;
 	survey.facts.kured_is_told = fs_exists(node->env.run_fd, KURED_PATH);
 	if (offer && (member_guard_role(&node->env, role, err) < 0 ||
 			     site_guard_worker(&node->env, role, false, err) < 0))
@@ -304,13 +306,15 @@ static int compare_offer(struct attempt *attempt, struct err *err)
 static int forget_failure(const struct attempt *attempt, struct err *err)
 {
 	const struct env *env = attempt->live.env;
+	const struct role_cluster *cluster = &attempt->offer.role.cluster;
+	const bool needs_copy =
+		cluster->recover.file &&
+		str_is_beneath(cluster->recover.file, RECORD_UPGRADE_COPY);
 	struct upgrade_record record;
 
 	TRY(upgrade_read(env, &record, err));
-	return attempt->offer.role.cluster.update.on_change &&
-			       record.state == UPGRADE_FAILED &&
-			       upgrade_is_of_settings(&record) &&
-			       !fs_exists(env->target_fd, UPGRADE_FILES) &&
+	return cluster->update.on_change && record.state == UPGRADE_FAILED &&
+			       !needs_copy && !fs_exists(env->target_fd, UPGRADE_FILES) &&
 			       !fs_exists(env->target_fd, RECORD_ROLE_OF_VERSION)
 		       ? live_forget_trial(env, err)
 		       : 0;
@@ -323,9 +327,12 @@ static int apply_live(struct attempt *attempt, struct err *err)
 	const struct offer *offer = &attempt->offer;
 	const struct drain_target target = target_of(turn, &offer->role, offer->digest);
 	struct offer later CLEANUP(offer_done) = {.digest = ""};
+	const int prepared = live_prepare(&attempt->live, err);
 	int is_first = 0, is_drained = 0;
 
-	TRY(live_prepare(&attempt->live, err));
+	/* The role and the cluster may have changed during a download, so the attempt starts over. */
+	if (prepared != 0)
+		return prepared < 0 ? prepared : 0;
 	(void)str_copy(turn->note.role, sizeof(turn->note.role), offer->digest);
 	is_first = rollout_take(turn, &attempt->live.change, &offer->role, err);
 	is_drained = is_first < 0 ? is_first
@@ -337,7 +344,9 @@ static int apply_live(struct attempt *attempt, struct err *err)
 		if (strcmp(later.digest, offer->digest) != 0)
 			return err_set(
 				err, E_NOT_YET, "the role has changed during the drain");
-		if (rollout_take(turn, &attempt->live.change, &offer->role, err) < 0) {
+		if ((attempt->live.change.upgrade && turn_check_etcd(turn, err) < 0) ||
+			rollout_take(turn, &attempt->live.change, &offer->role, err) <
+				0) {
 			/* As in check_again(). */
 			IGNORE_RESULT(drain_forget(turn->env, NULL, NULL));
 			return err->code;
@@ -366,7 +375,7 @@ static int follow_offer(struct service *service, struct attempt *attempt, struct
 
 	TRY(drain_forget(&node->env, attempt->offer.digest, err));
 	TRY(compare_offer(attempt, err));
-	TRY(decide(node, turn, &attempt->offer, attempt->live.change.cost, &next, err));
+	TRY(decide(node, turn, &attempt->offer, &attempt->live.change, &next, err));
 	if (next.action == NEXT_AWAIT_KURED)
 		return UPDATE_REBOOTS;
 	/* kured must not reboot a machine that gives its turn back. The file of a package has text. */
@@ -398,7 +407,7 @@ static int tidy_lock(struct node *node, struct turn *turn, struct err *err)
 {
 	struct upgrade_next next;
 
-	TRY(decide(node, turn, NULL, COST_NONE, &next, err));
+	TRY(decide(node, turn, NULL, NULL, &next, err));
 	if (next.action == NEXT_END_LOCK)
 		TRY(turn_end(turn, next.lock, err));
 	return turn_make_lock(turn, err);
@@ -430,8 +439,10 @@ static int try_update(
 		if (resumed == 0)
 			return UPDATE_AGAIN;
 	}
-	if (node->role.cluster.update.on_change)
+	if (node->role.cluster.update.on_change) {
+		update_start_settle(service);
 		rollout_look(turn, wait);
+	}
 	if (has_updates || turn->note.state != TURN_NONE)
 		offered = get_offer(node, &attempt.offer, &refusal);
 	if (has_updates && offered == 0 && update_apply_urgent(&attempt.update))

@@ -75,11 +75,11 @@ struct upgrade_next {
 	/* The states after the action has succeeded. */
 	enum upgrade_state state;
 	enum turn_state lock;
-	bool upgrades;    /* the boot installs another version, on trial */
-	bool goes_back;   /* the boot gives up the recorded upgrade */
-	bool leaves;      /* the boot takes the machine out of its cluster */
-	bool detaches;    /* the boot ignores the role's cluster */
-	bool reboots;     /* after NEXT_ROLL_BACK */
+	bool upgrades;  /* the boot, or NEXT_APPLY, installs another version, on trial */
+	bool goes_back; /* the boot gives up the recorded upgrade */
+	bool leaves;    /* the boot takes the machine out of its cluster */
+	bool detaches;  /* the boot ignores the role's cluster */
+	bool reboots;   /* after NEXT_ROLL_BACK */
 	char version[16]; /* of Kubernetes, for NEXT_STAY and NEXT_KEEP; "" if unknown */
 	char lock_role[65]; /* the digest to store with `lock` */
 	struct err why;

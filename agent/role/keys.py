@@ -639,7 +639,7 @@ ROLE = [
     Key("cluster.update", map_with("role_update", present=True), "update", """
         Enables automatic updates; `{}` is enough. The machine polls for its role. If the version or the node OS differs, or
         `generation` is higher, the machine takes the reboot lock, drains its node and reboots. With `onChange`, it follows other
-        changes too."""),
+        changes too, and upgrades Kubernetes without a reboot."""),
     Key("cluster.update.everyMinutes", number(1, 10080).default(30), "every_minutes", "The average polling interval. With `onChange`, polling is only a fallback."),
     Key("cluster.update.generation", number(0, 2**31 - 1).default(0), "generation", """
         Raise it to reboot with the current role, or to retry a failed update. Some changes are never applied;

@@ -150,6 +150,7 @@ const struct unit unit_table[] = {
 	{.name = "cloud-skip.conf"},
 	{.name = "cloud-verify.sh"},
 	{.name = "promenade-stop-pods.service"}, /* by `promenade update`, in /run */
+	{.name = "promenade-stop-containers.service"},
 	{.name = "stop-pods.sh"},
 	{.name = NULL},
 };

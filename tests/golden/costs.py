@@ -28,7 +28,20 @@ def control_plane(**keys):
     return {"cluster": {"role": "control-plane", **keys}}
 
 
+def release(version, *artifacts, **keys):
+    def pinned(**more):
+        return {"url": f"https://a/{version}", "sha256": version, **more}
+    return {"cluster": {"role": "control-plane", "version": version, "archives": [pinned()], "images": {"etcd": version}, **keys},
+            "node": {"runtime": {"kubectl": pinned()}}, "artifacts": [pinned(path=path) for path in ("/bin/kubelet", *artifacts)]}
+
+
 CASES = {
+    "a patch release": (release("1.34.1"), release("1.34.2"), KUBELET),
+    "a minor release": (release("1.34.1"), release("1.35.0"), DRAIN),
+    "a release with another artifact": (release("1.34.1", "/bin/own"), release("1.34.2", "/bin/own"), "reboot kubelet.service"),
+    "a release of a self-hosted control plane": (release("1.34.1", selfHosted=True), release("1.34.2", selfHosted=True), "reboot"),
+    "a minor release with kured": (release("1.34.1", update={"kured": True}), release("1.35.0", update={"kured": True}), "reboot"),
+    "other binaries of one version": (release("1.34.1"), {**release("1.34.2"), "cluster": release("1.34.1")["cluster"]}, "reboot"),
     "more pods": (config(maxPods=50), config(maxPods=60), KUBELET),
     "fewer pods": (config(maxPods=50), config(maxPods=40), DRAIN),
     "fewer pods than the default": ({}, config(maxPods=100), DRAIN),

@@ -19,7 +19,7 @@ Row = collections.namedtuple("Row", "moment state lock situation action next_sta
 # A name, the rows that the rule is about, and what must hold for them.
 RULES = [
     ("a stale role begins no upgrade", lambda r: r.moment == "stale-boot", lambda r: r.action != "begin"),
-    ("a denial stops the action", lambda r: "denied" in r.situation, lambda r: r.action not in ("begin", "join", "take-lock")),
+    ("a denial stops the action", lambda r: "denied" in r.situation, lambda r: r.action not in ("begin", "join", "take-lock", "apply")),
     ("a new upgrade never overwrites a needed copy", lambda r: "copy" in r.situation and r.state != "none",
      lambda r: r.action != "begin"),
     ("a failed role is not tried again", lambda r: r.state == "failed" and r.situation.startswith("1.34.1"),
@@ -31,8 +31,9 @@ RULES = [
      lambda r: (r.action == "take-lock") == (r.lock == "kept")),
     ("a failed drain is not repeated", lambda r: "failed-drain" in r.situation and r.lock != "reboots",
      lambda r: r.action not in ("take-lock", "apply")),
-    ("a live change needs onChange, the installed version and no other trial", lambda r: r.action == "apply",
-     lambda r: r.situation in ("1.33.1 live on-change", "1.33.1 live on-change copy", "1.33.1 live on-change rolled-back")
+    ("a live change needs onChange, roles that agree with the machine about its version, and no other trial", lambda r: r.action == "apply",
+     lambda r: r.situation in ("1.33.1 live on-change", "1.33.1 live on-change copy", "1.33.1 live on-change rolled-back",
+                               "1.34.1 live version on-change")
      and r.state in ("none", "failed")),
     ("neither a boot nor an update repeats a live change that has failed", lambda r: r.state == "failed" and "rolled-back" in r.situation,
      lambda r: r.action in ("keep", "refuse")),

@@ -21,7 +21,7 @@ static const char *const actions[] = {"nothing", "refuse", "join", "stay", "keep
 
 static const struct moment {
 	const char *name;
-	const char *situations[24]; /* each begins with the role's version */
+	const char *situations[28]; /* each begins with the role's version */
 } moments[] = {
 	[UPGRADE_AT_BOOT] = {"boot",
 		{OLD, NEW, "1.34.2", (OLD " copy"), (NEW " copy"), "1.34.2 copy",
@@ -46,7 +46,10 @@ static const struct moment {
 			(OLD " live on-change copy"),
 			(OLD " live on-change failed-drain"),
 			(OLD " live on-change generation"),
-			(OLD " live on-change rolled-back"), (NEW " live on-change")}},
+			(OLD " live on-change rolled-back"), (NEW " live on-change"),
+			(NEW " live version on-change"),
+			(NEW " live version on-change denied"),
+			(OLD " live version on-change")}},
 };
 
 static const char *shown(const char *state)
@@ -92,8 +95,9 @@ static void print_row(size_t moment, size_t state, size_t lock, const char *situ
 		.boot = {HAS("same-boot") ? '1' : '2'}, .leave_is_due = HAS("leave-due"),
 		.has_other_settings = HAS("settings"),
 		.has_other_revision = HAS("revision"), .is_live = HAS("live"),
-		.has_left = HAS("has-left"), .is_running = HAS("running"),
-		.renews_etcd = HAS("renews-etcd"), .kured_is_told = HAS("kured"),
+		.has_live_version = HAS("version"), .has_left = HAS("has-left"),
+		.is_running = HAS("running"), .renews_etcd = HAS("renews-etcd"),
+		.kured_is_told = HAS("kured"),
 		.has_answer = HAS("denied") || HAS("confirmed")};
 	struct upgrade_next next;
 

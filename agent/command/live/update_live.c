@@ -7,11 +7,14 @@
 #include "base/log.h"
 #include "command/command_etcd.h"
 #include "formats/json.h"
+#include "host/probe/probe.h"
+#include "host/systemd.h"
 #include "kube/assets/manifests.h"
 #include "member/live/addresses.h"
 #include "member/upgrade/update_source.h"
 #include "member/upgrade/upgrade.h"
 #include "steps/ops.h"
+#include "units/units.h"
 
 #define REVISION_PATH "run/promenade/update-revision"
 
@@ -124,10 +127,11 @@ static int roll_back(const struct live_update *update, struct health *health,
 	return env_remove(live->env, RECORD_LIVE, err);
 }
 
-/* A static pod has no unit that could show a failure, and the rollback of a drain's change needs the drained node. */
+/* A static pod has no unit that could show a failure, and the rollback of a drain's change needs the drained node. An upgrade
+ * is final once its copy is gone. */
 static bool has_probation(const struct live *live)
 {
-	return !live->pods && live->change.cost != COST_DRAIN;
+	return !live->pods && live->change.cost != COST_DRAIN && !live->change.upgrade;
 }
 
 /* A new role ends the probation early. */
@@ -168,8 +172,9 @@ int update_try_live(const struct live_update *update, bool is_first, struct err 
 	struct health health CLEANUP(health_done) = {.turn = update->turn};
 	struct live *live = update->live;
 	const unsigned int stable_ms = live->change.cost == COST_APPLY ? APPLY_STABLE_MS
-				       : has_probation(live)           ? RESTART_STABLE_MS
-							     : UNWATCHED_STABLE_MS;
+				       : has_probation(live) || live->change.upgrade
+					       ? RESTART_STABLE_MS
+					       : UNWATCHED_STABLE_MS;
 	struct err why = ERR_INIT;
 	int rc = 0;
 
@@ -204,7 +209,8 @@ int update_make_room(const struct live_update *update, const struct drain_target
 {
 	struct role_change *change = &update->live->change;
 
-	if (update->live->pods >> COMPONENT_ETCD & 1) {
+	if (update->live->pods >> COMPONENT_ETCD & 1 ||
+		(update->live->pods && change->upgrade)) {
 		TRY(turn_check_etcd(update->turn, err));
 		TRY(etcd_have_backup(update->service, ETCD_RECENT_BACKUP_S, err));
 	}
@@ -217,6 +223,21 @@ int update_make_room(const struct live_update *update, const struct drain_target
 			return rc;
 	}
 	return drain_node(target, err) < 0 ? err->code : 1;
+}
+
+void update_start_settle(struct service *service)
+{
+	struct env *env = &service->node.env;
+	struct upgrade_record record;
+	struct err err = ERR_INIT;
+
+	if (upgrade_read(env, &record, &err) < 0 || record.state != UPGRADE_PROVEN ||
+		!probe_is_own_kernel(env) || !systemd_runs(env))
+		return;
+	if (systemd_call(env,
+		    (const char *const[]){"--no-block", "start", SETTLE_UNIT, NULL},
+		    &err) < 0)
+		log_event(LOG_LEVEL_WARN, "update", "warn", "%s", err.text);
 }
 
 int update_resume_live(const struct live_update *update, struct err *err)

@@ -32,6 +32,9 @@ int update_make_room(const struct live_update *update, const struct drain_target
 int update_try_live(
 	const struct live_update *update, bool is_first, struct err *err) MUST_USE;
 
+/* Starts `promenade settle` if a proven upgrade awaits it. That runs beside this command, because it may wait for other machines. */
+void update_start_settle(struct service *service);
+
 /* Finishes or rolls back a live change that was interrupted. Needs no role and no revision. Errors: those of live_undo(). */
 int update_resume_live(const struct live_update *update, struct err *err) MUST_USE;
 

@@ -8,6 +8,7 @@
 
 #include "crypto/verify.h"
 #include "formats/json.h"
+#include "kube/assets/params.h"
 #include "role/role_decode.h"
 #include "role/yaml.h"
 
@@ -125,11 +126,67 @@ static enum effect_cost cost_of_entries(
 	return cost;
 }
 
+enum effect_cost cost_of_upgrade(
+	struct cost_machine machine, const char *before, const char *after)
+{
+	if (!*before || !*after || strcmp(before, after) == 0 || machine.is_self_hosted)
+		return COST_AS_KIND;
+	if (params_minor_of(before) == params_minor_of(after))
+		return COST_RESTART;
+	return machine.has_own_lock ? COST_AS_KIND : COST_DRAIN;
+}
+
+/* A new list of the artifacts that are not binaries of Kubernetes, without their URLs. */
+static json_t *list_other_artifacts(const json_t *artifacts)
+{
+	json_t *others = json_array();
+
+	for (size_t i = 0; i < json_array_size(artifacts); i++) {
+		json_t *entry CLEANUP(json_done) =
+			json_copy(json_array_get(artifacts, i));
+
+		(void)json_object_del(entry, "url");
+		if (json_is_true(json_object_get(entry, "unpack")) ||
+			!role_has_word("kubeadm kubectl kubelet",
+				str_base_name(json_text_at(entry, "path"))))
+			(void)json_array_append(others, entry);
+	}
+	return others;
+}
+
+static bool follows_version(const char *path, const json_t *before, const json_t *after)
+{
+	json_t *old CLEANUP(json_done) = list_other_artifacts(before),
+		    *new CLEANUP(json_done) = list_other_artifacts(after);
+
+	return role_has_word("version archives images.etcd node.kubelet.image", path) ||
+	       str_has_prefix(path, "node.runtime.kubectl.") ||
+	       (strcmp(path, "artifacts") == 0 && json_equal(old, new));
+}
+
+/* The same keys, for effect_boot_values(). */
+static void remove_version(json_t *role)
+{
+	json_t *cluster = json_object_get(role, "cluster");
+
+	(void)json_object_del(cluster, "version");
+	(void)json_object_del(cluster, "archives");
+	(void)json_object_del(json_object_get(cluster, "images"), "etcd");
+	(void)json_object_del(json_find(role, "node.kubelet"), "image");
+	(void)json_object_del(json_find(role, "node.runtime"), "kubectl");
+	(void)json_object_set_new(role, "artifacts",
+		list_other_artifacts(json_object_get(role, "artifacts")));
+}
+
 enum effect_cost cost_of(struct cost_machine machine, const char *path, json_t *before,
 	json_t *after, struct strlist *ret_units)
 {
 	const struct effect *effect = effect_of(path);
 
+	if (machine.upgrade && follows_version(path, before, after)) {
+		add_unit(ret_units, EFFECT_KUBELET);
+		return machine.upgrade;
+	}
 	if (!effect || !effect->cost)
 		return COST_AS_KIND;
 	if (role_has_word("node.files node.units", path)) {
@@ -186,11 +243,31 @@ int cost_compare_roles(const struct buf *before, const struct buf *after,
 	json_t *old_boot CLEANUP(json_done) = NULL, *new_boot CLEANUP(json_done) = NULL;
 	json_t *values CLEANUP(json_done) = json_object();
 	struct comparison comparison = {.values = values, .change = ret};
+	struct cost_machine *machine = &comparison.machine;
 	char *text CLEANUP(str_free) = NULL;
 	char digest[65];
 
 	TRY(yaml_read(buf_text(before), before->len, "role", &old, err));
 	TRY(yaml_read(buf_text(after), after->len, "role", &new, err));
+	machine->is_self_hosted = json_is_true(json_find(new, "cluster.selfHosted"));
+	machine->has_docker =
+		strcmp(json_find_text(new, "node.engine.name"), "docker") == 0;
+	comparison.is_worker =
+		strcmp(json_find_text(new, "cluster.role"), "control-plane") != 0;
+	machine->has_own_lock = json_is_true(json_find(new, "cluster.update.kured")) ||
+				json_find(new, "cluster.update.fleetLock");
+	machine->upgrade =
+		cost_of_upgrade(*machine, json_find_text(old, "cluster.version"),
+			json_find_text(new, "cluster.version"));
+	if (machine->upgrade) {
+		/* The binaries differ between machines, so only the version goes into the ID. */
+		TRY(OOM_IF(add_difference(&comparison, "cluster.version", NULL,
+				   json_find(new, "cluster.version")) < 0,
+			err));
+		remove_version(old);
+		remove_version(new);
+	}
+	ret->upgrade = machine->upgrade > ret->upgrade ? machine->upgrade : ret->upgrade;
 	old_boot = effect_boot_values(old);
 	new_boot = effect_boot_values(new);
 	if (!json_equal(old_boot, new_boot)) {
@@ -199,11 +276,6 @@ int cost_compare_roles(const struct buf *before, const struct buf *after,
 	} else if (ret->cost < COST_NONE) {
 		ret->cost = COST_NONE;
 	}
-	comparison.is_worker =
-		strcmp(json_find_text(new, "cluster.role"), "control-plane") != 0;
-	comparison.machine =
-		(struct cost_machine){json_is_true(json_find(new, "cluster.selfHosted")),
-			strcmp(json_find_text(new, "node.engine.name"), "docker") == 0};
 	if (old_boot && new_boot &&
 		cost_walk("", old, new, add_difference, &comparison) == 0)
 		text = json_dumps(values, JSON_SORT_KEYS);

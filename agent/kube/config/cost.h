@@ -15,7 +15,14 @@ int cost_walk(const char *path, json_t *before, json_t *after, cost_visit *visit
 /* The properties of a machine that make some restarts impossible. */
 struct cost_machine {
 	bool is_self_hosted, has_docker;
+	bool has_own_lock; /* kured or FleetLock decides when the node is drained for an upgrade */
+	enum effect_cost upgrade; /* cost_of_upgrade() of the same change */
 };
+
+/* The cost of a change of `version`, which also covers the binaries and images that come with it. COST_AS_KIND if there is no such
+ * change, or if it needs a reboot. */
+enum effect_cost cost_of_upgrade(
+	struct cost_machine machine, const char *before, const char *after) MUST_USE;
 
 /* The cost of one such difference. Appends the units to restart to ret_units, unless that is NULL. */
 enum effect_cost cost_of(struct cost_machine machine, const char *path, json_t *before,
@@ -23,8 +30,9 @@ enum effect_cost cost_of(struct cost_machine machine, const char *path, json_t *
 
 /* The difference between two roles of one machine. */
 struct role_change {
-	enum effect_cost cost; /* COST_NONE or higher */
-	bool changes_revision; /* by more than the addresses of the control planes */
+	enum effect_cost cost;    /* COST_NONE or higher */
+	bool changes_revision;    /* by more than the addresses of the control planes */
+	enum effect_cost upgrade; /* the highest cost_of_upgrade() */
 	struct strlist keys, units;
 	char id[17]; /* the same on all machines that get the same values */
 };

@@ -91,12 +91,12 @@ static int write_lines(void *context, const void *bytes, size_t len, struct err 
 }
 
 /* A snapshot ends with the SHA-256 of all before it. */
-static int check_sum(const struct env *env, struct err *err)
+static int check_sum(const struct env *env, const char *path, struct err *err)
 {
 	struct fs_map map CLEANUP(fs_map_done) = {NULL, 0};
 	char found[65] = "", wanted[65] = "-";
 
-	TRY(fs_map(env->target_fd, WORK_FILE, &map, err));
+	TRY(fs_map(env->target_fd, path, &map, err));
 	if (map.len > VERIFY_SHA256_LEN) {
 		TRY(verify_sha256_of(map.bytes, map.len - VERIFY_SHA256_LEN, found, err));
 		str_hex32(map.bytes + map.len - VERIFY_SHA256_LEN, wanted);
@@ -107,22 +107,37 @@ static int check_sum(const struct env *env, struct err *err)
 				 "the snapshot does not have its checksum");
 }
 
+static int write_snapshot(
+	struct env *env, struct local_etcd *local, const char *path, struct err *err)
+{
+	const struct call_limits limits = {.connect_ms = 3000, .request_ms = TRANSFER_MS};
+	struct sink sink CLEANUP(sink_done) = {.env = env, .path = path, .fd = -1};
+
+	TRY(local_etcd_connect(env, local, &limits, err));
+	TRY(sink_open(&sink, err));
+	TRY(etcd_snapshot(local->client, local->client_url, write_lines, &sink, err));
+	if (env->sys->fsync(sink.fd) < 0)
+		return err_errno(err, errno, "write '%s'", path);
+	return check_sum(env, path, err);
+}
+
 /* There must be room for the snapshot and for what is restored from it. */
 static int take_snapshot(struct env *env, struct local_etcd *local, struct err *err)
 {
-	const struct call_limits limits = {.connect_ms = 3000, .request_ms = TRANSFER_MS};
-	struct sink sink CLEANUP(sink_done) = {.env = env, .path = WORK_FILE, .fd = -1};
 	struct etcd_status status;
 
 	TRY(etcd_status(local->client, local->client_url, &status, err));
 	TRY(fs_make_private(env->sys, env->target_fd, WORK_DIR, err));
 	TRY(scratch_check_room(env, WORK_DIR, 2 * status.size_bytes, err));
-	TRY(local_etcd_connect(env, local, &limits, err));
-	TRY(sink_open(&sink, err));
-	TRY(etcd_snapshot(local->client, local->client_url, write_lines, &sink, err));
-	if (env->sys->fsync(sink.fd) < 0)
-		return err_errno(err, errno, "write '" WORK_FILE "'");
-	return check_sum(env, err);
+	return write_snapshot(env, local, WORK_FILE, err);
+}
+
+int backup_write_snapshot(struct env *env, const char *path, struct err *err)
+{
+	struct local_etcd local CLEANUP(local_etcd_done) = {.pod = NULL};
+
+	TRY(members_open(env, &local, err));
+	return write_snapshot(env, &local, path, err);
 }
 
 static int check_by_restoring(

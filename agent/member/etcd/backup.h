@@ -33,6 +33,9 @@ void backup_newest(const struct env *env, const struct role *role, struct backup
 int backup_make(struct env *env, const struct role *role, const struct facts *facts,
 	struct backup *ret, struct err *err) MUST_USE;
 
+/* Writes a snapshot to a new file outside the backups, and checks only its sum. Errors: as backup_make(). */
+int backup_write_snapshot(struct env *env, const char *path, struct err *err) MUST_USE;
+
 /* Uploads a backup to cluster.backup.url, and BOOTSTRAP_BACKUP_NOTE after it if etcd has a leader. Blocks up to an
  * hour. Errors: those of fetch_small(), errno. */
 int backup_upload(struct env *env, struct fetch *fetch, const struct role *role,

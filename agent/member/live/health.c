@@ -53,7 +53,7 @@ static int look_at_pods(const struct health *health, struct err *err)
 				"%s does not run with its new settings ('crictl ps -a --name %s')",
 				component_name(i), component_name(i));
 	}
-	return settle_look_at_control_plane(env, err);
+	return settle_look_at_control_plane(env, health->upgrade, err);
 }
 
 static int look_at_lease(const struct health *health, struct err *err)
@@ -75,6 +75,19 @@ static int look_at_lease(const struct health *health, struct err *err)
 	return 0;
 }
 
+static int look_at_version(
+	const struct health *health, const json_t *node, struct err *err)
+{
+	const struct upgrade_record *upgrade = health->upgrade;
+	const char *version = json_find_text(node, "status.nodeInfo.kubeletVersion");
+
+	if (!upgrade || !upgrade->new_kubelet ||
+		params_is_version(version, upgrade->to.kubernetes))
+		return 0;
+	return err_set(err, E_NOT_YET, "kubelet is %.40s and not v%s", version,
+		upgrade->to.kubernetes);
+}
+
 /* Returns the parts that do not work. err describes the first one that is required. */
 static unsigned int look(struct health *health, struct err *err)
 {
@@ -88,7 +101,8 @@ static unsigned int look(struct health *health, struct err *err)
 		failed |= HEALTH_CONTROL_PLANE;
 	if (rc < 0 && rc != -E_NOT_FOUND)
 		failed |= HEALTH_API;
-	if (failed & HEALTH_API || look_at_lease(health, &why[2]) < 0)
+	if (failed & HEALTH_API || look_at_lease(health, &why[2]) < 0 ||
+		look_at_version(health, node, &why[2]) < 0)
 		failed |= HEALTH_LEASE;
 	if (!node_object_is_ready(json_object_get(node, "status")))
 		failed |= HEALTH_READY;

@@ -10,6 +10,7 @@
 #include <jansson.h>
 
 #include "member/upgrade/turn.h"
+#include "member/upgrade/upgrade.h"
 
 enum health_part {
 	HEALTH_CONTROL_PLANE = 1,
@@ -19,7 +20,7 @@ enum health_part {
 	HEALTH_ALL = 15
 };
 
-/* Starts zeroed, except for turn, which is borrowed. */
+/* Starts zeroed, except for turn. Pointers are borrowed. */
 struct health {
 	struct turn *turn;
 	unsigned int required; /* enum health_part */
@@ -27,7 +28,8 @@ struct health {
 	unsigned int pods;     /* a bit for each enum component that must restart */
 	uint64_t pods_ms;      /* when their manifests were written */
 	char kubelet_time[40]; /* when kubelet was restarted, as a Lease has it; or "" */
-	unsigned int failed;   /* the part for which health_await() has failed, or 0 */
+	const struct upgrade_record *upgrade; /* the versions that must run, or NULL */
+	unsigned int failed; /* the part for which health_await() has failed, or 0 */
 };
 
 /* Notes what works now. Blocks for a few calls. */

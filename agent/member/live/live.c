@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-#include "member/live/live.h"
+#include "member/live/live_parts.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/fs.h"
+#include "base/log.h"
 #include "crypto/base64.h"
 #include "formats/json.h"
 #include "host/probe/probe.h"
@@ -14,27 +15,18 @@
 #include "member/config/pod_settings.h"
 #include "member/live/addresses.h"
 #include "member/live/restarts.h"
+#include "member/live/runtime_calls.h"
 #include "member/steps/settings.h"
 #include "member/steps/steps.h"
-#include "member/upgrade/survey.h"
 #include "steps/run.h"
 
-#define FILE_STEPS                                                                       \
-	(STEP_BIT(SSH_KEYS) | STEP_BIT(ENGINE) | STEP_BIT(IMAGES) | STEP_BIT(KUBELET) |  \
-		STEP_BIT(TIMER) | STEP_BIT(FILES) | STEP_BIT(UNITS) | STEP_BIT(SYSCTL) | \
-		STEP_BIT(TIME) | STEP_BIT(SECRETS) | STEP_BIT(REGISTRIES) |              \
-		STEP_BIT(LEFTOVERS))
 #define INTERRUPTIONS_MAX 3U
 #define TRIAL_STEPS (STEP_BIT(VERSION) | STEP_BIT(UPGRADE))
+#define SERVER_PODS                                                                      \
+	(1U << COMPONENT_API_SERVER | 1U << COMPONENT_CONTROLLER_MANAGER |               \
+		1U << COMPONENT_SCHEDULER)
 
-/* One run of the engine. Stays where it is. */
-struct pass {
-	struct role role;
-	struct plan plan;
-	struct step_context context;
-};
-
-static void pass_done(struct pass *pass)
+void live_pass_done(struct live_pass *pass)
 {
 	role_done(&pass->role);
 }
@@ -83,8 +75,8 @@ int live_make_effective(struct env *env, struct role *role, struct err *err)
 	return settings_keep(env, role, err);
 }
 
-static int begin_pass(struct live *live, const struct buf *text, uint64_t steps,
-	struct pass *ret, struct err *err)
+int live_pass_begin(struct live *live, const struct buf *text, uint64_t steps,
+	struct live_pass *ret, struct err *err)
 {
 	const bool is_trial = steps & TRIAL_STEPS;
 	const struct upgrade_next next = {.action = is_trial ? NEXT_BEGIN : NEXT_STAY,
@@ -110,23 +102,25 @@ static int begin_pass(struct live *live, const struct buf *text, uint64_t steps,
 		.role_signature =
 			live->offer.signature.len ? &live->offer.signature : NULL,
 		.site_history = &live->offer.history,
+		.has_space =
+			live->change.upgrade, /* live_upgrade_prepare() has checked it */
 		.is_stale = text != &live->offer.bytes};
 	return 0;
 }
 
-static int run_pass(struct live *live, const struct buf *text, uint64_t steps,
-	struct pass *pass, struct err *err)
+int live_pass_run(struct live *live, const struct buf *text, uint64_t steps,
+	struct live_pass *pass, struct err *err)
 {
 	/* A rollback must work without the boot server. */
 	struct run run = {.context = &pass->context,
 		.journal = live->journal,
 		.keep_old = text != &live->offer.bytes};
 
-	TRY(begin_pass(live, text, steps, pass, err));
+	TRY(live_pass_begin(live, text, steps, pass, err));
 	return run_plan(&run, 0, err);
 }
 
-static bool has_work(struct pass *pass, enum step_kind kind)
+static bool has_work(struct live_pass *pass, enum step_kind kind)
 {
 	struct step_report report CLEANUP(step_report_done) = {.state = STEP_DONE};
 
@@ -172,9 +166,9 @@ static unsigned int find_changed_pods(const struct env *env, const struct role *
 /* The files can need more than the difference between the roles shows. */
 static int compare_machine(struct live *live, struct err *err)
 {
-	struct pass pass CLEANUP(pass_done) = {.role.name = NULL};
+	struct live_pass pass CLEANUP(live_pass_done) = {.role.name = NULL};
 	struct role_change *change = &live->change;
-	const int rc = begin_pass(live, &live->offer.bytes, FILE_STEPS, &pass, err);
+	const int rc = live_pass_begin(live, &live->offer.bytes, FILE_STEPS, &pass, err);
 
 	if (rc == -E_ROLE && change->cost > COST_NONE)
 		change->cost = COST_REBOOT;
@@ -188,6 +182,10 @@ static int compare_machine(struct live *live, struct err *err)
 		has_work(&pass, STEP_KIND_ENGINE))
 		raise_cost(change, COST_RESTART, EFFECT_CONTAINERD);
 	live->pods = find_changed_pods(live->env, &pass.role);
+	if (change->upgrade && role_runs_control_plane(&pass.role))
+		live->pods |= SERVER_PODS;
+	if (change->upgrade && live->pods && live_upgrade_moves_images(live, &pass.role))
+		change->cost = COST_REBOOT;
 	if (live->pods)
 		raise_cost(change,
 			role_is_self_hosted(&pass.role) ? COST_REBOOT : COST_RESTART,
@@ -202,16 +200,24 @@ int live_find(struct live *live, struct err *err)
 {
 	struct buf accepted CLEANUP(buf_done) = BUF_INIT,
 			    running CLEANUP(buf_done) = BUF_INIT;
-	struct role_change *change = &live->change;
+	struct role_change *change = &live->change,
+			   pending CLEANUP(role_change_done) = {.cost = COST_NONE};
 	struct upgrade_record record;
 
 	TRY(record_read(live->env->target_fd, RECORD_ROLE, &accepted, err));
 	TRY(cost_compare_roles(&accepted, &live->offer.bytes, change, err));
 	TRY(upgrade_read(live->env, &record, err));
-	/* The machine then has parts of two roles. */
-	if (change->cost > COST_NONE && record.state == UPGRADE_FAILED) {
-		TRY(read_running_role(live->env, &running, err));
+	TRY(read_running_role(live->env, &running, err));
+	TRY(cost_compare_roles(&running, &live->offer.bytes, &pending, err));
+	/* The machine has parts of two roles after a failure, or after a netboot that came too early for the new version. */
+	if ((record.state == UPGRADE_FAILED && change->cost > COST_NONE) ||
+		(record.state == UPGRADE_NONE && pending.upgrade))
 		TRY(cost_compare_roles(&running, &live->offer.bytes, change, err));
+	/* The role has returned to the version that such a machine has kept. */
+	if (change->upgrade && !pending.upgrade) {
+		change->upgrade = COST_AS_KIND;
+		if (change->cost == COST_DRAIN && pending.cost < COST_DRAIN)
+			change->cost = COST_RESTART;
 	}
 	return change->cost == COST_REBOOT ? 0 : compare_machine(live, err);
 }
@@ -234,15 +240,16 @@ int live_write_keys(struct live *live, const struct role *role, struct err *err)
 
 int live_prepare(struct live *live, struct err *err)
 {
-	struct pass pass CLEANUP(pass_done) = {.role.name = NULL};
+	struct live_pass pass CLEANUP(live_pass_done) = {.role.name = NULL};
 
-	if (!strlist_has(&live->change.keys, "registries"))
-		return 0;
-	TRY(run_pass(live, &live->offer.bytes, STEP_BIT(SECRETS), &pass, err));
-	return has_work(&pass, STEP_KIND_SECRETS)
-		       ? err_set(err, E_NOT_YET,
-				 "a registry's password has not arrived yet")
-		       : 0;
+	if (strlist_has(&live->change.keys, "registries")) {
+		TRY(live_pass_run(
+			live, &live->offer.bytes, STEP_BIT(SECRETS), &pass, err));
+		if (has_work(&pass, STEP_KIND_SECRETS))
+			return err_set(err, E_NOT_YET,
+				"a registry's password has not arrived yet");
+	}
+	return live->change.upgrade ? live_upgrade_prepare(live, err) : 0;
 }
 
 static json_t *encode(const struct buf *bytes)
@@ -266,11 +273,15 @@ int live_store(const struct live *live, struct err *err)
 	const struct role_change *change = &live->change;
 	char boot[ENV_BOOT_ID_SIZE];
 	json_t *record CLEANUP(json_done) = json_pack(
-		"{s:s, s:b, s:b, s:i, s:[], s:o, s:o, s:o}", "boot",
-		env_boot_id(live->env, boot), "proven", live->is_proven, "drained",
-		change->cost == COST_DRAIN, "pods", (int)live->pods, "units", "role",
-		encode(&live->offer.bytes), "signature", encode(&live->offer.signature),
-		"history", encode(&live->offer.history));
+		"{s:s, s:b, s:s, s:b, s:b, s:i, s:[], s:o, s:o, s:o}", "boot",
+		env_boot_id(live->env, boot), "proven", live->is_proven, "upgrade",
+		change->upgrade == COST_DRAIN ? "minor"
+		: change->upgrade             ? "patch"
+					      : "",
+		"switching", live->is_switching, "drained", change->cost == COST_DRAIN,
+		"pods", (int)live->pods, "units", "role", encode(&live->offer.bytes),
+		"signature", encode(&live->offer.signature), "history",
+		encode(&live->offer.history));
 	char *text CLEANUP(str_free) = NULL;
 
 	for (size_t i = 0; i < change->units.count; i++)
@@ -303,6 +314,12 @@ int live_load(struct live *live, struct err *err)
 	live->change.cost = json_is_true(json_object_get(record, "drained"))
 				    ? COST_DRAIN
 				    : COST_RESTART;
+	live->is_switching = json_is_true(json_object_get(record, "switching"));
+	if (*json_text_at(record, "upgrade"))
+		live->change.upgrade =
+			strcmp(json_text_at(record, "upgrade"), "minor") == 0
+				? COST_DRAIN
+				: COST_RESTART;
 	units = json_object_get(record, "units");
 	for (size_t i = 0; i < json_array_size(units); i++)
 		if (json_is_string(json_array_get(units, i)))
@@ -315,11 +332,11 @@ int live_load(struct live *live, struct err *err)
 static int switch_role(struct live *live, const struct buf *from, const struct buf *to,
 	uint64_t steps, struct health *health, struct err *err)
 {
-	struct pass pass CLEANUP(pass_done) = {.role.name = NULL};
+	struct live_pass pass CLEANUP(live_pass_done) = {.role.name = NULL};
 	struct role previous CLEANUP(role_done) = {.name = NULL};
 
 	TRY(role_parse_known(from, &previous, NULL, err));
-	TRY(run_pass(live, to, steps, &pass, err));
+	TRY(live_pass_run(live, to, steps, &pass, err));
 	return restarts_run(
 		&(struct restarts){live->env, &previous, &pass.role, &live->change,
 			health, .is_rollback = pass.context.is_stale},
@@ -329,13 +346,15 @@ static int switch_role(struct live *live, const struct buf *from, const struct b
 int live_apply(struct live *live, struct health *health, struct err *err)
 {
 	struct buf running CLEANUP(buf_done) = BUF_INIT;
-	const bool is_trial = live->change.cost >= COST_RESTART;
+	uint64_t steps =
+		FILE_STEPS | (live->change.cost >= COST_RESTART ? TRIAL_STEPS : 0);
 
 	TRY(read_running_role(live->env, &running, err));
+	if (live->change.upgrade)
+		TRY(live_upgrade_begin(live, health, &steps, err));
 	health->pods = live->pods;
 	health->pods_ms = live->env->now_ms();
-	return switch_role(live, &running, &live->offer.bytes,
-		FILE_STEPS | (is_trial ? TRIAL_STEPS : 0), health, err);
+	return switch_role(live, &running, &live->offer.bytes, steps, health, err);
 }
 
 int live_forget_trial(const struct env *env, struct err *err)
@@ -358,37 +377,54 @@ bool live_is_exhausted(const struct live *live)
 	return env_write_record(live->env, RECORD_INTERRUPTIONS, BUF_OF(line), NULL) < 0;
 }
 
+/* The record of an upgrade stays for `promenade settle`. */
+static int end_trial(const struct live *live, struct err *err)
+{
+	struct upgrade_record record;
+
+	TRY(upgrade_read(live->env, &record, err));
+	if (!live->change.upgrade || record.state == UPGRADE_NONE)
+		return live_forget_trial(live->env, err);
+	record.state = UPGRADE_PROVEN;
+	TRY(upgrade_write(live->env, &record, err));
+	return env_remove_tree(live->env, RECORD_UPGRADE_COPY, err);
+}
+
 int live_prove(struct live *live, struct err *err)
 {
 	live->is_proven = true;
 	TRY(live_store(live, err));
-	return live_forget_trial(live->env, err);
+	return end_trial(live, err);
 }
 
 /* A key may have been revoked since the trial. */
 int live_accept(struct live *live, struct err *err)
 {
-	struct pass pass CLEANUP(pass_done) = {.role.name = NULL};
+	struct live_pass pass CLEANUP(live_pass_done) = {.role.name = NULL};
 
-	TRY(live_forget_trial(live->env, err));
-	TRY(run_pass(live, &live->offer.bytes,
-		(FILE_STEPS & ~STEP_BIT(SSH_KEYS)) | STEP_BIT(STATE), &pass, err));
+	TRY(end_trial(live, err));
+	TRY(live_pass_run(live, &live->offer.bytes,
+		(FILE_STEPS & ~STEP_BIT(SSH_KEYS)) | STEP_BIT(STATE) |
+			(live->change.upgrade ? BINARY_STEPS : 0),
+		&pass, err));
 	TRY(env_remove(live->env, RECORD_INTERRUPTIONS, err));
 	return env_remove(live->env, RECORD_LIVE, err);
 }
 
 int live_blame(struct live *live, const char *reason, struct err *err)
 {
-	struct survey survey CLEANUP(survey_done) = {.facts.moment = UPGRADE_AT_TIMER};
-	struct role role CLEANUP(role_done) = {.name = NULL};
-	struct upgrade_record record;
+	struct upgrade_record begun, record;
 
-	TRY(role_parse_known(&live->offer.bytes, &role, NULL, err));
-	TRY(survey_read(live->env, &role, &live->offer.bytes, &survey, err));
-	TRY(survey_make_record(&survey, &role, &record, err));
-	/* Without a record of the trial, the copy may be incomplete. */
-	if (survey.records.upgrade.state == UPGRADE_NONE)
+	TRY(upgrade_read(live->env, &begun, err));
+	TRY(live_make_record(live, &record, err));
+	/* Without a record of the trial, the copy may be incomplete. With one, the files no longer show the previous version. */
+	if (begun.state == UPGRADE_NONE) {
 		TRY(env_remove_tree(live->env, RECORD_UPGRADE_COPY, err));
+	} else {
+		record.from = begun.from;
+		record.to = begun.to;
+	}
+	TRY(fs_remove(live->env->sys, live->env->run_fd, STAGED_PATH, err));
 	record.state = UPGRADE_FAILED;
 	(void)str_show(record.reason, sizeof(record.reason), reason ? reason : "");
 	if (!reason)
@@ -402,7 +438,7 @@ int live_blame(struct live *live, const char *reason, struct err *err)
 	return live_store(live, err);
 }
 
-int live_undo(struct live *live, struct health *health, struct err *err)
+static int restore(struct live *live, struct health *health, struct err *err)
 {
 	struct buf running CLEANUP(buf_done) = BUF_INIT;
 	struct upgrade_record record;
@@ -411,6 +447,25 @@ int live_undo(struct live *live, struct health *health, struct err *err)
 	TRY(upgrade_read(live->env, &record, err));
 	if (fs_exists(live->env->target_fd, UPGRADE_FILES))
 		TRY(upgrade_go_back(live->env, &record, err));
-	health->pods = 0; /* a pod that was never replaced does not restart */
+	/* The previous images have lost their pins, and may be gone. */
+	if (live->change.upgrade &&
+		runtime_import_images(live->env, health->turn->role, err) < 0)
+		log_event(LOG_LEVEL_WARN, "update", "warn", "%s", err->text);
 	return switch_role(live, &live->offer.bytes, &running, FILE_STEPS, health, err);
+}
+
+int live_undo(struct live *live, struct health *health, struct err *err)
+{
+	static const char *const start[] = {"--no-block", "start", EFFECT_KUBELET, NULL};
+
+	health->pods = 0; /* a pod that was never replaced does not restart */
+	health->upgrade = NULL;
+	if (live->change.upgrade)
+		live_upgrade_stop(live, health);
+	if (restore(live, health, err) == 0)
+		return 0;
+	/* The node must not stay down until the rollback succeeds. */
+	if (live->is_switching)
+		IGNORE_RESULT(systemd_call(live->env, start, &(struct err)ERR_INIT));
+	return err->code;
 }

@@ -5,7 +5,8 @@
  * RECORD_LIVE has the new role from before the first write until the machine has one role again. The last good role stays until
  * the trial is over, and a rollback is the same steps with that role. So after a kill at any instant, the record alone says
  * what to do, and neither the boot server nor the cluster is needed. A change that restarts kubelet or the control plane is
- * also a trial of member/upgrade/upgrade.h, which a netboot continues.
+ * also a trial of member/upgrade/upgrade.h, which a netboot continues. After another version has passed that, `promenade settle`
+ * finishes the upgrade as it does after a boot.
  */
 #ifndef PROMENADE_MEMBER_LIVE_LIVE_H
 #define PROMENADE_MEMBER_LIVE_LIVE_H
@@ -24,6 +25,8 @@ struct live {
 	struct role_text offer; /* bytes, signature and history */
 	struct role_change change;
 	unsigned int pods; /* a bit for each enum component whose static pod changes */
+	struct upgrade_record upgrade; /* set by live_apply() if change.upgrade is */
+	bool is_switching;             /* an upgrade has begun to change what runs */
 	bool is_proven;
 	bool is_of_this_boot; /* set by live_load() */
 };
@@ -46,7 +49,8 @@ int live_find(struct live *live, struct err *err) MUST_USE;
 /* Writes the SSH keys of a role, which may have keys that the agent does not know. Errors: errno. */
 int live_write_keys(struct live *live, const struct role *role, struct err *err) MUST_USE;
 
-/* Fetches the registry passwords that the change needs. Errors: E_NOT_YET. */
+/* Fetches the registry passwords that the change needs, and the binaries and images of an upgrade. Returns 1 after such downloads,
+ * which may have taken long. Errors: E_NOT_YET; those of artifact_step_stage() and runtime_pull_images(). */
 int live_prepare(struct live *live, struct err *err) MUST_USE;
 
 /* Writes RECORD_LIVE. Errors: errno. */
@@ -58,7 +62,7 @@ int live_load(struct live *live, struct err *err) MUST_USE;
 /* After live_store(): runs the steps, restarts the units, and notes both in health. Errors: those of run_plan(); E_VERIFY. */
 int live_apply(struct live *live, struct health *health, struct err *err) MUST_USE;
 
-/* Records that the trial has passed. Errors: errno. */
+/* Records that the trial has passed, and removes the copy. Errors: errno. */
 int live_prove(struct live *live, struct err *err) MUST_USE;
 
 /* Makes a proven role the last good role, and removes RECORD_LIVE. Errors: those of run_plan(). */

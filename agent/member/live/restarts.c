@@ -6,12 +6,9 @@
 #include "base/log.h"
 #include "host/probe/probe.h"
 #include "host/systemd.h"
-#include "member/upgrade/upgrade.h"
+#include "member/live/runtime_calls.h"
 #include "steps/time.h"
 #include "units/units.h"
-
-#define IMAGES_UNIT "promenade-images.service"
-#define IMPORT_WAIT_S 600
 
 static int call(struct env *env, const char *verb, const char *unit, struct err *err)
 {
@@ -63,18 +60,6 @@ static int restart(const struct restarts *restarts, const char *name, struct err
 	return restarts->is_rollback ? 0 : rc;
 }
 
-/* A restart of containerd repeats the import. kubelet is ordered after that, and would be down meanwhile. */
-static void await_import(struct env *env)
-{
-	struct systemd_unit unit;
-
-	for (int i = 0;
-		i < IMPORT_WAIT_S && systemd_look(env, IMAGES_UNIT, &unit, NULL) == 0 &&
-		(unit.queued || unit.starting);
-		i++)
-		env->sleep_ms(1000);
-}
-
 int restarts_run(const struct restarts *restarts, struct err *err)
 {
 	const struct strlist *units = &restarts->change->units;
@@ -91,7 +76,8 @@ int restarts_run(const struct restarts *restarts, struct err *err)
 		TRY(restart(restarts, EFFECT_CONTAINERD, err));
 	if (!strlist_has(units, EFFECT_KUBELET))
 		return 0;
-	await_import(env);
+	/* A restart of containerd repeats the import. kubelet is ordered after that, and would be down meanwhile. */
+	runtime_await_import(env);
 	if (restarts->change->cost == COST_DRAIN) {
 		TRY(call(env, "stop", EFFECT_KUBELET, err));
 		TRY(upgrade_forget_policies(env, err));

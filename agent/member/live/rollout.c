@@ -85,6 +85,7 @@ int rollout_take(struct turn *turn, const struct role_change *change,
 		.at_once = next->cluster.update.at_once};
 	json_t *lock CLEANUP(json_done) = NULL, *changes CLEANUP(json_done) = NULL;
 
+	TRY(turn_check_order(turn, change->upgrade ? next->cluster.version : NULL, err));
 	/* The note of a FleetLock server's turn must not be lost. */
 	if (*turn->note.fleet_lock)
 		TRY(turn_end(turn, TURN_NONE, err));
@@ -145,6 +146,16 @@ int rollout_pass(struct turn *turn, const char *change_id, struct err *err)
 		rc = try_pass(turn, change_id, err);
 	}
 	return rc;
+}
+
+int rollout_wake(struct turn *turn, const char *news, struct err *err)
+{
+	json_t *patch CLEANUP(json_done) =
+		json_pack("{s:{s:{s:s}}}", "metadata", "annotations", LOCK_ROLES, news);
+
+	return patch ? api_patch(turn->client.api, API_PATCH_MERGE, LOCK_PATH, patch,
+			       NULL, err)
+		     : ERR_OOM(err);
 }
 
 static bool is_stopped(const json_t *lock)

@@ -18,6 +18,9 @@ int rollout_take(struct turn *turn, const struct role_change *change,
 /* Records that this machine works with the change. Errors: those of api_patch(). */
 int rollout_pass(struct turn *turn, const char *change_id, struct err *err) MUST_USE;
 
+/* Makes all machines fetch their roles, unless LOCK_ROLES already has this value. Errors: those of api_patch(). */
+int rollout_wake(struct turn *turn, const char *news, struct err *err) MUST_USE;
+
 /* What a machine waits for between two attempts. Starts zeroed. */
 struct rollout_wait {
 	char roles[72]; /* the last value of LOCK_ROLES that it has seen */

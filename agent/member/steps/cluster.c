@@ -39,6 +39,7 @@ static int make_config(struct step_context *context, struct join_config *ret,
 		.address = address,
 		.local = kubelet_local(context),
 		.is_member = fs_exists(context->env->target_fd, RECORD_WORKER),
+		.is_running = context->plan->live != 0,
 		.now = (int64_t)time(NULL)};
 	return 0;
 }
@@ -206,7 +207,8 @@ static int join_worker(struct step_context *context, struct err *err)
 	TRY(join_begin(&config, &join, err));
 	files = join_files(join);
 	TRY(write_files(&config, &files, err));
-	TRY(join_register(join, err));
+	if (!config.is_running)
+		TRY(join_register(join, err));
 	make_record(&config, &record);
 	return env_write_record(config.env, RECORD_WORKER, &record, err);
 }

@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/fs.h"
 #include "host/probe/probe.h"
 #include "host/systemd.h"
 #include "role/role_decode.h"
@@ -171,6 +172,8 @@ int drain_write_stop_list(const struct drain_target *target, struct err *err)
 {
 	struct stop_list list CLEANUP(stop_list_done) = {target, BUF_INIT};
 
+	/* Without a list the script asks the runtime, but with an old one it would stop nothing. */
+	TRY(fs_remove(target->env->sys, target->env->run_fd, STOP_LIST, err));
 	TRY(api_each(
 		target->api, PATH(DRAIN_PODS_PATH, target->name), add_pod, &list, err));
 	return env_write_run(target->env, STOP_LIST, &list.text, 0600, err);

@@ -376,6 +376,10 @@ static enum upgrade_action apply_live(const struct input *in, struct upgrade_nex
 	const struct upgrade_record *last = in->upgrade;
 	const struct err *drain = &in->facts->failed_drain;
 
+	if (in->facts->has_live_version && check_upgrade(in, &next->why) < 0) {
+		next->lock = TURN_NONE;
+		return NEXT_END_LOCK;
+	}
 	next->lock = in->lock->state;
 	if (last->state == UPGRADE_FAILED && strcmp(last->role, in->facts->role) == 0)
 		return refuse(next, E_VERIFY,
@@ -387,6 +391,7 @@ static enum upgrade_action apply_live(const struct input *in, struct upgrade_nex
 			"'");
 	if (drain->code)
 		return refuse(next, -drain->code, drain->text);
+	next->upgrades = in->facts->has_live_version;
 	next->lock = TURN_BEGUN;
 	(void)str_copy(next->lock_role, sizeof(next->lock_role), in->facts->role);
 	return NEXT_APPLY;
@@ -406,7 +411,10 @@ static enum upgrade_action at_offer(struct input *in, struct upgrade_next *next)
 			(update->on_change &&
 				upgrade_wants_parameters(in->records, facts, in->role)));
 	const bool is_of_parameters = slot_state_is_of_parameters(&in->records->slots);
-	const bool needs_boot = updates_os || wants_other_version(in) ||
+	/* The roles and the machine disagree about the version if somebody has upgraded it by hand. */
+	const bool is_live_upgrade = facts->has_live_version && can_apply_live(in);
+	const bool needs_boot = updates_os ||
+				wants_other_version(in) != is_live_upgrade ||
 				facts->leave_is_due || facts->answer.code ||
 				update->generation > facts->generation;
 	const bool is_due =

@@ -2,7 +2,7 @@
 /*
  * The one decision about upgrades, rollbacks and the reboot lock. tests/golden/upgrade.txt lists all transitions.
  *
- * Some actions depend on an answer that is expensive to get: NEXT_JOIN, NEXT_BEGIN, NEXT_TAKE_LOCK and
+ * Some actions depend on an answer that is expensive to get: NEXT_JOIN, NEXT_BEGIN, NEXT_TAKE_LOCK, NEXT_APPLY and
  * NEXT_TEST_NODE. The caller gets it only when such an action is returned, and calls again with it.
  */
 #ifndef PROMENADE_MEMBER_UPGRADE_NEXT_H
@@ -38,6 +38,7 @@ struct upgrade_facts {
 	bool has_other_settings; /* the static pods or kubelet's configuration are not as the role asks */
 	bool has_other_revision; /* an offered role differs from the last good one in a way that needs a reboot */
 	bool is_live; /* it differs, and only in ways that need none (member/live/live.h) */
+	bool has_live_version;     /* those include the version */
 	bool has_parameters;       /* the boot entry has some of os.cmdline */
 	bool has_other_parameters; /* those are not the role's */
 	bool has_same_cmdline;     /* as the last good role */

@@ -32,8 +32,7 @@ static int open_servers(struct env *env, struct client *client, struct err *err)
 	return client_open(env, CLIENT_ADMIN, urls.items, urls.count, client, err);
 }
 
-/* version NULL takes the mark away. */
-static int mark_trial(
+int settle_mark_trial(
 	struct env *env, const char *name, const char *version, struct err *err)
 {
 	struct client client CLEANUP(client_done) = {.api = NULL};
@@ -161,9 +160,11 @@ static int look_at_control_plane(
 		env, "kube-scheduler", (char[]){"https://127.0.0.1:10259"}, err);
 }
 
-int settle_look_at_control_plane(struct env *env, struct err *err)
+int settle_look_at_control_plane(
+	struct env *env, const struct upgrade_record *record, struct err *err)
 {
-	return look_at_control_plane(env, NULL, err) == 0 ? 0 : (err->code = -E_NOT_YET);
+	return look_at_control_plane(env, record, err) == 0 ? 0
+							    : (err->code = -E_NOT_YET);
 }
 
 int settle_look(struct env *env, const struct role *role, struct err *err)
@@ -191,8 +192,9 @@ int settle_await_node(struct env *env, const struct role *role,
 				 : look_at_control_plane(env, record, err);
 
 		if (is_unmarked)
-			is_unmarked = mark_trial(env, role->name, record->to.kubernetes,
-					      &(struct err)ERR_INIT) < 0;
+			is_unmarked =
+				settle_mark_trial(env, role->name, record->to.kubernetes,
+					&(struct err)ERR_INIT) < 0;
 		if (rc == 0)
 			rc = look_at_node(env, role, record, err);
 		now_ms = env->now_ms();
@@ -230,7 +232,7 @@ static int try_cluster(struct env *env, const struct role *role,
 	int rc = 0;
 
 	TRY(open_servers(env, &client, err));
-	TRY(mark_trial(env, role->name, NULL, err));
+	TRY(settle_mark_trial(env, role->name, NULL, err));
 	TRY(upgrade_rights(client.api, role, record, err));
 	for (size_t i = 0; i + 1 < client.urls.count; i++) {
 		char version[API_VERSION_SIZE];

@@ -40,7 +40,13 @@ int settle_find_rest(
 /* Looks once at what settle_await_node() waits for. Errors: E_NOT_YET with what is wrong, also if the fault may be elsewhere. */
 int settle_look(struct env *env, const struct role *role, struct err *err) MUST_USE;
 
-/* The same for etcd and the three servers of a control plane alone. */
-int settle_look_at_control_plane(struct env *env, struct err *err) MUST_USE;
+/* The same for etcd and the three servers of a control plane alone. record is as for settle_await_node(). */
+int settle_look_at_control_plane(
+	struct env *env, const struct upgrade_record *record, struct err *err) MUST_USE;
+
+/* Marks the Node of a control plane as on trial for a version, so that settle_cluster() waits for it. NULL removes the mark.
+ * Errors: those of api_patch(). */
+int settle_mark_trial(
+	struct env *env, const char *name, const char *version, struct err *err) MUST_USE;
 
 #endif

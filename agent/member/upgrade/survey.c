@@ -275,7 +275,8 @@ struct upgrade_next survey_decide(
 	struct err why = ERR_INIT;
 
 	if (next.action != NEXT_JOIN && next.action != NEXT_BEGIN &&
-		next.action != NEXT_TAKE_LOCK && next.action != NEXT_TEST_NODE)
+		next.action != NEXT_TAKE_LOCK && next.action != NEXT_APPLY &&
+		next.action != NEXT_TEST_NODE)
 		return next;
 	if (ask(env, survey, role, &next, &why) < 0)
 		survey->facts.answer = why;

@@ -346,7 +346,7 @@ static int call_fleet_lock(struct turn *turn, const char *action, struct err *er
 }
 
 /* kubeadm-config gets a version when all control planes have it (upgrade_objects()). */
-static int check_order(struct turn *turn, const char *wanted, struct err *err)
+int turn_check_order(struct turn *turn, const char *wanted, struct err *err)
 {
 	json_t *config CLEANUP(json_done) = NULL;
 	const char *version;
@@ -392,7 +392,7 @@ int turn_take(struct turn *turn, const struct role *next, bool leaves, struct er
 	struct turn_note *note = &turn->note;
 	int rc;
 
-	TRY(check_order(turn, leaves ? NULL : next->cluster.version, err));
+	TRY(turn_check_order(turn, leaves ? NULL : next->cluster.version, err));
 	if (strcmp(note->fleet_lock, server) != 0 || strcmp(note->group, group) != 0)
 		TRY(turn_end(turn, TURN_NONE, err));
 	(void)str_copy(note->fleet_lock, sizeof(note->fleet_lock), server);

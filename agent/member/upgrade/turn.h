@@ -87,6 +87,9 @@ int turn_claim(struct turn *turn, const json_t *lock, struct turn_claim claim,
 /* Sets the key to TURN_FAILED, whoever holds the lock, which stops all other machines. Errors: those of api_patch(). */
 int turn_stop_others(struct turn *turn, struct err *err) MUST_USE;
 
+/* On a worker, fails with E_NOT_YET while the cluster is older than the wanted version, which may be NULL. */
+int turn_check_order(struct turn *turn, const char *wanted, struct err *err) MUST_USE;
+
 /* Asks once for the turn, for the role next, whose digests the caller has put into the note. A
  * worker does not ask while the cluster is older than next, unless it leaves. Succeeds also where the machine has
  * the turn. Blocks for a few calls. After a failure call turn_end(). Errors: E_NOT_YET with who

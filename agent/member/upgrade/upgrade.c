@@ -13,6 +13,7 @@
 #include "member/config/pod_settings.h"
 #include "member/data/aside.h"
 #include "member/data/local_etcd.h"
+#include "member/etcd/backup.h"
 #include "member/upgrade/merge.h"
 #include "member/worker/join.h"
 #include "record/record.h"
@@ -148,13 +149,15 @@ static int make_copy(const struct env *env, const struct strlist *paths, bool ha
 			: 0;
 }
 
-int upgrade_begin(const struct env *env, const struct strlist *paths, bool with_etcd,
+int upgrade_begin(struct env *env, const struct strlist *paths, bool with_etcd,
 	struct upgrade_record *record, struct err *err)
 {
 	/* Beside the record of an earlier failure, half a copy would be put back. */
 	TRY(env_remove(env, RECORD_UPGRADE, err));
 	TRY(env_remove_tree(env, RECORD_UPGRADE_COPY, err));
-	if (make_copy(env, paths, with_etcd && *record->from.etcd, err) < 0) {
+	if (make_copy(env, paths, with_etcd && *record->from.etcd, err) < 0 ||
+		(!with_etcd && *record->from.etcd && !upgrade_is_of_settings(record) &&
+			backup_write_snapshot(env, UPGRADE_SNAPSHOT, err) < 0)) {
 		/* It may have filled the disk that etcd needs. */
 		IGNORE_RESULT(env_remove_tree(env, RECORD_UPGRADE_COPY, NULL));
 		return err_wrap(err, "keep a copy of what the upgrade replaces");

@@ -2,7 +2,8 @@
 /*
  * The upgrade of one machine (upgrades.md#upgrades). Before the pivot, while nothing of
  * the node runs, the agent checks the rules, copies what it will replace, and writes the new
- * version. After the pivot member/upgrade/settle.h judges it. A record says how far that is:
+ * version. After the pivot member/upgrade/settle.h judges it. member/live/live.h does
+ * both on a running node. A record says how far that is:
  *
  *	(none) -> begun -> trial -> proven -> (none)
  *	            |        |
@@ -30,6 +31,8 @@
 /* etcd's folder member/ as it was. It is never put back by the agent's own decision, because
  * writes would be lost; it stays after an upgrade that has failed. */
 #define UPGRADE_ETCD RECORD_UPGRADE_COPY "/member"
+/* Takes its place in a live upgrade, during which etcd keeps running. */
+#define UPGRADE_SNAPSHOT RECORD_UPGRADE_COPY "/snapshot.db"
 
 /* What a machine runs, or shall run. */
 struct upgrade_version {
@@ -76,9 +79,9 @@ int upgrade_target(const struct role *role, const struct upgrade_version *from,
 int upgrade_check(struct env *env, const struct role *role,
 	const struct upgrade_record *upgrade, struct err *err) MUST_USE;
 
-/* Makes the copy of these paths of the target and, with_etcd, of etcd's data, which no process may use, and
- * writes the record as UPGRADE_BEGUN. Blocks on the disk. Errors: errno; no copy is left then. */
-int upgrade_begin(const struct env *env, const struct strlist *paths, bool with_etcd,
+/* Makes the copy of these paths of the target and, with_etcd, of etcd's data, which no process may use. Otherwise
+ * another version takes a snapshot. Then writes the record as UPGRADE_BEGUN. Blocks. Errors: errno, those of the snapshot; no copy is left then. */
+int upgrade_begin(struct env *env, const struct strlist *paths, bool with_etcd,
 	struct upgrade_record *record, struct err *err) MUST_USE;
 
 /* Writes the static pods and kubelet's configuration of a control plane: those of the copy, with

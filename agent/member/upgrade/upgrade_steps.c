@@ -139,7 +139,7 @@ static void add_programs(
 			strlist_add(paths, role->artifacts[i].path);
 }
 
-/* A live change replaces no binary, and cannot copy the data of a running etcd. */
+/* A live change replaces binaries only for another version, and cannot copy the data of a running etcd. */
 static int begin(struct env *env, const struct role *role, const struct buf *text,
 	bool is_live, struct err *err)
 {
@@ -154,7 +154,7 @@ static int begin(struct env *env, const struct role *role, const struct buf *tex
 	TRY(survey_make_record(&survey, role, &record, err));
 	for (size_t i = 0; i < ARRAY_LEN(files); i++)
 		strlist_add(&paths, files[i]);
-	if (!is_live) {
+	if (!is_live || !upgrade_is_of_settings(&record)) {
 		add_programs(role, &survey.earlier, &paths);
 		add_programs(&survey.earlier, role, &paths);
 	}

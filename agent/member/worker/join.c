@@ -333,7 +333,8 @@ int join_begin(const struct join_config *config, struct join **ret, struct err *
 	TRY(find_identity(join, err));
 	TRY(connect_as_node(join, NULL, err));
 	node = node_of(join);
-	TRY(node_object_check(join->api, &node, err));
+	if (!config->is_running)
+		TRY(node_object_check(join->api, &node, err));
 	TRY(find_minor(join, err));
 	TRY(make_kubelet_config(join, err));
 	TRY(make_kubelet_conf(join, err));

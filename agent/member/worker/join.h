@@ -38,7 +38,8 @@ struct join_config {
 	const char *address;               /* node IP; "" unknown */
 	struct kubelet_config_local local; /* this machine's own */
 	bool is_member; /* joined before: the role's version is not compared again */
-	int64_t now;    /* seconds since the epoch */
+	bool is_running; /* the Node is this machine's and in service, so only the files are made */
+	int64_t now; /* seconds since the epoch */
 };
 
 /* The identity that an earlier boot left on the target, checked without network. */

@@ -85,15 +85,32 @@ static bool has_docker(const struct comparison *comparison, const char *name)
 	return found;
 }
 
+/* A version that `serve` withholds, or that members refuse, costs nothing. */
+static enum effect_cost cost_of_version(
+	const struct comparison *comparison, struct cost_machine traits)
+{
+	const struct site *site = comparison->site;
+
+	if (site->version_change.note && site->version_change.kind != EFFECT_REBOOT)
+		return COST_AS_KIND;
+	return cost_of_upgrade(traits,
+		json_find_text(comparison->before, "shared.version"),
+		json_find_text(comparison->after, "shared.version"));
+}
+
 static int add_change(void *context, const char *path, json_t *before, json_t *after)
 {
 	const struct place *place = context;
 	struct comparison *comparison = place->comparison;
-	const struct cost_machine traits = {comparison->site->document.shared.self_hosted,
-		has_docker(comparison, place->machine)};
-	enum effect_cost cost = cost_of(traits, path, before, after, NULL);
+	const struct role_cluster *shared = &comparison->site->document.shared;
+	struct cost_machine traits = {shared->self_hosted,
+		has_docker(comparison, place->machine),
+		.has_own_lock = shared->update.kured || shared->update.fleet_lock};
+	enum effect_cost cost = COST_AS_KIND;
 	json_t *changes = NULL;
 
+	traits.upgrade = cost_of_version(comparison, traits);
+	cost = cost_of(traits, path, before, after, NULL);
 	if (!is_live(comparison) || cost == COST_NONE || cost == COST_REBOOT)
 		cost = COST_AS_KIND;
 	changes = comparison->changes[cost];
@@ -197,7 +214,16 @@ static int say_live(struct comparison *comparison, const char *key, enum effect_
 		: effect.restarts            ? effect.restarts
 					     : "the units in 'restart'");
 
-	if (strcmp(key, "node.kubelet.taints") == 0 && comparison->evicts)
+	if (strcmp(key, "version") == 0)
+		effect.note =
+			comparison->site->version_change.note
+				? comparison->site->version_change.note
+			: cost == COST_DRAIN
+				? "control planes first; each node is drained, and its remaining containers restart"
+				: "control planes first; kubelet and the control plane restart, but no workload does";
+	else if (!effect.cost)
+		effect.note = "together with the version";
+	else if (strcmp(key, "node.kubelet.taints") == 0 && comparison->evicts)
 		effect.note =
 			"a NoExecute taint evicts pods at once, regardless of their disruption budgets";
 	else if (str_has_prefix(key, LABELS) && comparison->unlabels)

@@ -46,11 +46,20 @@ stop() { # ID SECONDS
 	signal "$1" "$grace"
 }
 
-# Without the API, the runtime still knows the grace periods, but not which pods serve others.
-[ -e "$list" ] || for id in $(crictl ps --quiet); do
-	seconds=$(crictl inspect --output go-template --template '{{index .status.annotations "io.kubernetes.pod.terminationGracePeriod"}}' "$id")
-	[ "$seconds" -le 120 ] 2>/dev/null || seconds=120
-	echo "1 $id $seconds"
+running() {
+	crictl ps --quiet || ctr --namespace k8s.io containers ls --quiet 'labels."io.cri-containerd.kind"==container'
+	timeout 20 docker ps --quiet --no-trunc --filter label=io.kubernetes.docker.type=container
+}
+
+# Without the API, the runtime still knows the grace periods, but not which pods serve others. Only etcd is known to.
+[ -e "$list" ] || for id in $(running 2>/dev/null | sort -u); do
+	seconds=$(crictl inspect --output go-template --template '{{index .status.annotations "io.kubernetes.pod.terminationGracePeriod"}}' "$id" 2>/dev/null)
+	[ "${seconds:=30}" -le 120 ] 2>/dev/null || seconds=120
+	stage=1
+	for pid in $(processes "$id"); do
+		! grep -qsx etcd "/proc/$pid/comm" || stage=2
+	done
+	echo "$stage $id $seconds"
 done >"$list"
 
 for stage in 1 2; do
