@@ -106,10 +106,11 @@ class Fresh(HostLab):
         assert "guest" not in self.ssh("dmsetup ls; vgs")
         self.ssh("nvme disconnect-all")
 
-    def case_an_md_array_in_a_volume_starts_only_if_the_host_created_it(self):
-        for creator in ("guest", "$(cat /etc/hostname)"):
+    def case_an_md_array_in_a_volume_starts_only_if_it_is_the_hosts(self):
+        for creator, conf in (("guest", "/dev/null"), ("$(cat /etc/hostname)", "/dev/null"), ("earlier", "/etc/mdadm/mdadm.conf")):
             said = self.ssh(f"file=$(mktemp -p /var); truncate -s 16M $file; disk=$(losetup -f --show $file); "
-                            f"mdadm --create -q -R -f -l 1 -n 1 --homehost={creator} /dev/md9 $disk; udevadm settle; mdadm --stop /dev/md9; "
+                            f"mdadm --create -q -R -f -l 1 -n 1 --homehost={creator} /dev/md9 $disk; udevadm settle; "
+                            f"mdadm --detail --brief /dev/md9 >>{conf}; mdadm --stop /dev/md9; "
                             "udevadm trigger --action=add --settle $disk; udevadm info $disk; cat /proc/mdstat")
             assert "linux_raid_member" in said and ("raid1 loop" in said) == (creator != "guest"), said
 
