@@ -96,7 +96,7 @@ def read_previous(options: argparse.Namespace) -> previous_image.Choices:
     try:
         if options.out.is_file() and options.out.stat().st_size:
             return previous_image.read(options.out)
-    except ValueError as error:
+    except (ValueError, PermissionError) as error:
         print(f"promenade-node-os: warning: {error}\nNo additional packages are taken from that file, which is replaced.", file=sys.stderr)
     return previous_image.Choices(architectures.TARGET, set())
 

@@ -35,8 +35,9 @@ def read(image: Path) -> Choices:
 
         def run(*words: str | Path) -> str:
             done = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False)
-            if done.returncode < 0 or (done.returncode and re.search(HOST_FAILURE, done.stderr)):
-                raise OSError(f"cannot unpack '{image}' in /var/tmp: {done.stderr.strip() or f'{words[0]} was killed'}")
+            if done.returncode < 0 or (done.returncode and re.search(HOST_FAILURE, done.stderr.replace(str(image.resolve()), ""))):
+                raise OSError(f"cannot unpack '{image}' in /var/tmp: {done.stderr.strip() or f'{words[0]} was killed'}. "
+                              "Free 5 GB there, or choose a new name for --out and name all packages again")
             if done.returncode:
                 raise ValueError(f"cannot read '{image}' as a node OS image: {done.stderr.strip()}")
             return done.stdout
