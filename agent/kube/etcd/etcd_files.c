@@ -157,11 +157,9 @@ static int visit_bucket(struct reader *reader, struct span key, struct span valu
 /* 1 more than the transaction of a meta page; 0: it is damaged. The sum is FNV-1a. */
 static uint64_t age_of(struct span meta)
 {
-	uint64_t sum = 14695981039346656037ULL;
-
-	for (size_t i = 0; i < META_SUMMED; i++)
-		sum = (sum ^ number(meta, i, 1)) * 1099511628211ULL;
-	if (number(meta, 0, 4) != META_MAGIC || number(meta, META_SUMMED, 8) != sum)
+	if (meta.len < META_SUMMED || number(meta, 0, 4) != META_MAGIC ||
+		number(meta, META_SUMMED, 8) !=
+			str_hash((const char *)meta.at, META_SUMMED))
 		return 0;
 	return number(meta, 48, 8) + 1;
 }
