@@ -1015,7 +1015,7 @@ def artifact_refused():
             expect(target.run("plugins", url, sha(data), "/opt/cni/bin", "0"),
                    rf"^E_ARCHIVE unpack 'http://.*': entry .*{pattern}")
             need(os.listdir(target.path("/opt/cni/bin")) == ["old"], "published")
-        need(ranges(where) == [None, f"bytes={len(data)}-"], "fetched again to be refused again")
+        need(ranges(where) == [None], "fetched again to be refused again")
 
 
 @case
@@ -1464,15 +1464,16 @@ def artifact_next_run_goes_on():
 
 @case
 def artifact_was_complete():
-    """A run was killed between the last byte and the publication. Servers say in two ways that no more comes."""
+    """A run was killed between the last byte and the publication. The server is asked only if those bytes are wrong, and says in
+    one of two ways that no more come."""
     empty = (b"HTTP/1.1 206 Partial Content\r\nContent-Length: 0\r\n"
              b"Content-Range: bytes 300000-299999/300000\r\n\r\n")
-    for route in (file_of(DATA), fixed(416), raw(empty)):
-        where, url = script(route)
+    for route, part in ((fixed(500), DATA), (file_of(DATA), DATA[::-1]), (fixed(416), DATA[::-1]), (raw(empty), DATA[::-1])):
+        where, url = script([route, file_of(DATA)])
         target = Target()
-        target.put("/opt/.x.promenade-new/" + sha(DATA), DATA)
+        target.put("/opt/.x.promenade-new/" + sha(DATA), part)
         expect(target.run("file", url, sha(DATA), "/opt/x", "0644"), r"^ok \ncheck done")
-        need(ranges(where) == ["bytes=300000-"], ranges(where))
+        need(ranges(where) == ([] if part == DATA else ["bytes=300000-", None]), ranges(where))
         target.clean()
 
 
