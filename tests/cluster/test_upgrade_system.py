@@ -110,7 +110,7 @@ class Timers(unittest.TestCase):
         machine.await_reboot()
         if keeps_pod:
             self.assertFalse(self.is_cordoned(machine))
-            self.assertEqual(machine.read("srv/stopped"), "the pod's hook\nin order\n")
+            self.assertEqual([machine.read("srv/stopped"), machine.read("srv/seen")], 2 * ["the pod's hook\nin order\n"])
         self.assertIn(f"it reboots for Kubernetes {self.fleet.new.version}", self.told(machine))
         self.netboot(machine)
         self.awaits(machine, f"this machine is on Kubernetes {self.fleet.new.version}")
@@ -145,6 +145,9 @@ class Timers(unittest.TestCase):
         self.start_pod(cp1, "pause")
         self.start_pod(w1, "busybox", command=["sh", "-c", STOPS_SLOWLY], volumeMounts=[{"name": "srv", "mountPath": "/srv"}],
                        env=[{"name": "WHO", "value": "the pod"}], lifecycle=PRE_STOP)
+        # With the systemd cgroup driver, a container is such a scope, which must not be stopped before the pods are.
+        w1.call("systemd-run", "-pKillMode=none", "systemd-run", "--scope", "--unit=cri-containerd-probe", "sh", "-c",
+                "trap 'cat /srv/stopped >/srv/seen; exit' TERM; sleep 9999 & wait")
         self.drop_programs(cp1)
         for machine in (cp1, w1):
             machine.ask_for(self.fleet.new)
