@@ -88,14 +88,14 @@ SRC_steps/edit := \
 SRC_steps/install := \
 	artifact_probe boot_entry data_claims data_mount data_step grow install_disk install_keep install_peek \
 	install_slots install_step install_stream install_wipe mirror_prepare mirror_step own_identity \
-	own_labels slot_carry slot_entry slot_ids slot_losses slot_step slot_write
+	own_labels slot_carry slot_entry slot_ids slot_losses slot_once slot_step slot_write
 SRC_steps/kernel := \
 	module_blocks sysctl_files
 SRC_steps/network := \
 	network network_ifupdown network_map network_map_adopt network_map_aside network_map_write network_os \
 	network_os_address network_os_ifupdown network_os_link network_os_netplan network_watch node_ip uplink
 SRC_steps/root := \
-	kexec kexec_drivers kexec_installed kexec_note kexec_unpack pivot proof root root_devices root_entry \
+	kexec kexec_drivers kexec_installed kexec_note kexec_unpack next_boot pivot proof root root_devices root_entry \
 	root_fsck root_gpt root_mounts root_prepared root_rival root_spec root_target root_units root_visible \
 	root_visit selinux
 SRC_steps/swap := \
@@ -126,7 +126,7 @@ SRC_member/steps := \
 	agent cluster cluster_control_plane install_ready leave_step member_address member_guard pod_files \
 	settings site_guard steps virtual_address
 SRC_member/upgrade := \
-	drain drain_retry drain_room drain_selectors drain_stop member_version merge next next_os rules settle survey turn update_source \
+	drain drain_retry drain_room drain_selectors drain_stop member_version merge next next_os reboot rules settle survey turn update_source \
 	upgrade upgrade_check upgrade_objects upgrade_steps
 SRC_member/worker := \
 	join node_csr node_object registration

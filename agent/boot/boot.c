@@ -599,6 +599,8 @@ static int run_until_prepared(struct boot *boot, struct err *err)
 		clean_up(boot);
 		if (!boot->client.fetch) /* it was offline, and what comes next is not */
 			return err->code;
+		if (boot->options.is_by_kexec && (rc == -E_ROOT || rc == -E_NIC))
+			return rc;
 		boot_end_attempt(&boot->attempts, &boot->asked, err, &backoff);
 		boot->asked.since_ms = boot->env.now_ms();
 	}
@@ -667,6 +669,12 @@ int boot_worker(struct wait_worker *self)
 	if (!boot.report) {
 		log_event(LOG_LEVEL_ERROR, "boot", "failed", "%s", err.text);
 		return err_exit_status(rc);
+	}
+	/* A NIC or a disk controller may need the firmware's reset. */
+	if (boot.options.is_by_kexec) {
+		log_event(LOG_LEVEL_WARN, "kexec", "warn",
+			"%s; the machine tries again through its firmware", err.text);
+		return INIT_EXIT_REBOOT;
 	}
 	boot_end_attempt(&boot.attempts, &boot.asked, &err, &backoff);
 	return INIT_EXIT_AGAIN;

@@ -9,6 +9,7 @@
 #include "model/storage.h"
 #include "report/inventory.h"
 #include "steps/install/install_parts.h"
+#include "steps/root/next_boot.h"
 #include "steps/step.h"
 
 /* A rule must see all disks, above all the one that was installed before. The kernel does not say
@@ -177,6 +178,15 @@ int boot_choose_disk(struct boot_role *asked, struct step_context *context,
 	wait_enter(&machine->env->waits, "install");
 	TRY(boot_load_storage(machine, err));
 	rc = choose_disk(asked, context, &choice, err);
+	/* The OS's controller may not have survived, and another disk must not take its place. */
+	if (asked->network->options->is_by_kexec &&
+		(rc < 0 || choice.action != INSTALL_KEEP))
+		return err_set(err, E_ROOT,
+			"the disk of the installed OS has not appeared after kexec");
+	if (rc == 0 && choice.action != INSTALL_KEEP &&
+		next_boot_started(machine->env, START_FROM_DISK))
+		return err_set(err, E_INSTALL,
+			"install: only a netboot installs an OS on %s", choice.name);
 	if (rc < 0) {
 		if (rc == -E_INSTALL && asked->network->options->revision_url &&
 			can_propose(asked))

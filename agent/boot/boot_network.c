@@ -210,7 +210,8 @@ static bool changes_network(struct boot_network *network)
 /* A machine that was never prepared can do nothing without a network. */
 static bool is_cut_off(const struct boot_network *network)
 {
-	return network->net && boot_is_new(network->machine) && !net_is_up(network->net);
+	return network->net && boot_is_new(network->machine) &&
+	       !net_is_up(network->net) && !network->options->is_by_kexec;
 }
 
 void boot_wait(struct boot_network *network, uint64_t until_ms, const struct wait *wait)

@@ -6,6 +6,7 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "steps/root/next_boot.h"
 
 static int read_network(const struct cmdline *cmdline, struct boot_options *options)
 {
@@ -71,6 +72,7 @@ int boot_read_options(
 
 	TRY(fs_read(env->run_fd, "proc/cmdline", CMDLINE_BYTES_MAX, &text, err));
 	TRY(cmdline_parse(buf_text(&text), &cmdline, err));
+	options->is_by_kexec = next_boot_started(env, START_BY_KEXEC);
 	return read_words(&cmdline, options, err);
 }
 

@@ -19,6 +19,7 @@ struct boot_options {
 	char *proxy, *no_proxy;      /* for struct env; NULL when not given */
 	char *revision_url, *source; /* NULL when not given */
 	unsigned int rolewait_s;
+	bool is_by_kexec; /* the installed OS has started this image */
 	struct cmdline_network network;
 };
 

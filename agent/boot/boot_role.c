@@ -27,7 +27,7 @@ uint64_t boot_role_deadline(const struct boot_role *asked)
 {
 	const struct boot_network *network = asked->network;
 
-	if (boot_is_new(network->machine))
+	if (boot_is_new(network->machine) && !network->options->is_by_kexec)
 		return UINT64_MAX;
 	return asked->since_ms + 1000ULL * network->options->rolewait_s;
 }
@@ -198,6 +198,7 @@ static int try_role(
 	strlist_done(&asked->mistakes);
 	rc = ask(asked, &text, err);
 	*ret_retry_after_s = text.retry_after_s;
+	asked->has_reached_server |= rc == 0 || text.proof >= NET_PROOF_SERVER;
 	buf_done(&asked->watch.offered);
 	buf_add_str(&asked->watch.offered, buf_text(&text.bytes));
 	if (rc == 0)
@@ -367,9 +368,13 @@ static int ask_until_answered(struct boot_role *asked, struct err *err)
 		wait_for_next_try(asked, tries, pause_ms, &last);
 		if (boot_watch_end(asked) || env->now_ms() < boot_role_deadline(asked))
 			continue;
+		if (asked->network->options->is_by_kexec && !asked->has_reached_server)
+			return err_set(err, E_NET, "%s", last.text);
 		kept = use_kept_role(asked, &last, err);
 		if (kept >= 0)
 			return kept;
+		if (asked->network->options->is_by_kexec)
+			return err->code;
 	}
 }
 

@@ -22,6 +22,7 @@ struct boot_role {
 	struct role role; /* without a name: none yet */
 	struct role_text text;
 	bool is_stale; /* the last accepted one, because no server has a current one */
+	bool has_reached_server;
 	uint64_t since_ms;       /* when asking for it began */
 	struct strlist mistakes; /* of the last refusal */
 	struct {
@@ -52,7 +53,7 @@ bool boot_sync_by_all(struct boot_role *asked);
 
 /* Asks until there is a role; on a prepared machine at most rolewait, then the kept one.
  * Shows what it waits for. 1 when the kept one is of no use either; err says why. Errors:
- * only what asking again cannot heal (-ENOMEM). */
+ * only what asking again cannot heal (-ENOMEM; after a kexec, also a missing server or disk). */
 int boot_get_role(struct boot_role *asked, struct err *err) MUST_USE;
 
 /* Takes the role kept on a prepared machine: the last one that was applied. Errors: those

@@ -14,11 +14,13 @@
 #include "base/log.h"
 #include "command/command_etcd.h"
 #include "command/live/update_live.h"
+#include "crypto/secret.h"
 #include "member/cloud/cloud.h"
 #include "member/live/addresses.h"
 #include "member/steps/member_guard.h"
 #include "member/steps/site_guard.h"
 #include "member/upgrade/drain.h"
+#include "member/upgrade/reboot.h"
 #include "member/upgrade/settle.h"
 #include "member/upgrade/turn.h"
 #include "member/upgrade/update_source.h"
@@ -170,9 +172,10 @@ static int drain(struct service *service, struct turn *turn, const struct role *
 }
 
 /* All that a machine does between getting its turn and its reboot. */
-static int use_turn(struct service *service, struct turn *turn, const struct role *next,
+static int use_turn(struct service *service, struct turn *turn, struct reboot *reboot,
 	bool leaves, struct err *err)
 {
+	const struct role *next = reboot->role;
 	const struct role_update *update = &next->cluster.update;
 	struct node *node = &service->node;
 	struct env *env = &node->env;
@@ -183,9 +186,16 @@ static int use_turn(struct service *service, struct turn *turn, const struct rol
 	if (!update->kured && update->drain_seconds)
 		TRY(drain(service, turn, next, err));
 	TRY(turn_write(turn, TURN_REBOOTS, err));
+	TRY(reboot_prepare(reboot, err));
+	if (*reboot->obstacle.text)
+		service_tell(service, REPORT_SUCCESS,
+			"this reboot goes through the firmware: %s",
+			reboot->obstacle.text);
 	service_tell(service, REPORT_SUCCESS,
 		"this machine has the reboot lock: %s %s%s, generation %u",
-		update->kured ? "kured is to reboot it" : "it reboots",
+		update->kured        ? "kured is to reboot it"
+		: reboot->uses_kexec ? "it reboots by kexec"
+				     : "it reboots",
 		leaves ? "to leave its cluster" : "for Kubernetes ",
 		leaves                  ? ""
 		: next->cluster.version ? next->cluster.version
@@ -193,7 +203,8 @@ static int use_turn(struct service *service, struct turn *turn, const struct rol
 		update->generation);
 	if (update->kured)
 		return env_write_run(env, KURED_PATH, BUF_OF(""), 0644, err);
-	return service_reboot(service, err);
+	return reboot->uses_kexec ? service_kexec(service, err)
+				  : service_reboot(service, err);
 }
 
 /* Before the machine asks for the lock, so that the operator can still pause the rollout. */
@@ -209,29 +220,6 @@ static void tell_losses(struct service *service)
 	report_finish(service->report, "slot", REPORT_WARN, losses.text);
 	/* Without the file it is told again. */
 	IGNORE_RESULT(env_write_run(env, LOSSES_PATH, BUF_OF(losses.text), 0600, NULL));
-}
-
-/* NEXT_TAKE_LOCK, or NEXT_END_LOCK with its reason. */
-static int follow(struct service *service, struct turn *turn, const struct role *role,
-	const struct upgrade_next *next, struct err *err)
-{
-	int rc = next->why.code;
-
-	*err = next->why;
-	if (next->action == NEXT_TAKE_LOCK) {
-		(void)str_copy(turn->note.role, sizeof(turn->note.role), next->lock_role);
-		TRY(digest_of(&service->node.role_text, turn->note.before, err));
-		if (next->replaces_os)
-			tell_losses(service);
-		/* After a power cut during the drain, only that unit ends the turn. */
-		TRY(unit_install(&service->node.env, SETTLE_UNIT, err));
-		rc = turn_take(turn, role, next->leaves, err);
-		if (rc == 0)
-			return use_turn(service, turn, role, next->leaves, err) < 0
-				       ? err->code
-				       : UPDATE_REBOOTS;
-	}
-	return rc < 0 && err_class(rc) == ERR_CLASS_RETRY ? UPDATE_WAITS : rc;
 }
 
 /* offer and change are NULL before the server has been asked. NEXT_REFUSE becomes the error. */
@@ -271,15 +259,67 @@ struct attempt {
 	struct offer offer;
 	struct live live;
 	struct live_update update;
+	struct env download_env; /* with the boot's proxy */
+	struct buf request;      /* holds that proxy */
 	int lock;
 };
 
 static void attempt_done(struct attempt *attempt)
 {
+	fetch_free(&attempt->live.fetch);
+	secret_done(&attempt->request);
 	live_done(&attempt->live);
 	offer_done(&attempt->offer);
 	turn_done(&attempt->turn);
 	fd_close(&attempt->lock);
+}
+
+/* Returns 1 after downloads, during which the role and the cluster may have changed. */
+static int download(struct live *live, const struct reboot *reboot,
+	const struct upgrade_next *next, struct err *err)
+{
+	int rc = 0;
+
+	if (!reboot->role->cluster.update.on_change)
+		return 0;
+	rc = reboot_download(
+		reboot, live->fetch, next->replaces_os && !next->leaves, err);
+	if (rc == 0 && !next->leaves)
+		rc = live_prepare_boot(live, next->upgrades, err);
+	return rc < 0 ? err_wrap(err, "download the files of the update") : rc;
+}
+
+/* NEXT_TAKE_LOCK, or NEXT_END_LOCK with its reason. */
+static int follow(struct service *service, struct attempt *attempt,
+	const struct upgrade_next *next, struct err *err)
+{
+	struct node *node = &service->node;
+	struct turn *turn = &attempt->turn;
+	struct reboot reboot = {&node->env, &node->facts, &node->role,
+		&attempt->offer.role, .text = &attempt->offer.text};
+	int rc = next->why.code;
+
+	*err = next->why;
+	if (next->action == NEXT_TAKE_LOCK) {
+		if (next->replaces_os)
+			tell_losses(service);
+		reboot_choose(&reboot);
+		rc = download(&attempt->live, &reboot, next, err);
+	}
+	if (next->action == NEXT_TAKE_LOCK && rc == 0) {
+		(void)str_copy(turn->note.role, sizeof(turn->note.role), next->lock_role);
+		TRY(digest_of(&node->role_text, turn->note.before, err));
+		/* After a power cut during the drain, only that unit ends the turn. */
+		TRY(unit_install(&node->env, SETTLE_UNIT, err));
+		rc = turn_take(turn, reboot.role, next->leaves, err);
+		if (rc == 0)
+			return use_turn(service, turn, &reboot, next->leaves, err) < 0
+				       ? err->code
+				       : UPDATE_REBOOTS;
+	}
+	if (rc > 0)
+		return UPDATE_AGAIN;
+	return rc < 0 && err_class(rc) == ERR_CLASS_RETRY ? UPDATE_WAITS : rc;
 }
 
 static int compare_offer(struct attempt *attempt, struct err *err)
@@ -382,11 +422,12 @@ static int follow_offer(struct service *service, struct attempt *attempt, struct
 	if (turn->note.state == TURN_REBOOTS &&
 		fs_stat(node->env.run_fd, KURED_PATH, true, &st) == 0 && !st.st_size)
 		TRY(fs_remove(node->env.sys, node->env.run_fd, KURED_PATH, err));
-	rc = next.action == NEXT_APPLY
-		     ? follow_live(attempt, err)
-		     : follow(service, turn, &attempt->offer.role, &next, err);
+	rc = next.action == NEXT_APPLY ? follow_live(attempt, err)
+				       : follow(service, attempt, &next, err);
 	if (rc == 0)
 		rc = forget_failure(attempt, err);
+	if (rc == 0)
+		rc = reboot_discard(&node->env, err);
 	if (rc == UPDATE_REBOOTS || rc == UPDATE_AGAIN ||
 		fs_exists(node->env.target_fd, RECORD_LIVE) ||
 		turn_end(turn, TURN_NONE, &why) == 0)
@@ -419,8 +460,7 @@ static int try_update(
 {
 	struct node *node = &service->node;
 	struct attempt attempt CLEANUP(attempt_done) = {
-		.live = {&node->env, &node->facts, node->http.fetch,
-			.journal = &service->journal},
+		.live = {&node->env, &node->facts, .journal = &service->journal},
 		.update = {service, &attempt.turn, &attempt.live, &attempt.offer.role,
 			attempt.offer.revision, watches ? wait : NULL},
 		.lock = -1};
@@ -432,6 +472,10 @@ static int try_update(
 	wait->claim.value = NULL;
 	attempt.offer.is_idle = wait->is_idle;
 	TRY(open_turn(service, turn, &attempt.lock, err));
+	attempt.download_env = node->env;
+	update_source_use_proxy(&attempt.download_env, &attempt.request);
+	TRY(fetch_new(
+		&attempt.download_env, &node->http.config, &attempt.live.fetch, err));
 	if (!record_holds(node->env.target_fd, RECORD_ROLE, &node->role_text))
 		return UPDATE_AGAIN;
 	if (fs_exists(node->env.target_fd, RECORD_LIVE)) {
@@ -539,8 +583,10 @@ static int update(struct service *service, const struct options *options, struct
 	if (fs_stat(env->run_fd, TOLD_PATH, true, &told) == 0 && told.st_size)
 		service->news.report = NULL;
 	service_tend_secrets(service);
-	if (options->retry)
+	if (options->retry) {
 		TRY(drain_forget(env, NULL, err));
+		TRY(env_remove(env, RECORD_NO_KEXEC, err));
+	}
 	for (struct err last = ERR_INIT;; last = *err) {
 		const int rc = try_update(service, &wait, watches, err);
 		/* A queue that moves is no news, and the watch reports a free lock. */

@@ -162,6 +162,13 @@ int service_reboot(struct service *service, struct err *err)
 	return 0;
 }
 
+int service_kexec(struct service *service, struct err *err)
+{
+	deliver(service);
+	return systemd_call(&service->node.env,
+		(const char *const[]){"--no-block", "kexec", NULL}, err);
+}
+
 void service_tend_agreement(struct service *service)
 {
 	struct strlist changes CLEANUP(strlist_done) = STRLIST_INIT;

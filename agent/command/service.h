@@ -42,6 +42,9 @@ void service_tell_fallback(struct service *service, const char *text);
  * to the person who has named it, who is told so. Errors: those of systemd_call(). */
 int service_reboot(struct service *service, struct err *err) MUST_USE;
 
+/* The same for a kernel that has been loaded for kexec. */
+int service_kexec(struct service *service, struct err *err) MUST_USE;
+
 /* On a control plane, runs agreement_tend() and reports the result. */
 void service_tend_agreement(struct service *service);
 

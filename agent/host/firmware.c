@@ -152,6 +152,14 @@ bool firmware_lacks_entry(struct env *env)
 }
 
 /* Firmware's own entries for networks, shells and whole disks have no node of a partition. */
+bool firmware_has_secure_boot(const struct env *env)
+{
+	struct buf value CLEANUP(buf_done) = BUF_INIT;
+
+	return read_variable(env, "SecureBoot", &value, NULL) == 0 &&
+	       value.len > ATTRIBUTES && value.bytes[ATTRIBUTES];
+}
+
 int firmware_boot_disk_next(struct env *env, bool is_installed, struct err *err)
 {
 	struct buf order CLEANUP(buf_done) = BUF_INIT, next CLEANUP(buf_done) = BUF_INIT;

@@ -25,6 +25,9 @@ int firmware_boot_disk_next(struct env *env, bool is_installed, struct err *err)
 int firmware_add_entry(struct env *env, const struct gpt *gpt, unsigned int partition,
 	const char *loader, unsigned int half, struct err *err) MUST_USE;
 
+/* True if the firmware enforces Secure Boot. efivarfs must be mounted. */
+bool firmware_has_secure_boot(const struct env *env) MUST_USE;
+
 /* True when the boot order can be read and has no entry of firmware_add_entry(). Mounts efivarfs. */
 bool firmware_lacks_entry(struct env *env) MUST_USE;
 

@@ -11,7 +11,7 @@
  * parameters are missing because such programs obey them too: kernel-install copies root= into
  * the boot loader's entries, systemd logs all with debug and configures networks by ip=,
  * libselinux reads enforcing=, and libkmod module_blacklist= and the options of each module.
- * BOOTIF is for our own checks. */
+ * BOOTIF and promenade.start are for our own checks. */
 static const char *const shown[] = {"BOOTIF", "acpi", "acpi_osi", "amd_iommu",
 	"amd_pstate", "biosdevname", "cgroup_disable", "cgroup_enable", "cgroup_no_v1",
 	"clocksource", "console", "consoleblank", "crashkernel", "default_hugepagesz",
@@ -22,8 +22,8 @@ static const char *const shown[] = {"BOOTIF", "acpi", "acpi_osi", "amd_iommu",
 	"net.naming_scheme", "nmi_watchdog", "no_timer_check", "noapic", "nohz",
 	"nohz_full", "nokaslr", "nolapic", "nomodeset", "nopti", "nosmt", "nosoftlockup",
 	"nowatchdog", "nr_cpus", "numa", "numa_balancing", "panic", "pci", "pcie_aspm",
-	"pcie_ports", "printk.devkmsg", "processor.max_cstate", "psi", "pti", "quiet",
-	"rcu_nocb_poll", "rcu_nocbs", "ro", "rw", "skew_tick",
+	"pcie_ports", "printk.devkmsg", "processor.max_cstate", "promenade.start", "psi",
+	"pti", "quiet", "rcu_nocb_poll", "rcu_nocbs", "ro", "rw", "skew_tick",
 	"spec_store_bypass_disable", "spectre_v2", "split_lock_detect", "swapaccount",
 	"transparent_hugepage", "tsc", "tsx", "tsx_async_abort", "vga"};
 

@@ -416,7 +416,7 @@ static int restart_machine(struct init *init, int command, struct err *err)
 
 	sync();
 	/* A new kernel may hang before the guard runs. Intel's watchdog counts up to 613 s. */
-	if (!trial_s ||
+	if (!trial_s || command != LINUX_REBOOT_CMD_KEXEC ||
 		init->sys->ioctl(init->watchdog_fd, WDIOC_SETTIMEOUT, &timeout_s) < 0)
 		watchdog_disarm(init);
 	if (init->sys->reboot(command) == 0)

@@ -452,7 +452,7 @@ ROLE = [
         Binaries to install in */opt/promenade* and link from */usr/local/bin*, each only if the OS lacks it. `promenade
         serve` sets this: see `serve.runtime` in the cluster file.""", since=3),
     *(row for name, text in (
-        ("containerd", "The static release archive of containerd 2.1 or later, with the version in its file name. It also gets a unit."),
+        ("containerd", "The static release archive of containerd, with the version in its file name. It also gets a unit."),
         ("runc", "The runc binary."), ("crictl", "The release archive of crictl."),
         ("kubectl", "The kubectl binary. On a control plane, root's kubeconfig becomes a link to *admin.conf*."))
       for row in (Key(f"node.runtime.{name}", map_with(), None, text), *source(f"node.runtime.{name}", name, "The file's URL."))),
@@ -660,6 +660,18 @@ ROLE = [
     Key("cluster.update.group", DNS_NAME, "group", "The machine's FleetLock group. Default: `default`."),
     Key("cluster.update.kured", BOOL, "kured", """
         Once it holds the lock, the machine creates /run/reboot-required, and kured drains and reboots it."""),
+    Key("cluster.update.kexec", BOOL.default(True), "kexec", """
+        With `false`, machines reboot through their firmware instead of using kexec, even with `os.pivot: kexec`. A netboot still
+        ends with kexec if the OS can be started in no other way.""", since=4),
+    Key("cluster.netboot", map_with("role_netboot", present=True), "netboot", """
+        The netboot image. With `update.onChange`, a running machine downloads and starts it instead of netbooting. `promenade
+        serve` sets this.""", since=4),
+    Key("cluster.netboot.kernel", map_with().required(), None, "The image's kernel."),
+    *source("cluster.netboot.kernel", "kernel", "The file's URL."),
+    Key("cluster.netboot.initramfs", map_with().required(), None, "The image's initramfs."),
+    *source("cluster.netboot.initramfs", "initramfs", "The file's URL."),
+    Key("cluster.netboot.cmdline", CMDLINE.required(), "cmdline", """
+        The image's kernel parameters, including `promenade.role=`. The machine adds `BOOTIF=`, and an `ip=` with its `advertiseAddress`, from its last netboot."""),
     Key("cluster.policy", map_with(), None, """
         With `update.onChange`, a running machine replaces its copy of the policy with this file. `promenade serve` sets this.""", since=4),
     *source("cluster.policy", "policy", "The file's URL."),

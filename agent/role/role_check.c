@@ -587,6 +587,19 @@ static void check_kubelet_image(const struct checker *checker)
 				"an artifact brings 'binary' too; take one of them out");
 }
 
+static void check_netboot(const struct checker *checker)
+{
+	const struct role_cluster *cluster = &checker->role->cluster;
+	const char *cmdline = cluster->netboot.cmdline;
+
+	if (!cluster->update.on_change)
+		forbid(checker, "cluster.netboot", "only with 'cluster.update.onChange'");
+	else if (cmdline && (!strstr(cmdline, "promenade.role=") ||
+				    strstr(cmdline, "promenade.start")))
+		forbid(checker, "cluster.netboot.cmdline",
+			"it must have promenade.role=, and must not have promenade.start=");
+}
+
 static void check_cluster(const struct checker *checker)
 {
 	const struct role_cluster *cluster = &checker->role->cluster;
@@ -607,6 +620,7 @@ static void check_cluster(const struct checker *checker)
 	if (cluster_is_control_plane(cluster))
 		forbid(checker, "cluster.credential.group", "only for workers");
 	check_kubelet_image(checker);
+	check_netboot(checker);
 	if (cluster->action == ROLE_CLUSTER_NONE)
 		return;
 	check_control_planes(checker);

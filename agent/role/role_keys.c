@@ -459,6 +459,23 @@ static const struct field_section map_cluster_update = {.fields = (const struct 
 	{.key = "fleetLock", .type = FIELD_TEXT, .check = value_url, .hidden = true, .offset = offsetof(struct role_update, fleet_lock)},
 	{.key = "group", .type = FIELD_TEXT, .check = value_dns_name, .offset = offsetof(struct role_update, group)},
 	{.key = "kured", .type = FIELD_BOOL, .offset = offsetof(struct role_update, kured)},
+	{.key = "kexec", .type = FIELD_BOOL, .absent = true, .since = 4, .offset = offsetof(struct role_update, kexec)},
+	{.key = NULL}}, .has_present = true};
+
+static const struct field_section map_cluster_netboot_kernel = {.fields = (const struct field[]){
+	{.key = "url", .type = FIELD_TEXT, .check = value_url, .hidden = true, .max = 8, .required = true, .offset = offsetof(struct role_netboot, kernel.url)},
+	{.key = "sha256", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .required = true, .offset = offsetof(struct role_netboot, kernel.sha256)},
+	{.key = NULL}}};
+
+static const struct field_section map_cluster_netboot_initramfs = {.fields = (const struct field[]){
+	{.key = "url", .type = FIELD_TEXT, .check = value_url, .hidden = true, .max = 8, .required = true, .offset = offsetof(struct role_netboot, initramfs.url)},
+	{.key = "sha256", .type = FIELD_SHA256, .check = value_sha256, .lower = true, .required = true, .offset = offsetof(struct role_netboot, initramfs.sha256)},
+	{.key = NULL}}};
+
+static const struct field_section map_cluster_netboot = {.fields = (const struct field[]){
+	{.key = "kernel", .type = FIELD_SECTION, .required = true, .section = &map_cluster_netboot_kernel},
+	{.key = "initramfs", .type = FIELD_SECTION, .required = true, .section = &map_cluster_netboot_initramfs},
+	{.key = "cmdline", .type = FIELD_TEXT, .check = value_cmdline, .scope = ROLE_SLIP_LINE, .required = true, .offset = offsetof(struct role_netboot, cmdline)},
 	{.key = NULL}}, .has_present = true};
 
 static const struct field_section map_cluster_policy = {.fields = (const struct field[]){
@@ -527,6 +544,7 @@ static const struct field_section map_cluster = {.fields = (const struct field[]
 	{.key = "keys", .type = FIELD_CHOICE, .absent = ROLE_KEYS_ECDSA_P256, .choices = (const struct field_choice[]){{"ecdsa-p256", ROLE_KEYS_ECDSA_P256}, {"rsa-2048", ROLE_KEYS_RSA_2048}, {NULL, 0}}, .offset = offsetof(struct role_cluster, keys)},
 	{.key = "timeouts", .type = FIELD_SECTION, .section = &map_cluster_timeouts, .offset = offsetof(struct role_cluster, timeouts)},
 	{.key = "update", .type = FIELD_SECTION, .section = &map_cluster_update, .offset = offsetof(struct role_cluster, update)},
+	{.key = "netboot", .type = FIELD_SECTION, .since = 4, .section = &map_cluster_netboot, .offset = offsetof(struct role_cluster, netboot)},
 	{.key = "policy", .type = FIELD_SECTION, .since = 4, .section = &map_cluster_policy},
 	{.key = "backup", .type = FIELD_SECTION, .section = &map_cluster_backup, .offset = offsetof(struct role_cluster, backup)},
 	{.key = "recover", .type = FIELD_SECTION, .section = &map_cluster_recover, .offset = offsetof(struct role_cluster, recover)},

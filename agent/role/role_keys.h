@@ -284,6 +284,14 @@ struct role_update {
 	char *fleet_lock; /* cluster.update.fleetLock */
 	char *group; /* cluster.update.group */
 	bool kured; /* cluster.update.kured */
+	bool kexec; /* cluster.update.kexec */
+};
+
+struct role_netboot {
+	bool present;
+	struct role_source kernel; /* url and sha256 */
+	struct role_source initramfs; /* url and sha256 */
+	char *cmdline; /* cluster.netboot.cmdline */
 };
 
 struct role_backup {
@@ -355,6 +363,7 @@ struct role_cluster {
 	enum role_keys keys; /* cluster.keys */
 	struct role_timeouts timeouts; /* cluster.timeouts */
 	struct role_update update; /* cluster.update */
+	struct role_netboot netboot; /* cluster.netboot */
 	struct role_source policy; /* url and sha256 */
 	struct role_backup backup; /* cluster.backup */
 	struct role_recover recover; /* cluster.recover */

@@ -52,6 +52,12 @@ enum site_reason {
 	SITE_REASON_IMAGE = 1 << 8,       /* that of an add-on has been fetched */
 };
 
+/* A file of the netboot image, as the roles pin it. */
+struct site_pin {
+	char sha256[65];   /* "" if they do not */
+	uint64_t checksum; /* shows quickly that the file has not changed */
+};
+
 struct site {
 	/* Borrowed, and set by the caller. */
 	struct env *env;
@@ -86,8 +92,9 @@ struct site {
 	struct cluster_params params;
 	struct effect version_change; /* see site/change/version.h; no note: as usual */
 	char policy_digest[65];       /* of RECORD_SITE_LIVE_POLICY, or "" */
-	bool keeps_version;           /* the roles have another version than the file */
-	bool has_cluster; /* it is known to exist, even if that could not be recorded */
+	struct site_pin kernels[ARCH_COUNT], initramfs_files[ARCH_COUNT];
+	bool keeps_version; /* the roles have another version than the file */
+	bool has_cluster;   /* it is known to exist, even if that could not be recorded */
 	bool has_chosen_images; /* for the parameters that all of those roles share */
 	bool is_blocked;        /* by other_cluster_blocks(), so there are no roles */
 	/* It could not be fetched for that architecture, and nobody has asked for it. */

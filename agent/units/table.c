@@ -70,6 +70,7 @@ const struct unit unit_table[] = {
 	{MOVE_UNIT, STEP_KIND_CLUSTER, .wanted_by = BOOT},
 
 	/* The role alone decides about these. */
+	{"boot-once.cfg", STEP_KIND_SLOT, .path = "/boot/grub/promenade-once.cfg"},
 	{"promenade-update.service", STEP_KIND_TIMER, has_updates,
 		.why = "asks for the role"},
 	{"promenade-update.timer", STEP_KIND_TIMER, has_updates, "cluster.update",

@@ -97,6 +97,7 @@ class Site:
         role = yaml.safe_load((self.directory / f"roles/{machine.name}.yaml").read_text())
         role["cluster"].update(credential=machine.role["cluster"]["credential"], timeouts=machine.role["cluster"]["timeouts"])
         del role["report"], role["cluster"]["update"]
+        role["cluster"].pop("netboot", None)
         role["match"] = machine.role["match"]
         return role
 

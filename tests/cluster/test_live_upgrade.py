@@ -10,6 +10,7 @@ import time
 
 import lab
 import live_site
+import system
 import test_live
 import test_live_system
 import yaml
@@ -178,7 +179,7 @@ class OnlyNode(SystemCase):
     def test_the_containers_stop_before_the_new_kubelet_starts(self):
         self.follow_serve()
         self.ask_for(self.fleet.new)
-        until("the new kubelet", lambda: self.cp1.call("kubelet", "--version").strip().endswith(self.fleet.new.version), 300)
+        until("the new kubelet", lambda: self.cp1.os.call("kubelet", "--version", env=system.ENV, status=None).strip().endswith(self.fleet.new.version), 300)
         self.assertEqual(self.cp1.read("srv/stopped"), "the pod's hook\nin order\n")
         self.await_upgrade()
         until("the container runs again", lambda: self.count_outages() == {"evictions": 0, "reboots": 0, "container restarts": 1, "failed requests": 0})
@@ -199,7 +200,7 @@ class Killed(test_live.LiveCase):
         self.w1.finish(self.w1.begin("settle", agent=CLOCK, BOOT_SPEED=10))
 
     def test_at_each_effect(self):
-        """Then the agent is started again, in the same boot or after a power cut."""
+        """Then the agent is started again, in the same boot or after a power cut. FIRST=N skips the effects before the Nth."""
         w1 = self.w1
         live_site.simulate_systemd(w1)
         shutil.copy(CLOCK, w1.root / "agent")
@@ -207,7 +208,7 @@ class Killed(test_live.LiveCase):
         config = yaml.safe_load(self.fleet.api("GET", f"{MAPS}/kubeadm-config")["data"]["ClusterConfiguration"])
         self.fleet.api("PATCH", f"{MAPS}/kubeadm-config", {"data": {"ClusterConfiguration": yaml.dump({**config, "kubernetesVersion": f"v{self.fleet.new.version}"})}})
         w1.stop()
-        for number, release in enumerate(itertools.cycle((self.fleet.new, self.fleet.old)), 1):
+        for number, release in enumerate(itertools.cycle((self.fleet.new, self.fleet.old)), int(os.environ.get("FIRST", "1"))):
             w1.ask_for(release)
             self.site.entry("w1")["artifacts"] = w1.role["artifacts"]
             self.site.put("version", release.version)

@@ -110,10 +110,13 @@ class Laptop:
         self.process.terminate()
         assert self.process.wait() == 0
 
-    def edit(self, old, new):
+    def edit(self, *pairs):
+        """Replaces each pattern with the text that follows it, in one save."""
         path = self.home / "lab.yaml"
-        text, count = re.subn(old, new, path.read_text(), flags=re.M)
-        assert count == 1, f"/{old}/ is {count} times in:\n{text}"
+        text = path.read_text()
+        for old, new in zip(pairs[::2], pairs[1::2], strict=True):
+            text, count = re.subn(old, new, text, flags=re.M)
+            assert count == 1, f"/{old}/ is {count} times in:\n{text}"
         path.write_text(text)
 
     def ssh(self, script, **more):

@@ -142,6 +142,7 @@ def check_tools(host):
 
 
 def set_up(options, inputs, host, work):
+    """Returns the stand-in for the download hosts, if there is one."""
     install, new, _ = SET_UP
     host.type(install, input="y\n")
     host.type(new)
@@ -152,8 +153,10 @@ def set_up(options, inputs, host, work):
         host.edit(old, text)
     if "released" in inputs:
         shutil.copytree(inputs["released"], host.home / "lab/artifacts")
-    else:
-        upstream.start(work, host.root).publish(inputs["files"], inputs["images"])
+        return None
+    server = upstream.start(work, host.root)
+    server.publish(inputs["files"], inputs["images"])
+    return server
 
 
 def used_server(inputs, work):

@@ -24,7 +24,7 @@ NO_NETWORK = {"/usr/lib/systemd/systemd-networkd": "#!/bin/sh\nexit 1\n"}
 NO_KUBELET = {"/usr/lib/systemd/system-generators/break": '#!/bin/sh\nln -s /dev/null "$2/kubelet.service"\n'}
 
 
-def make(path, files=None, slot_mib=4096, source=TOP / "build/node-os.raw.zst"):
+def make(path, files=None, slot_mib=4096, source=TOP / "build/node-os.raw.zst", marks_loaders=True):
     """Writes a raw image in which /usr/lib/variant has the file's name, and these scripts replace their files."""
     run("zstd", "-qdf", "--sparse", os.path.realpath(source), "-o", path)
     root = json.loads(run("sfdisk", "--json", path))["partitiontable"]["partitions"][2]
@@ -35,7 +35,7 @@ def make(path, files=None, slot_mib=4096, source=TOP / "build/node-os.raw.zst"):
         script.chmod(0o755)
         run("debugfs", "-w", "-f", "-", f"{path}?offset={root['start'] * 512}", input=f"rm {name}\nwrite {script} {name}\n")
     # The name, in the text of its DOS stub, makes a boot loader another one, which starts just the same without Secure Boot.
-    for name in LOADERS:
+    for name in LOADERS if marks_loaders else ():
         loader = path.with_suffix(".file")
         run("debugfs", "-R", f"dump {name} {loader}", f"{path}?offset={root['start'] * 512}")
         data = loader.read_bytes()
@@ -46,14 +46,20 @@ def make(path, files=None, slot_mib=4096, source=TOP / "build/node-os.raw.zst"):
     return path.name
 
 
+def compress(directory, name):
+    """In the format of promenade-node-os. Returns the new name."""
+    image_frames.compress(directory / name, directory / f"{name}.zst", 1)
+    (directory / name).unlink()
+    return f"{name}.zst"
+
+
 def serve(host, terminal, name, files=None):
     """Changes the one line, and waits until the roles have the image."""
     for old in host.home.glob("*.raw*"):
         old.unlink()
     image = make(host.home / f"{name}.raw", files)
-    if not files:  # in the format of promenade-node-os
-        image_frames.compress(host.home / image, host.home / f"{image}.zst", 1)
-        image += ".zst"
+    if not files:
+        image = compress(host.home, image)
     terminal.text = ""
     host.edit(r"^  (nodeOS|image): .*", f"  image: {image}")
     terminal.says("its roles are served", 600)

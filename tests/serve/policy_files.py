@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: MIT
 """`serve`, `validate` and the image builders agree about a policy directory."""
 import contextlib
+import hashlib
 import ssl
 import sys
 import textwrap
 
+from artifacts import role_of
 from folder import read_policy
 from stage import AGENT, DOCUMENT, HOST, LAB, TOP, Serve, has, pair, promenade, sh, write
 from testrig import commands, x509
@@ -102,3 +104,27 @@ def case_stray_files_stop_only_a_new_site():
         has(serve.said(), *(f"warning: .*skipped: .*{name}" for name in ("keys/", "'old'", "dir.pem", "link.pem", "'pipe'", "pipe.pem")))
         serve.takes(pair()[0])
     assert read_policy() == before
+
+
+def case_roles_pin_the_netboot_image():
+    """The initramfs has the policy, so an edit of the policy changes its digest."""
+    def pins():
+        promenade("serve", "--write", DOCUMENT)
+        netboot = role_of("w1")["cluster"]["netboot"]
+        served = [hashlib.sha256((LAB / "serve/www" / name).read_bytes()).hexdigest() for name in ("vmlinuz", "initramfs.cpio.zst")]
+        assert [netboot[part]["sha256"] for part in ("kernel", "initramfs")] == served
+        assert netboot["cmdline"] == (LAB / "serve/www/cmdline").read_text() and "promenade.unverified" not in netboot["cmdline"]
+        return served
+
+    first, worker = pair()
+    worker.entry["match"] = {"mac": "02:00:00:00:AB:CD"}
+    write(first, worker, update={"onChange": True})
+    before = pins()
+    assert "promenade.unverified" in (LAB / "serve/www/boot.ipxe").read_text()
+    with added("ca/corp.pem", x509.create("corp").text()):
+        assert pins() != before
+    (LAB / "serve/www/host/02-00-00-00-ab-cd.ipxe").write_text("#!ipxe\n")
+    promenade("serve", "--write", DOCUMENT)
+    assert ["netboot" in role_of(one.entry["name"])["cluster"] for one in (first, worker)] == [True, False]
+    write(first, worker, serve={"cmdline": "promenade.unverified"})
+    has(promenade("serve", "--write", DOCUMENT, status=2), "serve.cmdline cannot have promenade.unverified")

@@ -4,11 +4,9 @@
 #include "formats/boot_menu.h"
 #include "host/probe/packages.h"
 #include "host/probe/probe.h"
-#include "host/volume/mirror.h"
 #include "member/upgrade/next.h"
 #include "model/cmdline.h"
 #include "model/disk/slots.h"
-#include "model/raid.h"
 #include "steps/install/node_os.h"
 #include "unit/temp_root.h"
 
@@ -86,13 +84,18 @@ static struct upgrade_next decide(
 		"{apiVersion: promenade/v1, kind: Role, name: w1, node: {engine: {name: containerd}, kubelet: {binary: /bin/kubelet}},"
 		" os: {cmdline: a=b, %s install: {image: {url: 'https://a/b', sha256: '" DIGEST
 		"'}}},"
-		" cluster: {action: join, endpoint: 'https://192.0.2.1:6443', version: '1.34.1', caCertHashes: ['sha256:" DIGEST
-		"'], update: {onChange: true}}}",
-		strstr(situation, "switch-root") ? "pivot: switch-root," : "");
+		" cluster: {action: join, endpoint: 'https://192.0.2.1:6443', version: '%s', caCertHashes: ['sha256:" DIGEST
+		"'], update: {onChange: %s}}}",
+		strstr(situation, "switch-root") ? "pivot: switch-root," : "",
+		strstr(situation, "new version") ? "1.34.2" : "1.34.1",
+		strstr(situation, "polls") ? "false" : "true");
 	const enum turn_state lock = strstr(situation, "locked") ? TURN_REBOOTS
 				     : strstr(situation, "kept") ? TURN_KEPT
 								 : TURN_NONE;
 	struct upgrade_records records = {.slot = SLOT_A,
+		.upgrade = {.state = strstr(situation, "proven")     ? UPGRADE_PROVEN
+				     : strstr(situation, "reverted") ? UPGRADE_FAILED
+								     : UPGRADE_NONE},
 		.lock = {lock, "role", "role", .boot = "1"},
 		.slots = {.format = 1,
 			.slot = SLOT_A,
@@ -109,6 +112,7 @@ static struct upgrade_next decide(
 		.role = "role", .boot = "2", .has_other_parameters = true,
 		.has_same_cmdline = strstr(situation, "as before"),
 		.is_guarded = strstr(situation, "guarded"),
+		.repeats_trial = strstr(situation, "repeat"),
 		.has_answer = strstr(situation, "works")};
 	struct role role CLEANUP(role_done) = {.name = NULL};
 	struct err err = ERR_INIT;
@@ -152,6 +156,27 @@ static void failed_parameters_stop_the_rollout(void **state UNUSED)
 	/* A boot that has not tried them is not repeated. */
 	assert_int_equal(
 		decide(UPGRADE_AT_SETTLE, SLOT_UNUSED, "locked").lock, TURN_MISSED);
+}
+
+static void a_trial_shares_its_boot_with_an_upgrade(void **state UNUSED)
+{
+	assert_true(decide(UPGRADE_AT_BOOT, SLOT_UNUSED, "new version").upgrades);
+	assert_int_equal(decide(UPGRADE_AT_BOOT, SLOT_UNUSED, "new version").os,
+		OS_TRY_PARAMETERS);
+	assert_int_equal(decide(UPGRADE_AT_BOOT, SLOT_UNUSED, "new version, polls").os,
+		OS_POSTPONE);
+	assert_int_equal(
+		decide(UPGRADE_AT_BOOT, SLOT_UNUSED, "reverted").os, OS_TRY_PARAMETERS);
+	/* The upgrade has passed in the proven slot, but the other machines must not follow. */
+	assert_int_equal(
+		decide(UPGRADE_AT_SETTLE, SLOT_FAILED, "locked, proven").lock, TURN_KEPT);
+}
+
+static void a_trial_without_a_network_after_kexec_does_not_count(void **state UNUSED)
+{
+	assert_int_equal(
+		decide(UPGRADE_AT_BOOT, SLOT_TRIAL, "repeat").os, OS_TRY_PARAMETERS);
+	assert_int_equal(decide(UPGRADE_AT_SETTLE, SLOT_TRIAL, "repeat").os, OS_FAIL);
 }
 
 /* Every installed package is found, whatever surrounds it, and a text that is cut anywhere still ends. */
@@ -261,40 +286,14 @@ static void random_versions_are_ordered_as_by_dpkg(void **state UNUSED)
 	temp_root_close(&root);
 }
 
-/* In this superblock, every device number but one belongs to a member. */
-static void a_spare_never_gets_the_number_of_a_member(void **state UNUSED)
-{
-	const struct fact_partition member = {.path = "/a",
-					    .number = SLOT_A,
-					    .size_bytes = 4 << 20},
-				    spare = {.path = "/b",
-					    .size_bytes = member.size_bytes};
-	const unsigned long long offset = raid_place(1, member.size_bytes);
-	struct err err = ERR_INIT;
-	struct temp_root root;
-
-	temp_root_open(&root);
-	temp_root_shell(&root, "truncate -s 4M a b");
-	assert_int_equal(mirror_create(&root.env, &member, &err), 0);
-	temp_root_shell(&root,
-		PATH("(head -c 154 /dev/zero; printf '\\377\\377'; head -c 100 /dev/zero) | dd of=a bs=1 seek=%llu conv=notrunc status=none",
-			offset + 256));
-	for (int i = 0; i < 3; i++) {
-		/* No array runs here, so only the superblock is written. */
-		assert_true(mirror_add(&root.env, &member, &spare, &err) < 0);
-		temp_root_shell(&root,
-			PATH("[ $(od -An -tu1 -N1 -j%llu b) = 77 ]", offset + 160));
-	}
-	temp_root_close(&root);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(any_value_survives_the_boot_entry),
 		cmocka_unit_test(parameters_are_tried_once),
 		cmocka_unit_test(failed_parameters_stop_the_rollout),
-		cmocka_unit_test(a_spare_never_gets_the_number_of_a_member),
+		cmocka_unit_test(a_trial_shares_its_boot_with_an_upgrade),
+		cmocka_unit_test(a_trial_without_a_network_after_kexec_does_not_count),
 		cmocka_unit_test(random_status_files),
 		cmocka_unit_test(random_versions_are_ordered_as_by_dpkg),
 		cmocka_unit_test(a_newer_build_is_noticed)};

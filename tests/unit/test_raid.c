@@ -3,6 +3,7 @@
  * tests/fuzz/corpus/raid has those of one array's members, each behind its length. */
 #include "unit/temp_root.h"
 
+#include "host/volume/mirror.h"
 #include "model/raid.h"
 
 #define CORPUS "tests/fuzz/corpus/raid/"
@@ -218,6 +219,33 @@ static void test_names(void **state)
 	assert_true(raid_place(0, 4096) == UINT64_MAX);
 }
 
+/* In this superblock, every device number but one belongs to a member. */
+static void a_spare_never_gets_the_number_of_a_member(void **state UNUSED)
+{
+	const struct fact_partition member = {.path = "/a",
+					    .number = SLOT_A,
+					    .size_bytes = 4 << 20},
+				    spare = {.path = "/b",
+					    .size_bytes = member.size_bytes};
+	const unsigned long long offset = raid_place(1, member.size_bytes);
+	struct err err = ERR_INIT;
+	struct temp_root root;
+
+	temp_root_open(&root);
+	temp_root_shell(&root, "truncate -s 4M a b");
+	assert_int_equal(mirror_create(&root.env, &member, &err), 0);
+	temp_root_shell(&root,
+		PATH("(head -c 154 /dev/zero; printf '\\377\\377'; head -c 100 /dev/zero) | dd of=a bs=1 seek=%llu conv=notrunc status=none",
+			offset + 256));
+	for (int i = 0; i < 3; i++) {
+		/* No array runs here, so only the superblock is written. */
+		assert_true(mirror_add(&root.env, &member, &spare, &err) < 0);
+		temp_root_shell(&root,
+			PATH("[ $(od -An -tu1 -N1 -j%llu b) = 77 ]", offset + 160));
+	}
+	temp_root_close(&root);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -228,6 +256,7 @@ int main(void)
 		cmocka_unit_test(test_dropped_out),
 		cmocka_unit_test(test_names),
 		cmocka_unit_test(test_predecessor),
+		cmocka_unit_test(a_spare_never_gets_the_number_of_a_member),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """`promenade rig` from the built packages, as an ordinary user of a clean Debian 13 without a route out. Needs root.
 
-usage: whole.py cluster|rehearsal|firmware"""
+usage: whole.py cluster|updates|rehearsal|firmware"""
 import json
 import os
 import re
@@ -20,6 +20,7 @@ from testrig.commands import run
 
 sys.path += [str(TOP / name) for name in ("tests/qemu", "tests/serve")]
 import laptop  # noqa: E402
+import slot_images  # noqa: E402
 import storage_servers  # noqa: E402
 from stage import processes, tree  # noqa: E402
 
@@ -133,6 +134,72 @@ def cluster(user):
                lambda: (user.list_files(), processes(), socket.if_nameindex()) == before, 10)
 
 
+class Update:
+    """One save that needs a boot, on a rig of one VM."""
+
+    def __init__(self, user, edit):
+        self.user, self.site = user, user.home / RIG / "lab"
+        self.paths = user.home / RIG / "logs/cp-1/console.log", self.site / "serve/machines.jsonl"
+        self.starts = [path.stat().st_size for path in self.paths]
+        path = user.home / RIG / "lab.yaml"
+        file = yaml.safe_load(path.read_text())
+        edit(file)
+        path.write_text(yaml.safe_dump(file))
+
+    def read(self):
+        """What the console and the boot server's log have said since the save."""
+        return [path.read_bytes()[start:].decode(errors="replace") for path, start in zip(self.paths, self.starts, strict=True)]
+
+    def await_text(self, text):
+        wait.until(lambda: f"'{text}' in {[one[-3000:] for one in self.read()]}", lambda: text in "".join(self.read()), 1800, pause=0.5)
+
+    def finish(self, what):
+        """Returns the number of firmware boots, and the log."""
+        wait.until(lambda: self.read()[1][-3000:], lambda: re.search("released the reboot lock|keeps the reboot lock", self.read()[1]), 3600, pause=5)
+        console, log = self.read()
+        before, _, after = log.partition("has the reboot lock")
+        downloads = r'"GET","uri":"/(artifacts/[^"]*|[^"]*(?=\?pinned"))'
+        assert "released the reboot lock" in after and "has the reboot lock" not in after and "/host/" not in log, log[-3000:]
+        assert not re.findall(downloads, after), "downloads after the lock"
+        size = sum(next(path for path in (self.site / name, self.site / "serve/www" / name) if path.exists()).stat().st_size
+                   for name in re.findall(downloads, before))
+        boots = console.count("SeaBIOS (version")
+        print(f"{what}: {boots} firmware boot(s), {size / 1e6:.0f} MB", flush=True)
+        return boots, log
+
+
+def updates(user):
+    """With the disk first in the boot order. The cable stands for a NIC that works only after the firmware has reset it."""
+    user.give(user.cache, ".cache/promenade/rig")
+    user.rig(f"up --boot-order disk --no-internet --version {user.version}")
+    for name in ("second", "third"):
+        slot_images.compress(user.home, slot_images.make(user.home / f"{name}.raw"))
+
+    def name_image(name):
+        def edit(file):
+            file["serve"].pop("nodeOS", None)
+            file["serve"]["image"] = f"/{laptop.HOME}/{name}.raw.zst"
+        return edit
+    boots, log = Update(user, name_image("second")).finish("an OS update")
+    assert boots == 0 and "works with its new OS" in log
+
+    def tune(file):
+        file["defaults"]["os"]["cmdline"] = "hugepages=8"
+        file["defaults"]["network"] = {"ethernets": {"boot": {"dhcp4": True, "mtu": 1400}}}
+    boots, log = Update(user, tune).finish("kernel parameters and the network")
+    assert boots == 0 and "works with its new kernel parameters" in log
+
+    update = Update(user, name_image("third"))
+    update.await_text("it reboots by kexec")
+    user.rig("cable off cp-1")
+    update.await_text("SeaBIOS")
+    user.rig("cable on cp-1")
+    boots, log = update.finish("an OS update with a NIC that is dead after kexec")
+    assert boots == 2 and "works with its new OS" in log and "kexec has failed here" in log
+    assert re.search("tries again through its firmware(.|\n)*the firmware starts the trial", update.read()[0])
+    user.rig("down")
+
+
 def rehearsal(user):
     """The addresses of the real site answer on this host, which the rig's boot server can reach."""
     run("ip", "address", "add", f"{REAL}/32", "dev", "lo")
@@ -173,7 +240,7 @@ def main():
             sys.exit(os.spawnvpe(os.P_WAIT, "unshare", [*namespace.new("net", "mount", "proc"), sys.executable, "-B", *sys.argv[:2], work],
                                  {**os.environ, namespace.ENTERED: namespace.PROGRAM}))
     namespace.enter("net")
-    work, case = Path(sys.argv[2]), {"cluster": cluster, "rehearsal": rehearsal, "firmware": firmware}[sys.argv[1]]
+    work, case = Path(sys.argv[2]), {"cluster": cluster, "updates": updates, "rehearsal": rehearsal, "firmware": firmware}[sys.argv[1]]
     user = User(work)
     tally.call(sys.argv[1], case, user)
     if (user.home / RIG / "logs").exists():

@@ -7,6 +7,7 @@
 
 #include "base/fs.h"
 #include "base/guard_names.h"
+#include "base/log.h"
 #include "command/service.h"
 #include "fetch/fetch.h"
 #include "model/disk/slot_state.h"
@@ -18,10 +19,14 @@
 #include "record/record.h"
 #include "steps/install/node_os.h"
 #include "steps/network/uplink.h"
+#include "steps/root/next_boot.h"
 
 #define PAUSE_MS 2000U
 #define STABLE_MS 5000U
 #define SERVER_MS 5000U
+/* How long the network may take after a kexec. A new configuration needs up to four minutes to roll back (boot.md#the-network-trial). */
+#define NETWORK_S 120U
+#define OWN_NETWORK_S 300U
 
 static bool server_answers(struct node *node, const char *urls)
 {
@@ -95,6 +100,68 @@ static int await_node(struct node *node, bool is_lenient, struct err *err)
 	}
 }
 
+static bool await_network(struct node *node)
+{
+	struct env *env = &node->env;
+	const unsigned int seconds =
+		node->role.network.present ? OWN_NETWORK_S : NETWORK_S;
+	const struct wait wait = {.what = "the network",
+		.since_ms = env->now_ms(),
+		.end_ms = env->now_ms() + 1000ULL * seconds};
+	struct err why = ERR_INIT;
+
+	while (check_network(node, false, true, &why) < 0 &&
+		!(has_peers(node) && settle_look(env, &node->role, &why) == 0)) {
+		if (env->now_ms() >= wait.end_ms)
+			return false;
+		env_wait(env, PAUSE_MS, &wait);
+	}
+	return true;
+}
+
+static int retry_by_firmware(struct service *service, bool is_trial, struct err *err)
+{
+	struct env *env = &service->node.env;
+
+	TRY(next_boot_give_up_kexec(env, "the OS had no network", err));
+	if (is_trial) {
+		TRY(env_write_record(env, NEXT_BOOT_REPEAT, BUF_OF(REPEAT_IS_DUE), err));
+		TRY(slot_once_arm(env, err));
+	}
+	service_tell(service, REPORT_WARN,
+		"there is no network after kexec; the machine tries again through its firmware");
+	return service_reboot(service, err);
+}
+
+/* Only while the node is out of service anyway. Returns 1 if the machine reboots. */
+static int settle_kexec(
+	struct service *service, const struct survey *survey, struct err *err)
+{
+	const struct upgrade_records *records = &survey->records;
+	const bool is_trial =
+		records->slots.phase == SLOT_TRIAL &&
+		(survey->facts.is_guarded || records->slot != records->slots.slot);
+	struct node *node = &service->node;
+	struct env *env = &node->env;
+
+	if (!is_trial && !upgrade_boot_was_requested(&records->lock, survey->facts.boot))
+		return 0;
+	TRY(next_boot_end_request(env, true, err));
+	/* A kexec that was the last resort is not repeated. */
+	if (next_boot_started(env, START_BY_KEXEC) &&
+		!*next_boot_why_no_kexec(env, &node->role).text && !await_network(node))
+		return retry_by_firmware(service, is_trial, err) < 0 ? err->code : 1;
+	/* If the firmware has not helped, the new OS was the cause. */
+	if (is_trial && fs_exists(env->target_fd, NEXT_BOOT_REPEAT) &&
+		!await_network(node))
+		TRY(env_remove(env, RECORD_NO_KEXEC, err));
+	TRY(env_remove(env, NEXT_BOOT_REPEAT, err));
+	if (fs_exists(env->target_fd, RECORD_NO_KEXEC))
+		service_tell(service, REPORT_WARN, "%s",
+			next_boot_why_no_kexec(env, &node->role).text);
+	return 0;
+}
+
 static void stop_guard(const struct env *env)
 {
 	struct strlist names CLEANUP(strlist_done) = STRLIST_INIT;
@@ -145,7 +212,12 @@ int settle_os(struct service *service, struct survey *survey, struct err *err)
 	struct slots_state *state = &survey->records.slots;
 	struct upgrade_facts facts = survey->facts;
 	struct upgrade_next next = upgrade_next(&survey->records, &facts, &node->role);
+	const int rc = settle_kexec(service, survey, err);
 
+	if (rc > 0)
+		return rc;
+	if (rc < 0) /* the verdict must not depend on this */
+		log_event(LOG_LEVEL_WARN, "kexec", "warn", "%s, ignoring", err->text);
 	if (next.os == OS_TEST) {
 		/* A node that joins in this boot may be NotReady for other reasons, such as a missing pod network. */
 		const bool is_lenient = slot_state_is_of_parameters(state) &&

@@ -222,6 +222,34 @@ int artifact_stamp_write(const struct env *env, const char *path,
 	return env_write_record(env, name, &text, err);
 }
 
+int artifact_stamp_copy(
+	const struct env *from, const struct env *to, const char *path, struct err *err)
+{
+	struct artifact_stamp old CLEANUP(artifact_stamp_done) = {.count = 0},
+				  new CLEANUP(artifact_stamp_done) = {.count = 0};
+	struct stat top, original, copy;
+
+	if (artifact_stamp_read(from, path, &old) < 0 ||
+		fs_stat(from->target_fd, path, false, &top) < 0)
+		return 0;
+	for (const struct artifact_stamp_file *file = old.files;
+		file < old.files + old.count; file++) {
+		const struct str_path name = S_ISDIR(top.st_mode)
+						     ? str_path("%s/%s", path, file->name)
+						     : str_path("%s", path);
+
+		if (fs_stat(from->target_fd, name.text, false, &original) < 0 ||
+			!artifact_stamp_fits(file, &original) ||
+			fs_stat(to->target_fd, name.text, false, &copy) < 0 ||
+			copy.st_size != original.st_size ||
+			nanoseconds(&copy.st_mtim) != file->mtime_ns)
+			return 0;
+		TRY(OOM_IF(artifact_stamp_add(&new, file->name, &copy) < 0, err));
+	}
+	memcpy(new.sha256, old.sha256, sizeof(new.sha256));
+	return artifact_stamp_write(to, path, &new, err);
+}
+
 int artifact_stamp_remove(const struct env *env, const char *path, struct err *err)
 {
 	char name[4096];

@@ -46,6 +46,11 @@ int artifact_stamp_read(
 int artifact_stamp_write(const struct env *env, const char *path,
 	const struct artifact_stamp *stamp, struct err *err) MUST_USE;
 
+/* After a copy of path that has kept sizes and times, gives it a stamp in the other target. Does nothing unless the original is
+ * unchanged and the copy complete. Errors: errno. */
+int artifact_stamp_copy(const struct env *from, const struct env *to, const char *path,
+	struct err *err) MUST_USE;
+
 /* Removes the stamp of path, if there is one. Errors: errno. */
 int artifact_stamp_remove(
 	const struct env *env, const char *path, struct err *err) MUST_USE;

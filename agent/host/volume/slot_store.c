@@ -59,11 +59,33 @@ int slot_store_read(
 		       : 0;
 }
 
+/* What one pass writes, and to which halves. */
+struct pass {
+	struct slots_state state;
+	bool needs_all; /* partitions, not only the proven slot */
+	bool is_complete;
+};
+
+static bool is_complete(
+	const struct env *env, const struct fact_disk *disk, const struct pass *pass)
+{
+	for (unsigned int number = SLOT_A; number <= SLOT_VAR; number++) {
+		const struct fact_partition *part = slots_partition(disk, number);
+		const bool is_needed = number == pass->state.slot ||
+				       (pass->needs_all && part && part->holder[0]);
+
+		if (is_needed && storage_member_name(part->type) &&
+			!mirror_is_in_sync(env, part))
+			return false;
+	}
+	return true;
+}
+
 /* A half whose copy of the slot is incomplete gets a lower serial, so that GRUB reads the kernel from the other half. */
 static int write_halves(const struct env *env, const struct facts *facts,
-	const struct fact_disk *own, const struct slots_state *state, bool is_complete,
-	struct err *err)
+	const struct fact_disk *own, const struct pass *pass, struct err *err)
 {
+	const struct slots_state *state = &pass->state;
 	int rc = err_errno(err, ENODEV, "write the slot state");
 
 	for (size_t i = 0; i < facts->disk_count; i++) {
@@ -72,8 +94,7 @@ static int write_halves(const struct env *env, const struct facts *facts,
 		char sector[SLOT_STATE_BYTES];
 
 		if (!slots_is_half(own, disk) || (disk != own && !part->holder[0]) ||
-			is_complete != (!storage_member_name(part->type) ||
-					       mirror_is_in_sync(env, part)))
+			pass->is_complete != is_complete(env, disk, pass))
 			continue;
 		slot_state_format(state, sector);
 		if (block_write(env, disk->path, BUF_VIEW(sector, sizeof(sector)),
@@ -83,10 +104,11 @@ static int write_halves(const struct env *env, const struct facts *facts,
 	return rc;
 }
 
-int slot_store_write(struct env *env, const struct slots_state *state, struct err *err)
+static int write_state(
+	struct env *env, const struct slots_state *state, bool needs_all, struct err *err)
 {
 	struct facts facts CLEANUP(facts_done) = {.disk_count = 0};
-	struct slots_state copy = *state;
+	struct pass pass = {*state, needs_all, .is_complete = true};
 	struct err why = ERR_INIT;
 	const struct fact_disk *own;
 
@@ -97,20 +119,33 @@ int slot_store_write(struct env *env, const struct slots_state *state, struct er
 	for (size_t i = 0; i < facts.disk_count; i++) {
 		const struct fact_disk *disk = &facts.disks[i];
 
-		if (slots_is_half(own, disk) && disk->slots.serial + 2 > copy.serial)
-			copy.serial = disk->slots.serial + 2;
+		if (slots_is_half(own, disk) &&
+			disk->slots.serial + 2 > pass.state.serial)
+			pass.state.serial = disk->slots.serial + 2;
 		if (strcmp(disk->slots.id, state->id) == 0 && !slots_is_half(own, disk) &&
 			!install_is_path(own, disk) && !disk_is_medium(disk))
 			return err_set(err, E_ROOT,
 				"%s and %s are copies of one OS disk: disconnect the copy",
 				own->path, disk->path);
 	}
-	if (write_halves(env, &facts, own, &copy, true, &why) < 0)
+	if (write_halves(env, &facts, own, &pass, &why) < 0)
 		return err_set(err, -why.code, "%s", why.text);
-	copy.serial--;
-	IGNORE_RESULT(write_halves(
-		env, &facts, own, &copy, false, NULL)); /* there may be none */
+	pass.state.serial--;
+	pass.is_complete = false;
+	IGNORE_RESULT(
+		write_halves(env, &facts, own, &pass, NULL)); /* there may be none */
 	return 0;
+}
+
+int slot_store_write(struct env *env, const struct slots_state *state, struct err *err)
+{
+	return write_state(env, state, false, err);
+}
+
+int slot_store_prefer_complete(
+	struct env *env, const struct slots_state *state, struct err *err)
+{
+	return state->is_mirrored ? write_state(env, state, true, err) : 0;
 }
 
 int slot_store_fail(

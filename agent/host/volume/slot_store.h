@@ -22,6 +22,10 @@ int slot_store_read(struct env *env, struct slots_state *ret, unsigned int *ret_
 int slot_store_write(
 	struct env *env, const struct slots_state *state, struct err *err) MUST_USE;
 
+/* Writes the state again, so that GRUB chooses a half that has all of both slots and of /var. Errors: as slot_store_write(). */
+int slot_store_prefer_complete(
+	struct env *env, const struct slots_state *state, struct err *err) MUST_USE;
+
 /* Records that the update has failed, in state and on the disks. Errors: errno. */
 int slot_store_fail(struct env *env, struct slots_state *state, const char *reason,
 	struct err *err) MUST_USE;

@@ -21,7 +21,7 @@ static const struct effect effects[] = {
 	{"update", EFFECT_LIVE,
 		.note = "machines read it when they next ask for their role",
 		.cost = COST_APPLY, .restarts = "promenade-update.timer"},
-	{"policy", EFFECT_LIVE, .cost = COST_NONE},
+	{"policy netboot", EFFECT_LIVE, .cost = COST_NONE},
 	{"update.generation", EFFECT_REBOOT,
 		.note = "only a higher number starts a rollout"},
 	{"addons manifests node.kubeProxy images.coreDNS images.kubeProxy images.flannel images.flannelCNI",

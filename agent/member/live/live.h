@@ -53,6 +53,9 @@ int live_write_keys(struct live *live, const struct role *role, struct err *err)
  * which may have taken long. Errors: E_NOT_YET; those of artifact_step_stage() and runtime_pull_images(). */
 int live_prepare(struct live *live, struct err *err) MUST_USE;
 
+/* Fetches the binaries and images that the offer's boot will need. Returns and fails as live_prepare(). */
+int live_prepare_boot(struct live *live, bool upgrades, struct err *err) MUST_USE;
+
 /* Writes RECORD_LIVE. Errors: errno. */
 int live_store(const struct live *live, struct err *err) MUST_USE;
 

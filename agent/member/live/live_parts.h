@@ -14,8 +14,9 @@
 /* The step runtime replaces kubectl. It runs only after the trial, so that a rollback need not download the previous one. */
 #define BINARY_STEPS (STEP_BIT(ARTIFACTS) | STEP_BIT(RUNTIME))
 
-/* Has the digest of the role whose downloads are complete. */
+/* Each has the digest of the role whose downloads are complete. */
 #define STAGED_PATH "run/promenade/update-staged"
+#define BOOT_STAGED_PATH "run/promenade/update-staged-for-boot"
 
 /* One run of the engine. Starts zeroed, and stays where it is. */
 struct live_pass {

@@ -73,6 +73,27 @@ int live_upgrade_prepare(struct live *live, struct err *err)
 	return 1;
 }
 
+int live_prepare_boot(struct live *live, bool upgrades, struct err *err)
+{
+	struct live_pass pass CLEANUP(live_pass_done) = {.role.name = NULL};
+	struct upgrade_record record;
+	char digest[65];
+
+	TRY(upgrade_digest(live->offer.bytes.bytes, live->offer.bytes.len, digest, err));
+	/* A role that this agent cannot plan is left to the agent of the boot. */
+	if (fs_line_is(live->env->run_fd, BOOT_STAGED_PATH, digest) ||
+		live_pass_begin(live, &live->offer.bytes,
+			BINARY_STEPS | STEP_BIT(CNI) | STEP_BIT(IMAGES), &pass, err) < 0)
+		return 0;
+	TRY(artifact_step_stage(&pass.context, err));
+	if (upgrades && !live_upgrade_moves_images(live, &pass.role)) {
+		TRY(live_make_record(live, &record, err));
+		TRY(runtime_pull_images(live->env, &pass.role, &record.to, err));
+	}
+	TRY(env_write_run(live->env, BOOT_STAGED_PATH, BUF_OF(digest), 0600, err));
+	return 1;
+}
+
 int live_upgrade_begin(
 	struct live *live, struct health *health, uint64_t *steps, struct err *err)
 {

@@ -288,7 +288,8 @@ static enum turn_state judge_lock(const struct input *in, struct upgrade_next *n
 		(wants_os ? str_has_prefix(in->role->os.install.image.sha256,
 				    in->records->slots.next_image)
 			  : wants_parameters) &&
-		last->state != UPGRADE_PROVEN) {
+		(last->state != UPGRADE_PROVEN ||
+			str_has_prefix(accepted, in->records->slots.role))) {
 		(void)str_copy(next->lock_role, sizeof(next->lock_role), accepted);
 		return TURN_KEPT;
 	}
@@ -447,7 +448,8 @@ static enum upgrade_action at_offer(struct input *in, struct upgrade_next *next)
 	next->why = facts->answer;
 	if (next->why.code || (upgrades && check_upgrade(in, &next->why) < 0) ||
 		(updates_os && !upgrades &&
-			upgrade_check_os(in->records, facts, in->role, &next->why) < 0))
+			upgrade_check_os(
+				in->records, facts, in->role, false, &next->why) < 0))
 		return NEXT_END_LOCK;
 	/* With TURN_REBOOTS that drain has succeeded, and only the reboot is missing. */
 	if (facts->failed_drain.code && of_role != TURN_REBOOTS) {

@@ -43,6 +43,7 @@ struct upgrade_facts {
 	bool has_other_parameters; /* those are not the role's */
 	bool has_same_cmdline;     /* as the last good role */
 	bool is_guarded;           /* this boot is a trial of the node OS */
+	bool repeats_trial; /* the last one had no network after kexec, and does not count */
 	bool has_left;
 	bool is_running;         /* kubelet or etcd */
 	bool renews_etcd;        /* its member is being recovered, or rejoins */
@@ -73,9 +74,9 @@ bool upgrade_wants_os(
 bool upgrade_wants_parameters(const struct upgrade_records *records,
 	const struct upgrade_facts *facts, const struct role *role) MUST_USE;
 
-/* Succeeds if the OS update, or such a trial, may begin. Errors: E_ROLE, E_VERIFY, E_NOT_YET. */
+/* Succeeds if the OS update, or such a trial, may begin, alone or together with an upgrade. Errors: E_ROLE, E_VERIFY, E_NOT_YET. */
 int upgrade_check_os(const struct upgrade_records *records,
-	const struct upgrade_facts *facts, const struct role *role,
+	const struct upgrade_facts *facts, const struct role *role, bool with_upgrade,
 	struct err *err) MUST_USE;
 
 /* Decides about the slots, after the rest of next is decided. Sets next->os_why. */

@@ -37,7 +37,8 @@ bool upgrade_wants_parameters(const struct upgrade_records *records,
 }
 
 int upgrade_check_os(const struct upgrade_records *records,
-	const struct upgrade_facts *facts, const struct role *role, struct err *err)
+	const struct upgrade_facts *facts, const struct role *role, bool with_upgrade,
+	struct err *err)
 {
 	const enum upgrade_state state = records->upgrade.state;
 
@@ -55,7 +56,8 @@ int upgrade_check_os(const struct upgrade_records *records,
 				? "change of os.cmdline"
 				: "OS update",
 			records->slots.reason);
-	if (facts->renews_etcd || (state != UPGRADE_NONE && state != UPGRADE_FAILED))
+	if (facts->renews_etcd ||
+		(!with_upgrade && state != UPGRADE_NONE && state != UPGRADE_FAILED))
 		return err_set(err, E_NOT_YET,
 			"the OS update follows when the change to Kubernetes or etcd is finished");
 	return 0;
@@ -77,23 +79,28 @@ static enum os_action at_boot(const struct upgrade_records *records,
 	struct upgrade_next *next)
 {
 	const struct slots_state *slots = &records->slots;
+	/* Both slots get the new version. If the new OS fails, the upgrade has its own trial in the proven slot. */
+	const bool with_upgrade = next->upgrades && role->cluster.update.on_change;
+	/* Without a copy, only the record of a failure is left to remove. */
+	const bool goes_back =
+		next->goes_back && (records->has_copy || !role->cluster.update.on_change);
 
 	if (records->slot != slots->slot)
 		return OS_TRY;
 	if (!next->replaces_os && !facts->has_other_parameters)
 		return slots->phase == SLOT_UNUSED ? OS_NOTHING : OS_FORGET;
-	if (slots->phase == SLOT_TRIAL)
+	if (slots->phase == SLOT_TRIAL && !facts->repeats_trial)
 		return fail_unfinished(slots, &next->os_why);
 	if (!next->replaces_os && !can_try_parameters(role))
 		return OS_SET_PARAMETERS;
-	if (upgrade_check_os(records, facts, role, &next->os_why) < 0)
+	if (upgrade_check_os(records, facts, role, with_upgrade, &next->os_why) < 0)
 		return OS_POSTPONE;
 	if (facts->moment == UPGRADE_AT_STALE_BOOT)
 		(void)err_set(
 			&next->os_why, E_NOT_YET, "an OS update needs the boot server");
-	else if ((next->replaces_os && next->action != NEXT_STAY &&
-			 next->action != NEXT_NOTHING) ||
-		 next->upgrades || next->goes_back || next->leaves)
+	else if (!with_upgrade && ((next->replaces_os && next->action != NEXT_STAY &&
+					   next->action != NEXT_NOTHING) ||
+					  next->upgrades || goes_back || next->leaves))
 		(void)err_set(&next->os_why, E_NOT_YET,
 			"the OS and Kubernetes never change in the same boot, and Kubernetes comes first");
 	(void)str_copy(next->os_role, sizeof(next->os_role), facts->role);

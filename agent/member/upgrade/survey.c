@@ -26,6 +26,7 @@
 #include "model/disk/slots.h"
 #include "record/format.h"
 #include "steps/install/node_os.h"
+#include "steps/root/next_boot.h"
 
 #define API_SERVER_IMAGE "/kube-apiserver:v"
 #define COPY(array, text) (void)str_copy(array, sizeof(array), (text) ? (text) : "")
@@ -169,6 +170,8 @@ int survey_read(struct env *env, const struct role *role, const struct buf *text
 	facts->is_guarded = fs_read(env->run_fd, "proc/cmdline", CMDLINE_BYTES_MAX,
 				    &cmdline, NULL) == 0 &&
 			    strstr(buf_text(&cmdline), " " GUARD_VARIABLE "=");
+	facts->repeats_trial =
+		fs_line_is(env->target_fd, NEXT_BOOT_REPEAT, REPEAT_IS_DUE);
 	facts->has_left = leave_has_left(env, role);
 	facts->is_running = is_boot && facts->member.joined && local_etcd_may_run(env);
 	facts->renews_etcd = facts->member.is_parked ||

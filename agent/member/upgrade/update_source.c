@@ -14,6 +14,7 @@
 #include "host/policy_json.h"
 #include "host/probe/probe.h"
 #include "member/steps/steps.h"
+#include "member/upgrade/reboot.h"
 #include "model/template.h"
 #include "record/record.h"
 #include "steps/edit/own_units.h"
@@ -91,6 +92,7 @@ static int add_source(
 	} else if (config && config->trust == FETCH_TRUST_POLICY && context->fetch) {
 		describe_request(context, &request);
 		TRY(policy_load(context->env, &policy, err));
+		TRY(reboot_note_netboot(context, ret, err));
 	} else {
 		return 0;
 	}
@@ -122,7 +124,7 @@ const struct step_ops step_timer_ops = {
 	.name = "timer", .writes_target = true, .compute = timer_compute};
 
 struct source {
-	struct buf text;
+	struct buf text, proxy_text;
 	struct strlist urls, headers;
 	struct policy policy;
 	struct env env; /* the caller's, with the boot's proxy */
@@ -135,6 +137,7 @@ static void source_done(struct source *source)
 {
 	fetch_free(&source->fetch);
 	secret_done(&source->text);
+	secret_done(&source->proxy_text);
 	strlist_done(&source->urls);
 	strlist_done(&source->headers);
 	policy_done(&source->policy);
@@ -154,6 +157,29 @@ static int read_policy(int root, struct policy *ret, struct err *err)
 	return fs_read(fd, "ca.pem", 4 * FS_TEXT_MAX, &ret->ca_pem, err);
 }
 
+bool update_source_boot_would_trust(const struct env *env, const struct role_text *text)
+{
+	int fd CLEANUP(fd_close) = fs_open(env->target_fd, RECORD_SOURCE, O_DIRECTORY);
+	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
+	struct err why = ERR_INIT;
+
+	return text->is_signed && policy_read(fd, NULL, &policy, &why) == 0 &&
+	       policy_check_signature(&policy, &text->signature, &text->bytes, &why) == 0;
+}
+
+void update_source_use_proxy(struct env *env, struct buf *ret_text)
+{
+	IGNORE_RESULT(record_read(env->target_fd, REQUEST_PATH, ret_text, NULL));
+	for (char *rest = ret_text->bytes, *line; (line = strsep(&rest, "\n"));) {
+		const char *word = strsep(&line, " ");
+
+		if (strcmp(word, "proxy") == 0)
+			env->proxy = line;
+		else if (strcmp(word, "noproxy") == 0)
+			env->no_proxy = line;
+	}
+}
+
 static int read_source(struct source *source, struct err *err)
 {
 	const int root = source->env.target_fd;
@@ -168,11 +194,8 @@ static int read_source(struct source *source, struct err *err)
 			strlist_add(&source->urls, line);
 		else if (line && strcmp(word, "header") == 0)
 			strlist_add(&source->headers, line);
-		else if (strcmp(word, "proxy") == 0)
-			source->env.proxy = line;
-		else if (strcmp(word, "noproxy") == 0)
-			source->env.no_proxy = line;
 	}
+	update_source_use_proxy(&source->env, &source->proxy_text);
 	/* A cloud VM boots with this same agent, so it asks for the complete role, as its boot will. */
 	strlist_printf(&source->headers, "X-Promenade-Schema: %u",
 		fs_exists(root, RECORD_INSTANCE) ? 0 : role_schema);

@@ -24,6 +24,14 @@ int update_source_ask(struct env *env, const struct facts *facts, bool is_idle,
 int update_source_follow_policy(struct env *env, const struct facts *facts,
 	const struct role *role, struct err *err) MUST_USE;
 
+/* Gives env the proxy of the last boot, if that had one. env borrows from ret_text, which the caller secret_done()s. */
+void update_source_use_proxy(struct env *env, struct buf *ret_text);
+
+/* True if a key of the last boot's image has signed the role. A key that has arrived live does not count, because an unsigned
+ * role may have brought it. */
+bool update_source_boot_would_trust(
+	const struct env *env, const struct role_text *text) MUST_USE;
+
 /* The lowest serial that a running machine accepts. */
 uint64_t update_source_serial(const struct env *env) MUST_USE;
 

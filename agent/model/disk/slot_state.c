@@ -6,7 +6,6 @@
 
 #include "base/str.h"
 
-#define SIGNATURE "# GRUB Environment Block\n"
 #define NUMBER(key, member)                                                              \
 	{                                                                                \
 		key, offsetof(struct slots_state, member), 0                             \
@@ -62,7 +61,7 @@ struct slots_state slot_state_parse(const void *sector)
 	char text[SLOT_STATE_BYTES + 1] = "";
 
 	memcpy(text, sector, SLOT_STATE_BYTES);
-	if (!str_has_prefix(text, SIGNATURE))
+	if (!str_has_prefix(text, SLOT_BLOCK_SIGNATURE))
 		return none;
 	for (char *rest = text; rest;)
 		if (!parse_line(strsep(&rest, "\n"), &state))
@@ -75,7 +74,7 @@ struct slots_state slot_state_parse(const void *sector)
 
 void slot_state_format(const struct slots_state *state, void *ret)
 {
-	char text[2 * SLOT_STATE_BYTES] = SIGNATURE;
+	char text[2 * SLOT_STATE_BYTES] = SLOT_BLOCK_SIGNATURE;
 	size_t len = strlen(text);
 
 	for (const struct field *field = fields; field < fields + ARRAY_LEN(fields);

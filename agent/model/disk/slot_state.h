@@ -14,6 +14,7 @@
 #define SLOT_STATE_OFFSET (512U << 10)
 #define SLOT_STATE_BYTES 512U
 #define SLOT_FORMAT 1U
+#define SLOT_BLOCK_SIGNATURE "# GRUB Environment Block\n"
 
 /* Partition numbers. */
 enum { SLOT_ESP = 2, SLOT_A, SLOT_B, SLOT_VAR };

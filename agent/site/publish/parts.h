@@ -36,6 +36,20 @@ int site_write_trust(struct site *site, struct buf *initramfs, struct err *err) 
 /* With update.onChange, finds the digest of the policy for the roles, and follows the policy's files. Serves nothing. */
 int site_prepare_policy(struct site *site, struct err *err) MUST_USE;
 
+/* Appends the archive with the policy to an initramfs. Errors: those of policy_read(). */
+int site_pack_policy(const struct site *site, struct buf *ret, struct err *err) MUST_USE;
+
+/* After site_prepare_policy(): finds the digests of the netboot images for the roles. Serves nothing. */
+int site_prepare_netboot(struct site *site, struct err *err) MUST_USE;
+
+/* The value of cluster.netboot, or NULL if the roles have none. The caller json_decref()s it. */
+json_t *site_describe_netboot(
+	const struct site *site, const struct architecture *arch) MUST_USE;
+
+/* The kernel parameters that all machines of an architecture share. */
+struct str_path site_shared_parameters(
+	const struct site *site, const struct architecture *arch) MUST_USE;
+
 /* Kernel, initramfs, boot loaders and their scripts, and the configuration of both servers. */
 int site_write_boot(struct site *site, struct err *err) MUST_USE;
 

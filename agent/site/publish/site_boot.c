@@ -13,10 +13,11 @@
 #include "site/render/render.h"
 #include "templates.h"
 
+#define ROLE_PARAMETER "promenade.role="
+
 /* The values of the holes that are more than one word of the document. */
 struct texts {
-	char ports[2][8], network[16], netmask[16], range[32], roles[400],
-		grub_roles[400];
+	char ports[2][8], network[16], netmask[16], range[32];
 	struct buf relayed, reserved, dns, fixed, grub_fixed;
 	struct buf dnsmasq_arch, nginx_arch, ipxe_arch, grub_arch;
 };
@@ -142,11 +143,23 @@ static void add_fixed(
 	}
 }
 
-static int make_texts(const struct site *site, struct texts *ret, struct err *err)
+/* GRUB needs each parameter in quotes. */
+static struct str_path role_parameters(const struct site *site, const char *quote)
 {
 	static const char *const variables[] = {[RACK_UUID] = "uuid",
 		[RACK_MAC] = "mac-hexhyp",
 		[RACK_SERIAL] = "serial"};
+	struct str_path text = {""};
+
+	for (enum rack_key key = 0; key < RACK_KEYS; key++)
+		text = str_path("%s%s%s" ROLE_PARAMETER "%s/roles/%s/{%s}.yaml%s",
+			text.text, key ? " " : "", quote, site->https, rack_key_name(key),
+			variables[key], quote);
+	return text;
+}
+
+static int make_texts(const struct site *site, struct texts *ret, struct err *err)
+{
 	const struct cluster_serve *serve = &site->document.serve;
 
 	(void)snprintf(ret->ports[0], sizeof(ret->ports[0]), "%u", serve->http_port);
@@ -154,17 +167,6 @@ static int make_texts(const struct site *site, struct texts *ret, struct err *er
 	split_subnet(&site->link.address, ret->network, ret->netmask);
 	if (serve->range && str_copy(ret->range, sizeof(ret->range), serve->range))
 		*strchr(ret->range, '-') = ',';
-	for (enum rack_key key = 0; key < RACK_KEYS; key++) {
-		size_t len = strlen(ret->roles), grub_len = strlen(ret->grub_roles);
-
-		(void)snprintf(ret->roles + len, sizeof(ret->roles) - len,
-			"%s%s/roles/%s/{%s}.yaml", len ? " promenade.role=" : "",
-			site->https, rack_key_name(key), variables[key]);
-		(void)snprintf(ret->grub_roles + grub_len,
-			sizeof(ret->grub_roles) - grub_len,
-			"%s\"promenade.role=%s/roles/%s/{%s}.yaml\"", len ? " " : "",
-			site->https, rack_key_name(key), variables[key]);
-	}
 	for (size_t i = 0; i < serve->relayed.count; i++)
 		TRY(add_relayed(serve->relayed.items[i], &ret->relayed, err));
 	for (size_t i = 0; i < site->document.machine_count; i++)
@@ -228,13 +230,22 @@ static struct str_path own_parameters(
 			: "");
 }
 
+struct str_path site_shared_parameters(
+	const struct site *site, const struct architecture *arch)
+{
+	return str_path("panic=30 %s %s", role_parameters(site, "").text,
+		own_parameters(site, arch).text);
+}
+
 static int add_architecture(const struct site *site, const struct architecture *arch,
 	struct texts *ret, struct err *err)
 {
 	const char *range = site->document.serve.range;
 	const struct str_path uefi = site_uefi_loader(site, arch),
 			      image = site_netboot_path(arch, "promenade.efi");
-	const struct str_path parameters = own_parameters(site, arch),
+	/* Neither iPXE's script nor GRUB's verifies the initramfs. */
+	const struct str_path parameters = str_path("promenade.unverified %s",
+				      own_parameters(site, arch).text),
 			      directory = site_arch_tag("", arch, "/");
 
 	holes_expand(template_dnsmasq_uefi_conf,
@@ -248,8 +259,8 @@ static int add_architecture(const struct site *site, const struct architecture *
 		&ret->dnsmasq_arch);
 	buf_printf(&ret->grub_arch,
 		"if [ \"$grub_cpu\" = %s ]; then\n\tlinux \"$base/%svmlinuz\" \"BOOTIF=01-$mac\" $ip panic=30 %s %s\n\tinitrd \"$base/%sinitramfs.cpio.zst\"\nfi\n",
-		arch->loader, directory.text, ret->grub_roles, parameters.text,
-		directory.text);
+		arch->loader, directory.text, role_parameters(site, "\"").text,
+		parameters.text, directory.text);
 	if (arch == ARCHITECTURE_DEFAULT) {
 		buf_printf(&ret->ipxe_arch, "set args %s", parameters.text);
 	} else {
@@ -262,14 +273,15 @@ static int add_architecture(const struct site *site, const struct architecture *
 	TRY(OOM_IF(ret->dnsmasq_arch.failed || ret->grub_arch.failed ||
 			   ret->ipxe_arch.failed || ret->nginx_arch.failed,
 		err));
-	return site_write_cmdline(site, arch,
-		PATH("panic=30 promenade.role=%s %s", ret->roles, parameters.text), err);
+	return site_write_cmdline(
+		site, arch, site_shared_parameters(site, arch).text, err);
 }
 
 static int write_texts(struct site *site, const struct texts *texts, struct err *err)
 {
 	const struct cluster_serve *serve = &site->document.serve;
-	const struct str_path uefi = site_uefi_loader(site, ARCHITECTURE_DEFAULT);
+	const struct str_path uefi = site_uefi_loader(site, ARCHITECTURE_DEFAULT),
+			      roles = role_parameters(site, "");
 	const struct hole holes[] = {{"folder", site->served_folder},
 		{"link", site->link.name}, {"host", site->host},
 		{"listen", serve->listen ? serve->listen : site->host},
@@ -280,7 +292,7 @@ static int write_texts(struct site *site, const struct texts *texts, struct err 
 		{"range", texts->range}, {"router", serve->router},
 		{"dns", texts->dns.len ? texts->dns.bytes : NULL},
 		{"relayed", texts->relayed.bytes}, {"reserved", texts->reserved.bytes},
-		{"roles", texts->roles}, {"uefi", uefi.text},
+		{"roles", roles.text + strlen(ROLE_PARAMETER)}, {"uefi", uefi.text},
 		{"dnsmasq_arch", texts->dnsmasq_arch.bytes},
 		{"nginx_arch", texts->nginx_arch.bytes},
 		{"ipxe_arch", texts->ipxe_arch.bytes},

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* Fills in what the cluster file leaves out of a role, and fetches it. */
+#include <ctype.h>
 #include <string.h>
 
+#include "base/fs.h"
 #include "formats/json.h"
 #include "kube/assets/versions.h"
 #include "kube/pki/ssh_key.h"
+#include "model/cmdline.h"
 #include "role/cloud/groups.h"
 #include "role/yaml.h"
 #include "site/addons/addons.h"
@@ -266,6 +269,35 @@ static json_t *make_events_url(const struct site *site, const json_t *role)
 	return json_sprintf("%s/events?cloud=%s", site->https, site_owner_of_role(role));
 }
 
+/* The operator's script may give the machine another kernel or other parameters. */
+static bool has_own_script(const struct site *site, const json_t *role)
+{
+	struct str_path uuid = str_path("%s", json_find_text(role, "match.uuid"));
+	char mac[18] = "";
+
+	if (cmdline_read_mac(json_find_text(role, "match.mac"), mac))
+		str_replace_char(mac, ':', '-');
+	for (char *letter = uuid.text; *letter; letter++)
+		*letter = (char)tolower((unsigned char)*letter);
+	return fs_exists(site->fd, PATH("serve/www/host/%s.ipxe", mac)) ||
+	       fs_exists(site->fd, PATH("serve/www/host/%s.ipxe", uuid.text));
+}
+
+static int pin_boot_files(const struct site *site, json_t *role, struct err *err)
+{
+	json_t *cluster = json_object_get(role, "cluster"),
+	       *netboot = has_own_script(site, role)
+				  ? NULL
+				  : site_describe_netboot(site, site_arch_of_role(role));
+
+	if (netboot)
+		TRY(set_default(cluster, "netboot", netboot, err));
+	return set_default(cluster, "policy",
+		json_pack("{s:s+, s:s}", "url", site->https, "/policy.json", "sha256",
+			site->policy_digest),
+		err);
+}
+
 static int complete_role(
 	struct site *site, struct cluster_params *params, json_t *role, struct err *err)
 {
@@ -294,10 +326,7 @@ static int complete_role(
 		strcmp(json_text_at(cluster, "role"), "worker") != 0)
 		warn_of_new_disk(site);
 	if (*site->policy_digest && !site_is_for_cloud(role))
-		TRY(set_default(cluster, "policy",
-			json_pack("{s:s+, s:s}", "url", site->https, "/policy.json",
-				"sha256", site->policy_digest),
-			err));
+		TRY(pin_boot_files(site, role, err));
 	TRY(complete_kubelet(site, role, err));
 	TRY(complete_plugins(site, role, err));
 	engine = map_at(map_at(role, "node"), "engine");

@@ -43,6 +43,10 @@ static int check_settings(const struct cluster_serve *serve, struct err *err)
 	if (serve->node_os && serve->image)
 		return err_set(err, E_ROLE,
 			"serve.nodeOS and serve.image both name the OS: set only one of them");
+	if (serve->cmdline && (strstr(serve->cmdline, "promenade.unverified") ||
+				      strstr(serve->cmdline, "promenade.start")))
+		return err_set(err, E_ROLE,
+			"serve.cmdline cannot have promenade.unverified or promenade.start, which are added only where they are true");
 	if (serve->http_port == serve->https_port)
 		return err_set(
 			err, E_ROLE, "serve.httpPort and serve.httpsPort must differ");

@@ -11,6 +11,7 @@
 #include "base/architecture.h"
 #include "base/fs.h"
 #include "base/le.h"
+#include "crypto/verify.h"
 #include "formats/boot_menu.h"
 #include "formats/holes.h"
 #include "site/inputs.h"
@@ -164,6 +165,62 @@ static int write_image(
 	TRY(site_write_trust(site, &initramfs, err));
 	TRY(site_put(site, site_netboot_path(arch, "vmlinuz").text, &kernel, err));
 	return site_put(site, path.text, &initramfs, err);
+}
+
+static int pin_file(const struct buf *bytes, struct site_pin *pin, struct err *err)
+{
+	const uint64_t checksum = str_hash(buf_text(bytes), bytes->len);
+
+	if (*pin->sha256 && pin->checksum == checksum)
+		return 0;
+	pin->checksum = checksum;
+	return verify_sha256_of(buf_text(bytes), bytes->len, pin->sha256, err);
+}
+
+int site_prepare_netboot(struct site *site, struct err *err)
+{
+	for (size_t i = 0; i < ARCH_COUNT; i++) {
+		struct buf kernel CLEANUP(buf_done) = BUF_INIT,
+				  initramfs CLEANUP(buf_done) = BUF_INIT;
+		const int rc = *site->policy_digest ? read_image(site, &architectures[i],
+							      &kernel, &initramfs, err)
+						    : 1;
+
+		if (rc < 0)
+			return rc;
+		if (rc > 0) {
+			*site->kernels[i].sha256 = '\0';
+			continue;
+		}
+		TRY(prepend_microcode(&architectures[i], &initramfs, err));
+		TRY(site_pack_policy(site, &initramfs, err));
+		TRY(pin_file(&kernel, &site->kernels[i], err));
+		TRY(pin_file(&initramfs, &site->initramfs_files[i], err));
+	}
+	return 0;
+}
+
+/* Without the query, site/rack/rack.c would take the download for the start of a netboot. */
+static json_t *describe_file(const struct site *site, const struct architecture *arch,
+	const char *name, const struct site_pin *pin)
+{
+	return json_pack("{s:s, s:s}", "url",
+		PATH("%s/%s%s?pinned", site->http, site_arch_tag("", arch, "/").text,
+			name),
+		"sha256", pin->sha256);
+}
+
+json_t *site_describe_netboot(const struct site *site, const struct architecture *arch)
+{
+	const size_t i = (size_t)(arch - architectures);
+
+	if (!*site->kernels[i].sha256)
+		return NULL;
+	return json_pack("{s:o, s:o, s:s}", "kernel",
+		describe_file(site, arch, "vmlinuz", &site->kernels[i]), "initramfs",
+		describe_file(
+			site, arch, "initramfs.cpio.zst", &site->initramfs_files[i]),
+		"cmdline", site_shared_parameters(site, arch).text);
 }
 
 int site_put_twice(const struct site *site, const char *name, const struct buf *bytes,

@@ -170,16 +170,23 @@ static bool has_live_policy(const struct site *site)
 	return site->document.shared.update.on_change && site->document.serve.netboot;
 }
 
-static int pack_policy(const struct site *site, struct buf *ret, struct err *err)
+static int write_live_policy(const struct site *site, struct err *err)
 {
 	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
 	struct buf live CLEANUP(secret_done) = BUF_INIT;
 
 	TRY(read_policy(site, &policy, err));
 	TRY(policy_to_json(&policy, &live, err));
-	TRY(has_live_policy(site) ? site_put(site, RECORD_SITE_LIVE_POLICY, &live, err)
-				  : fs_remove(site->env->sys, site->fd,
-					    RECORD_SITE_LIVE_POLICY, err));
+	return has_live_policy(site) ? site_put(site, RECORD_SITE_LIVE_POLICY, &live, err)
+				     : fs_remove(site->env->sys, site->fd,
+					       RECORD_SITE_LIVE_POLICY, err);
+}
+
+int site_pack_policy(const struct site *site, struct buf *ret, struct err *err)
+{
+	struct policy policy CLEANUP(policy_done) = {.require_signature = false};
+
+	TRY(read_policy(site, &policy, err));
 	buf_add(ret, "\0\0\0", -ret->len % 4);
 	cpio_add(ret, POLICY_DIR "/ca", S_IFDIR | 0755, "", 0);
 	cpio_add(ret, POLICY_DIR "/keys", S_IFDIR | 0755, "", 0);
@@ -241,7 +248,8 @@ int site_write_trust(struct site *site, struct buf *initramfs, struct err *err)
 	TRY(load_authority(site, now, &ca, err));
 	TRY(site_put(site, SITE_CA_PATH, &ca.certificate_pem, err));
 	TRY(write_signing_key(site, err));
-	TRY(pack_policy(site, initramfs, err));
+	TRY(write_live_policy(site, err));
+	TRY(site_pack_policy(site, initramfs, err));
 	/* Last, because after a failure nginx goes on at the address that it had. */
 	return write_certificate(site, &ca, now, err);
 }

@@ -45,6 +45,10 @@ int site_refresh(struct site *site, bool with_servers, struct err *err)
 {
 	struct render_files files CLEANUP(render_files_done) = {.count = 0};
 
+	if (with_servers) {
+		TRY(site_prepare_policy(site, err));
+		TRY(site_prepare_netboot(site, err));
+	}
 	TRY(site_make_roles(site, &files, err));
 	if (with_servers)
 		TRY(site_write_servers(site, err));
@@ -71,6 +75,7 @@ int site_write(struct site *site, struct err *err)
 	TRY(version_select(site, false, err));
 	TRY(site_write_registries(site, err));
 	TRY(site_prepare_policy(site, err));
+	TRY(site_prepare_netboot(site, err));
 	/* A mistake of the document shows in its roles, before anything is served anew. */
 	TRY(site_make_roles(site, &files, err));
 	TRY(site_write_servers(site, err));

@@ -12,14 +12,17 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/architecture.h"
+#include "base/fs.h"
 #include "crypto/verify.h"
 #include "fetch/fetch.h"
 #include "fetch/unpack/unpack_frames.h"
 #include "fetch/unpack/unpack_ring.h"
 #include "steps/install/install_parts.h"
 #include "steps/install/slot_parts.h"
+#include "steps/root/next_boot.h"
 
 _Static_assert(UNPACK_CHUNK_BYTES == GPT_HEAD_BYTES, "the first chunk is the head");
 
@@ -311,6 +314,30 @@ static int finish(void *context, struct err *err)
 	return check_writer(flow, true, err);
 }
 
+/* Returns 1 if the running OS has not downloaded the image, or if the file has been damaged since. */
+static int feed_download(struct flow *flow, struct err *err)
+{
+	const struct artifact image = next_boot_os_image(flow->disk->role);
+	struct env *env = flow->context->env;
+	int fd CLEANUP(fd_close) = fs_open_file(env->target_fd, image.path, 0, NULL);
+	char bytes[65536];
+	bool is_current = false;
+	int rc = 0;
+
+	if (fd < 0 ||
+		artifact_check(env, &image, &is_current, bytes, sizeof(bytes), NULL) <
+			0 ||
+		!is_current)
+		return 1;
+	flow->stream.url = image.path;
+	for (ssize_t len; (len = read(fd, bytes, sizeof(bytes))) > 0;) {
+		TRY(feed(flow, bytes, (size_t)len, err));
+		show(flow, 0, 0);
+	}
+	rc = finish(flow, err);
+	return rc == -E_DIGEST ? 1 : rc;
+}
+
 static int run_flow(struct step_context *context, struct install_disk *disk,
 	uint64_t *ret_bytes, struct err *err)
 {
@@ -324,8 +351,10 @@ static int run_flow(struct step_context *context, struct install_disk *disk,
 			.finish = finish,
 			.context = &flow}};
 	const struct fetch_progress progress = {show, &flow};
+	const int rc = disk->slot ? feed_download(&flow, err) : 1;
 
-	return fetch_streams(context->fetch, &flow.stream, 1, &progress, err);
+	return rc <= 0 ? rc
+		       : fetch_streams(context->fetch, &flow.stream, 1, &progress, err);
 }
 
 int install_stream(

@@ -5,6 +5,8 @@
 
 #include "steps/step.h"
 
+struct kexec_plan;
+
 /* In a boot entry, the parameters of os.cmdline follow this word, which the kernel ignores. */
 #define SLOT_ENTRY_MARK " promenade.parameters"
 
@@ -21,6 +23,17 @@ bool slot_entry_differs(const struct env *env, const struct role *role) MUST_USE
 /* Adds the edits that put the role's parameters into the boot entry. Errors: errno. */
 int slot_entry_edit(const struct env *env, const struct role *role, struct edits *ret,
 	struct err *err) MUST_USE;
+
+/* Adds the edits that make the target's GRUB menu look for a one-time entry. Errors: errno. */
+int slot_once_add_hook(
+	const struct env *env, struct edits *ret, struct err *err) MUST_USE;
+
+/* Writes that entry, for files of the target. It starts only after slot_once_arm(). Errors: E_UNSUPPORTED, errno. */
+int slot_once_write(
+	struct env *env, const struct kexec_plan *plan, struct err *err) MUST_USE;
+
+/* Lets GRUB start that entry once. Blocks. Errors: errno. */
+int slot_once_arm(struct env *env, struct err *err) MUST_USE;
 
 /* Names the packages and the edits in /etc that an update of the target takes away. new_fd is the root of the new slot, or -1
  * while the new image is not known. Returns "" if there are none. */

@@ -10,6 +10,7 @@
 #include "base/fs.h"
 #include "base/fs_copy.h"
 #include "base/log.h"
+#include "fetch/artifact/artifact_stamp.h"
 #include "formats/fstab.h"
 #include "host/env.h"
 #include "host/os_run.h"
@@ -17,6 +18,8 @@
 #include "model/disk/slots.h"
 #include "record/record.h"
 #include "role/role_decode.h"
+#include "steps/artifact_step.h"
+#include "steps/edit/original.h"
 #include "steps/install/data_parts.h"
 #include "steps/install/install_parts.h"
 #include "steps/install/node_os.h"
@@ -33,7 +36,7 @@
 #define LVM_FILTER "/etc/lvm/lvmlocal.conf"
 
 static const char *const identity[] = {"/etc/cni", "/etc/fstab", "/etc/hostid",
-	"/etc/hosts", "/etc/.hosts.promenade-saved", "/etc/iscsi/initiatorname.iscsi",
+	"/etc/hosts", ("/etc/.hosts" ORIGINAL_SUFFIX), "/etc/iscsi/initiatorname.iscsi",
 	"/etc/kubernetes", "/etc/machine-id", "/etc/nvme/host*",
 	"/etc/openvswitch/system-id.conf", RECORD_ETC_DIR, "/etc/ssh/ssh_host_*"};
 /* The devices in fstab depend on these. The new image's version replaces one that nobody has edited. */
@@ -203,6 +206,18 @@ static int seal_mount_points(const struct env *fresh, struct err *err)
 	return 0;
 }
 
+/* Otherwise the new slot would download each archive again, while the node is drained. */
+static int copy_stamps(
+	const struct step_context *context, const struct env *fresh, struct err *err)
+{
+	struct artifact_list list CLEANUP(artifact_list_done) = ARTIFACT_LIST_INIT;
+
+	TRY(OOM_IF(artifact_list_plan(context, &list) < 0, err));
+	for (size_t i = 0; i < list.count; i++)
+		TRY(artifact_stamp_copy(context->env, fresh, list.items[i].path, err));
+	return 0;
+}
+
 static int fill_slot(void *context, int fd, struct err *err)
 {
 	const struct carry *carry = context;
@@ -229,6 +244,7 @@ static int fill_slot(void *context, int fd, struct err *err)
 		TRY(fs_copy(env->sys, env->target_fd, RECORD_STAMPS,
 			OS_RUN_DIR RECORD_SLOT_STAMPS, err));
 	TRY(fs_make_dirs(env->sys, fd, RECORD_SLOT_STAMPS, err));
+	TRY(copy_stamps(carry->context, &fresh, err));
 	for (size_t i = 0; i < ARRAY_LEN(pending_units); i++)
 		if (fs_exists(env->target_fd, PATH(UNIT_DIR "/%s", pending_units[i])))
 			TRY(unit_install(&fresh, pending_units[i], err));

@@ -10,8 +10,7 @@
 
 #define PLAIN "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-.,:/=@+"
 
-/* For both GRUB and the shell. */
-static void add_quoted(struct buf *ret, const char *text)
+void slot_add_quoted(struct buf *ret, const char *text)
 {
 	const char *quote = text[strspn(text, PLAIN)] ? "'" : "";
 
@@ -20,25 +19,33 @@ static void add_quoted(struct buf *ret, const char *text)
 	buf_add_str(ret, quote);
 }
 
+int slot_add_parameters(struct buf *ret, const char *text, struct err *err)
+{
+	struct cmdline cmdline CLEANUP(cmdline_done) = {.text = NULL};
+
+	TRY(cmdline_parse(text, &cmdline, err));
+	for (const struct cmdline_word *word = cmdline.words;
+		word < cmdline.words + cmdline.count; word++) {
+		buf_add_str(ret, " ");
+		slot_add_quoted(ret, word->value ? PATH("%s=%s", word->name, word->value)
+						 : word->name);
+	}
+	return 0;
+}
+
 /* The end of GRUB's `linux` command, and the contents of SLOTS_PARAMETERS_PATH. Both stay empty without parameters. */
 static int format(const struct role *role, struct buf *ret_words,
 	struct buf *ret_defaults, struct err *err)
 {
-	struct cmdline added CLEANUP(cmdline_done) = {.text = NULL};
+	const char *added = slots_added_parameters(role);
 
-	TRY(cmdline_parse(slots_added_parameters(role), &added, err));
-	if (!added.count)
+	if (!added[strspn(added, " ")])
 		return 0;
 	buf_add_str(ret_words, SLOT_ENTRY_MARK);
-	for (const struct cmdline_word *word = added.words;
-		word < added.words + added.count; word++) {
-		buf_add_str(ret_words, " ");
-		add_quoted(ret_words, word->value ? PATH("%s=%s", word->name, word->value)
-						  : word->name);
-	}
+	TRY(slot_add_parameters(ret_words, added, err));
 	buf_add_str(ret_defaults,
 		"# Written by promenade from os.cmdline.\nGRUB_CMDLINE_LINUX_DEFAULT=\"$GRUB_CMDLINE_LINUX_DEFAULT\"");
-	add_quoted(ret_defaults, buf_text(ret_words));
+	slot_add_quoted(ret_defaults, buf_text(ret_words));
 	return OOM_IF(buf_add_str(ret_defaults, "\n") < 0 || ret_words->failed, err);
 }
 

@@ -72,4 +72,10 @@ bool slot_ids_are_shared(const struct step_context *context) MUST_USE;
 int slot_ids_apply(
 	const struct step_context *context, bool is_new, struct err *err) MUST_USE;
 
+/* Appends text as one word, for both GRUB and the shell. */
+void slot_add_quoted(struct buf *ret, const char *text);
+
+/* Appends each kernel parameter of text in that way, after a space. Errors: those of cmdline_parse(). */
+int slot_add_parameters(struct buf *ret, const char *text, struct err *err) MUST_USE;
+
 #endif

@@ -20,6 +20,7 @@
 #include "steps/install/install_parts.h"
 #include "steps/install/slot_parts.h"
 #include "steps/ops.h"
+#include "steps/root/next_boot.h"
 #include "units/units.h"
 
 /* The OS gets as long to start as its node gets to become Ready. */
@@ -68,6 +69,14 @@ static int slot_compute(struct step_context *context, struct edits *ret, struct 
 		strlist_printf(&ret->warnings, "this machine keeps its %s: %s",
 			next->replaces_os ? "OS" : "kernel parameters",
 			next->os_why.text);
+	if ((next->os == OS_WRITE || next->os == OS_TRY_PARAMETERS) &&
+		(context->role->cluster.update.on_change ||
+			*next_boot_why_no_kexec(context->env, context->role).text)) {
+		if (fs_exists(context->env->target_fd, NEXT_BOOT_REPEAT))
+			edits_add_record(ret, NEXT_BOOT_REPEAT, BUF_OF("begun"),
+				"this is the last attempt");
+		TRY(slot_once_add_hook(context->env, ret, err));
+	}
 	if (next->os == OS_TRY || next->os == OS_SET_PARAMETERS)
 		TRY(slot_entry_edit(context->env, context->role, ret, err));
 	return 0;

@@ -17,6 +17,7 @@
 #include "model/disk/slots.h"
 #include "model/storage.h"
 #include "steps/install/node_os.h"
+#include "steps/root/next_boot.h"
 #include "steps/root/root_parts.h"
 
 #define INITRD_BYTES_MAX (1LL << 30)
@@ -358,23 +359,15 @@ static int open_plain_kernel(struct env *env, const char *path, struct err *err)
 	return rc < 0 ? err_wrap(err, "decompress '%s'", path) : open_copy(copy, err);
 }
 
-int kexec_load(const struct step_context *context, const struct kexec_plan *plan,
-	struct err *err)
+int kexec_load_files(struct env *env, const struct kexec_plan *plan,
+	const struct buf *more, struct err *err)
 {
-	struct env *env = context->env;
 	int kernel CLEANUP(fd_close) = open_plain_kernel(env, plan->kernel, err);
 	int initrd CLEANUP(fd_close) = -1;
-	struct buf guard CLEANUP(buf_done) = BUF_INIT;
-	const bool is_trial = plan_is_on_trial(context->plan, context->facts);
-	const struct buf *more = is_trial ? &guard : context->behind;
-	char cmdline[sizeof(plan->cmdline)];
 	unsigned long flags = 0;
 
 	if (kernel < 0)
 		return err_wrap(err, "kexec");
-	(void)str_copy(cmdline, sizeof(cmdline), plan->cmdline);
-	if (is_trial)
-		TRY(slot_trial_pack(context, &guard, cmdline, sizeof(cmdline), err));
 	if (more || strchr(plan->initrd, ' ') || strcmp(plan->initrd, plan->kernel) == 0)
 		initrd = join_initrds(env, plan, more, err);
 	else if (plan->initrd[0])
@@ -383,21 +376,44 @@ int kexec_load(const struct step_context *context, const struct kexec_plan *plan
 		flags = KEXEC_FILE_NO_INITRAMFS;
 	if (initrd < 0 && !flags)
 		return err_wrap(err, "kexec");
-	if (env->sys->kexec_file_load(kernel, initrd, cmdline, flags) == 0)
+	if (env->sys->kexec_file_load(kernel, initrd, plan->cmdline, flags) == 0)
 		return 0;
 	if (errno == ENOSYS && arm64_is_kernel(kernel)) {
-		const int rc = arm64_load_kernel(env, kernel, initrd, cmdline, err);
+		const int rc = arm64_load_kernel(env, kernel, initrd, plan->cmdline, err);
 
 		if (rc == -EPERM || rc == -EACCES) /* IMA refuses first */
 			return err_set(err, E_KERNEL,
-				"kexec: this netboot kernel allows none under lockdown or Secure Boot; %s",
-				other_way(context));
+				"kexec: this netboot kernel allows none under lockdown or Secure Boot");
 		return rc < 0 ? err_wrap(err, "kexec: load '%s'", plan->kernel) : 0;
 	}
 	if (errno == EPERM || errno == ENOKEY || errno == EKEYREJECTED ||
 		errno == ENODATA)
 		return err_set(err, E_KERNEL,
-			"kexec: the kernel refuses '%s' (lockdown or Secure Boot: its signature is missing or not trusted); %s",
-			plan->kernel, other_way(context));
+			"kexec: the kernel refuses '%s' (lockdown or Secure Boot: its signature is missing or not trusted)",
+			plan->kernel);
 	return err_errno(err, errno, "kexec: load '%s'", plan->kernel);
+}
+
+int kexec_load(const struct step_context *context, const struct kexec_plan *plan,
+	struct err *err)
+{
+	struct buf guard CLEANUP(buf_done) = BUF_INIT;
+	const bool is_trial = plan_is_on_trial(context->plan, context->facts);
+	struct kexec_plan own = *plan;
+	int rc = 0;
+
+	/* `promenade settle` then checks that the network has survived. */
+	if (context->role->cluster.update.on_change &&
+		!str_copy(own.cmdline, sizeof(own.cmdline),
+			PATH(START_PARAMETER "=" START_BY_KEXEC " %s", plan->cmdline)))
+		return err_set(
+			err, E_KERNEL, "kexec: the kernel command line is too long");
+	if (is_trial)
+		TRY(slot_trial_pack(
+			context, &guard, own.cmdline, sizeof(own.cmdline), err));
+	rc = kexec_load_files(
+		context->env, &own, is_trial ? &guard : context->behind, err);
+	return rc == -E_KERNEL ? err_set(err, E_KERNEL, "%s; %s", PATH("%s", err->text),
+					 other_way(context))
+			       : rc;
 }

@@ -58,6 +58,10 @@ void kexec_find_installed(const struct step_context *context,
 /* Finds a section of the unified kernel image that is open as fd; false for any other file. */
 bool kexec_find_section(int fd, const char *name, struct boot_section *ret) MUST_USE;
 
+/* Loads exactly this plan, with the archive `more`, which may be NULL, behind its initrd. Errors: E_KERNEL if it is refused; errno. */
+int kexec_load_files(struct env *env, const struct kexec_plan *plan,
+	const struct buf *more, struct err *err) MUST_USE;
+
 /* Loads it, with context->behind behind its initrd; the reboot into it is PID 1's. Errors: errno,
  * with what EPERM means. */
 int kexec_load(const struct step_context *context, const struct kexec_plan *plan,

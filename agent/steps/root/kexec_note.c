@@ -17,6 +17,7 @@
 #include "host/probe/probe.h"
 #include "record/record.h"
 #include "steps/root/kexec.h"
+#include "steps/root/next_boot.h"
 #include "steps/root/root.h"
 #include "units/units.h"
 
@@ -108,8 +109,9 @@ static int leave_by_firmware(const struct step_context *context, const char *not
 {
 	if (str_has_prefix(note, "firmware") && is_back_at_once(context->env->target_fd))
 		return err_set(err, E_KERNEL, "the firmware did not start the OS");
-	TRY(firmware_boot_disk_next(
-		context->env, context->role->os.install.present, err));
+	if (!next_boot_started(context->env, START_FROM_DISK))
+		TRY(firmware_boot_disk_next(
+			context->env, context->role->os.install.present, err));
 	return write_note(context, "firmware", kernels)
 		       ? 0
 		       : err_set(err, E_KERNEL,
@@ -142,26 +144,35 @@ int kexec_prepare(const struct step_context *context, bool must, enum role_pivot
 {
 	struct kexec_plan plan;
 	char note[512], same[512];
+	const struct str_path obstacle =
+		next_boot_why_no_kexec(context->env, context->role);
 	int fd = context->env->target_fd;
 	struct stat st = {.st_size = 0};
 	int rc = kexec_find(context, &plan, err);
 
-	/* The firmware would start the proven slot, and the trial is never repeated. */
 	if (plan_is_on_trial(context->plan, context->facts))
 		return rc < 0 || kexec_check_drivers(context, &plan, err) < 0
 			       ? err->code
-			       : kexec_load(context, &plan, err);
+			       : next_boot_prepare_trial(context, &plan, ret, err);
 	IGNORE_RESULT(
 		fs_stat(fd, plan.kernel, true, &st)); /* kexec_load() says why not */
-	(void)snprintf(same, sizeof(same), " %s %s %lld", context->facts->kernel,
-		plan.kernel, (long long)st.st_size);
+	/* A note from the time without kexec must not count once it is allowed again. */
+	(void)snprintf(same, sizeof(same), " %s %s %lld%s", context->facts->kernel,
+		plan.kernel, (long long)st.st_size, *obstacle.text ? " off" : "");
 	if (fs_read_line(fd, RECORD_KEXEC, note, sizeof(note)) < 0 ||
 		strcmp(note + strcspn(note, " "), same) != 0)
 		note[0] = '\0';
 	if (rc < 0)
 		return must ? replace_kexec(context, note, same, ret, err) : rc;
 	TRY(kexec_check_drivers(context, &plan, err));
-	if (note[0]) {
+	if (*obstacle.text) {
+		(void)err_set(err, E_KERNEL, "kexec, because %s", obstacle.text);
+		rc = replace_kexec(context, note, same, ret, err);
+		if (rc == 0 || !(must || context->plan->next.has_parameters))
+			return rc;
+		log_event(LOG_LEVEL_WARN, "pivot", "warn",
+			"only kexec can start this OS, although %s", obstacle.text);
+	} else if (note[0]) {
 		log_event(LOG_LEVEL_WARN, "pivot", "warn",
 			"the kexec into '%s' was refused or did not come up in an earlier boot",
 			plan.kernel);

@@ -27,6 +27,7 @@
 #include "steps/network/network_map.h"
 #include "steps/ops.h"
 #include "steps/root/kexec.h"
+#include "steps/root/next_boot.h"
 #include "steps/root/root.h"
 #include "steps/root/selinux.h"
 #include "units/units.h"
@@ -329,6 +330,8 @@ static int pivot_apply(
 	struct err why = ERR_INIT;
 
 	(void)step;
+	if (next_boot_arrive(context, &why) < 0)
+		log_event(LOG_LEVEL_WARN, "pivot", "warn", "%s, ignoring", why.text);
 	if (pivot == ROLE_PIVOT_KEXEC && kexec_prepare(context, must, &pivot, &why) < 0) {
 		(void)root_blame_boot(context->env, context->facts, &why);
 		if (must) {

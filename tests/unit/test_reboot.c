@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: MIT */
+/* How a running machine gets to its next boot. */
+#include <errno.h>
+
+#include "member/upgrade/reboot.h"
+#include "steps/install/node_os.h"
+#include "steps/root/next_boot.h"
+#include "unit/temp_root.h"
+
+#define DIGEST "1111111111111111111111111111111111111111111111111111111111111111"
+#define SOURCE "{url: 'http://a/b', sha256: '" DIGEST "'}"
+#define NETBOOT                                                                          \
+	"vmlinuz initrd=initrd.magic BOOTIF=01-02-00-00-00-00-0a promenade.role=https://old/ ip=192.0.2.1::192.0.2.9:255.255.255.0:::none"
+#define UNVERIFIED NETBOOT " promenade.unverified"
+#define SECURE_BOOT                                                                      \
+	"sys/firmware/efi/efivars/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c"
+
+struct machine {
+	struct temp_root root;
+	struct sys_ops sys;
+	struct facts facts;
+	struct role role;
+	struct role_text text;
+	struct reboot reboot;
+};
+
+static char loaded[2048];
+static int refusal;
+
+static int load(int kernel UNUSED, int initrd UNUSED, const char *cmdline,
+	unsigned long flags UNUSED)
+{
+	(void)str_copy(loaded, sizeof(loaded), cmdline);
+	errno = refusal;
+	return refusal ? -1 : 0;
+}
+
+static int set_up(void **state)
+{
+	static const char text[] =
+		"{apiVersion: promenade/v1, kind: Role, name: cp1, node: {engine: {name: containerd}, kubelet: {binary: /bin/kubelet}},"
+		" cluster: {action: join, role: control-plane, advertiseAddress: 192.0.2.1, endpoint: 'https://192.0.2.1:6443', version: '1.34.1',"
+		" caCertHashes: ['sha256:" DIGEST "'], update: {onChange: true},"
+		" netboot: {kernel: " SOURCE ", initramfs: " SOURCE
+		", cmdline: 'promenade.role=https://new/'}}}";
+	struct machine *machine = calloc(1, sizeof(*machine));
+	struct err err = ERR_INIT;
+
+	assert_non_null(machine);
+	temp_root_open(&machine->root);
+	assert_int_equal(env_set_target(&machine->root.env, machine->root.path, &err), 0);
+	machine->sys = *sys_real();
+	machine->sys.kexec_file_load = load;
+	machine->root.env.sys = &machine->sys;
+	assert_int_equal(role_parse(text, strlen(text), &machine->role,
+				 &(struct role_mistakes){.count = 0}, &err),
+		0);
+	assert_int_equal(buf_add_str(&machine->text.bytes, text), 0);
+	temp_root_text(&machine->root, "role", text);
+	temp_root_shell(&machine->root,
+		"mkdir -p run/systemd/system ." RECORD_NEXT_BOOT "; cd ." RECORD_NEXT_BOOT
+		"; echo a >vmlinuz; echo b >initramfs");
+	*loaded = '\0';
+	refusal = 0;
+	*state = machine;
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	struct machine *machine = *state;
+
+	role_done(&machine->role);
+	role_text_done(&machine->text);
+	temp_root_close(&machine->root);
+	free(machine);
+	return 0;
+}
+
+static void boot(struct machine *machine, const char *cmdline)
+{
+	const struct step_context context = {
+		.env = &machine->root.env, .role = &machine->role};
+	struct edits edits CLEANUP(edits_done) = EDITS_INIT;
+	struct err err = ERR_INIT;
+
+	temp_root_text(&machine->root, "proc/cmdline", cmdline);
+	assert_int_equal(reboot_note_netboot(&context, &edits, &err), 0);
+	assert_int_equal(edits_apply(context.env, &edits, &err), 0);
+}
+
+static const char *choose(struct machine *machine)
+{
+	machine->reboot = (struct reboot){&machine->root.env, &machine->facts,
+		&machine->role, &machine->role, .text = &machine->text};
+	reboot_choose(&machine->reboot);
+	return machine->reboot.uses_kexec     ? "kexec"
+	       : machine->reboot.starts_image ? "disk"
+					      : "netboot";
+}
+
+static void prepare(struct machine *machine)
+{
+	struct err err = ERR_INIT;
+
+	assert_string_equal(choose(machine), "kexec");
+	assert_int_equal(reboot_prepare(&machine->reboot, &err), 0);
+}
+
+static void the_image_gets_the_roles_parameters_and_the_machines(void **state)
+{
+	for (int i = 0; i < 2; i++) {
+		boot(*state, i ? PATH("%s", loaded) : UNVERIFIED);
+		prepare(*state);
+		assert_string_equal(loaded,
+			"BOOTIF=01-02-00-00-00-00-0a ip=192.0.2.1::192.0.2.9:255.255.255.0:::none promenade.unverified promenade.start=kexec promenade.role=https://new/");
+	}
+}
+
+static void sign(struct machine *machine, const char *key)
+{
+	temp_root_shell(&machine->root,
+		PATH("openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out %s && openssl dgst -sha256 -sign %s -out sig role",
+			key, key));
+	buf_done(&machine->text.signature);
+	assert_int_equal(fs_read(machine->root.env.run_fd, "sig", 4096,
+				 &machine->text.signature, NULL),
+		0);
+	machine->text.is_signed = true;
+}
+
+static void a_verified_image_is_replaced_only_by_one_of_its_own_keys(void **state)
+{
+	struct machine *machine = *state;
+
+	assert_string_equal(choose(machine), "netboot");
+	boot(machine, NETBOOT);
+	assert_string_equal(choose(machine), "netboot");
+	sign(machine, "own");
+	temp_root_shell(&machine->root,
+		"mkdir ." RECORD_SOURCE
+		"/keys; openssl pkey -in own -pubout -out ." RECORD_SOURCE
+		"/keys/all.pem");
+	temp_root_put(&machine->root, SECURE_BOOT, "\6\0\0\0\1", 5);
+	assert_string_equal(choose(machine), "kexec");
+	sign(machine, "live");
+	assert_string_equal(choose(machine), "netboot");
+}
+
+static void the_firmware_replaces_kexec(void **state)
+{
+	struct machine *machine = *state;
+	struct role_update *update = &machine->role.cluster.update;
+
+	boot(machine, UNVERIFIED);
+	temp_root_put(&machine->root, SECURE_BOOT, "\6\0\0\0\1", 5);
+	assert_string_equal(choose(machine), "disk");
+	temp_root_put(&machine->root, SECURE_BOOT, "\6\0\0\0\0", 5);
+	assert_string_equal(choose(machine), "kexec");
+	update->kured = true;
+	assert_string_equal(choose(machine), "disk");
+	update->kured = update->kexec = false;
+	assert_string_equal(choose(machine), "disk");
+	update->kexec = true;
+	machine->role.os.pivot = ROLE_PIVOT_SWITCH_ROOT;
+	assert_string_equal(choose(machine), "disk");
+	update->on_change = false;
+	assert_string_equal(choose(machine), "netboot");
+}
+
+static void a_refused_kexec_is_not_tried_again(void **state)
+{
+	struct machine *machine = *state;
+
+	boot(machine, UNVERIFIED);
+	refusal = EPERM;
+	prepare(machine);
+	assert_false(machine->reboot.uses_kexec);
+	assert_string_equal(choose(machine), "disk");
+	assert_non_null(strstr(machine->reboot.obstacle.text, "the kernel refuses"));
+}
+
+/* Only a server that answers after the firmware shows that kexec was the cause. */
+static void kexec_is_blamed_if_the_firmware_does_better(void **state)
+{
+	static const struct {
+		const char *start;
+		bool is_stale;
+		const char *then;
+	} boots[] = {{" promenade.start=kexec", false, "kexec"},
+		{" promenade.start=disk", true, "kexec"}, {"", false, "disk"}};
+	struct machine *machine = *state;
+	struct plan *plan = calloc(1, sizeof(*plan));
+	struct err err = ERR_INIT;
+
+	boot(machine, UNVERIFIED);
+	for (size_t i = 0; i < ARRAY_LEN(boots); i++) {
+		prepare(machine);
+		temp_root_text(&machine->root, "." NEXT_BOOT_TOKEN, "");
+		boot(machine, PATH(UNVERIFIED "%s", boots[i].start));
+		assert_int_equal(
+			next_boot_arrive(&(struct step_context){.env = &machine->root.env,
+						 .plan = plan,
+						 .is_stale = boots[i].is_stale},
+				&err),
+			0);
+		assert_string_equal(choose(machine), boots[i].then);
+		assert_false(fs_exists(machine->root.env.target_fd, NEXT_BOOT_TOKEN));
+	}
+	free(plan);
+}
+
+static void the_hook_is_added_once_and_leaves_the_default_entry(void **state)
+{
+	struct machine *machine = *state;
+	struct err err = ERR_INIT;
+
+	temp_root_text(&machine->root, "boot/grub/grub.cfg", "menuentry a {\n}\n");
+	for (int i = 0; i < 2; i++) {
+		struct edits edits CLEANUP(edits_done) = EDITS_INIT;
+
+		assert_int_equal(slot_once_add_hook(&machine->root.env, &edits, &err), 0);
+		assert_int_equal(edits_apply(&machine->root.env, &edits, &err), 0);
+	}
+	temp_root_shell(&machine->root,
+		"cd boot/grub; [ \"$(sed -n '2,$p' grub.cfg)\" = \"$(printf 'menuentry a {\\n}')\" ] && grep -q configfile grub.cfg && grep -q save_env promenade-once.cfg");
+}
+
+#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		CASE(the_image_gets_the_roles_parameters_and_the_machines),
+		CASE(a_verified_image_is_replaced_only_by_one_of_its_own_keys),
+		CASE(the_firmware_replaces_kexec),
+		CASE(a_refused_kexec_is_not_tried_again),
+		CASE(kexec_is_blamed_if_the_firmware_does_better),
+		CASE(the_hook_is_added_once_and_leaves_the_default_entry)};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
