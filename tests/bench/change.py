@@ -20,12 +20,14 @@ import time
 import kubernetes  # noqa: F401  (first: it finds the modules of tests/cluster)
 
 # isort: split
+import lab
 import live_site
 import rows
 import system
 import test_live
 import test_live_system
-from fleet import until
+import test_live_upgrade
+from fleet import KUBELET, until
 from live_site import KEYS
 from testrig import commands
 
@@ -42,17 +44,66 @@ def running(case):
 
 
 def count_rows():
-    with running(test_live_system.LiveCase) as lab:
-        lab.follow_serve()
-        lab.site.put(test_live_system.SOMAXCONN, 777)
-        lab.site.put("defaults.node.kubelet.config.maxPods", 200)
-        lab.site.put("defaults.node.engine.sandboxImage", lab.fleet.old.archive("pause")["image"])
-        lab.site.put("defaults.node.files", [{"path": "/etc/motd", "content": "hello", "restart": ["containerd.service"]}])
-        lab.site.put("apiServer.extraArgs.event-ttl", "2h")
-        lab.site.save("restart")
-        lab.await_rollout()
+    with running(test_live_system.LiveCase) as case:
+        case.follow_serve()
+        case.site.put(test_live_system.SOMAXCONN, 777)
+        case.site.put("defaults.node.kubelet.config.maxPods", 200)
+        case.site.put("defaults.node.engine.sandboxImage", case.fleet.old.archive("pause")["image"])
+        case.site.put("defaults.node.files", [{"path": "/etc/motd", "content": "hello", "restart": ["containerd.service"]}])
+        case.site.put("apiServer.extraArgs.event-ttl", "2h")
+        case.site.save("restart")
+        case.await_rollout()
         return [rows.Row(f"a sysctl, and restarts of kubelet, containerd and the API server: {what}", str(count), aim="0", met=not count)
-                for what, count in lab.count_outages().items()]
+                for what, count in case.count_outages().items()]
+
+
+class Patch(test_live_upgrade.SystemCase):
+    """Three control planes and a worker with real systemd, containerd and kubelet."""
+    MACHINES = ("cp1", "cp2", "cp3", "w1")
+
+    def ours(self):
+        self.follow_serve()
+        self.ask_for(self.fleet.new)
+        self.await_upgrade()
+        return time.time() - self.since
+
+    def theirs(self):
+        """As in "Upgrading kubeadm clusters". The files are in place beforehand, and the preflight checks need a registry."""
+        new = self.fleet.new
+        for one in self.machines:
+            for name in ("kubeadm", "kubelet"):
+                shutil.copy(new.program(name), one.root / "root")
+            for name in lab.COMPONENTS if one is not self.w1 else ():
+                shutil.copy(new.archive(name)["path"], one.root / "root/image.tar")
+                one.call("ctr", "-n", "k8s.io", "images", "import", "/root/image.tar")
+        shutil.copy(new.program("kubectl"), self.cp1.root / "root")
+        kubectl = ("/root/kubectl", "--kubeconfig=/etc/kubernetes/admin.conf")
+        began = time.time()
+        for one in self.machines:
+            one.call("/root/kubeadm", "upgrade", *(("apply", "--yes", f"v{new.version}") if one is self.cp1 else ("node",)), "--skip-phases=preflight")
+            self.cp1.call(*kubectl, "drain", one.name, "--ignore-daemonsets", "--force")
+            one.call("sh", "-ec", f"mv /root/kubelet /{KUBELET}; systemctl daemon-reload; systemctl restart kubelet")
+            self.cp1.call(*kubectl, "uncordon", one.name)
+        self.await_all("the new version", lambda one: one.runs(new))
+        return time.time() - began
+
+
+def patch_rows(pairs):
+    def measure(upgrade):
+        with running(Patch) as cluster:
+            cluster.join(cluster.cp2, cluster.cp3)
+            seconds = upgrade(cluster)
+            sizes = {one.name: cluster.fleet.new.program("kubelet").stat().st_size + sum(
+                pathlib.Path(cluster.fleet.new.archive(name)["path"]).stat().st_size for name in lab.COMPONENTS if one is not cluster.w1 and name != "etcd")
+                for one in (cluster.cp1, cluster.w1)}
+            print(f"bench: patch, {upgrade.__name__}: {seconds:.0f} s")
+            return seconds, cluster.count_outages(), sizes
+    found = [(measure(Patch.theirs), measure(Patch.ours)) for _ in range(pairs)]
+    (_, other, _), (_, outages, sizes) = found[-1]
+    what = "a patch upgrade of four machines"
+    return [rows.paired(f"{what}: time, against kubeadm", [ours[0] for _, ours in found], [theirs[0] for theirs, _ in found], "s", aim=0.3),
+            *(rows.Row(f"{what}: {name}", str(outages[name]), str(other[name]), aim="0", met=not outages[name]) for name in ("reboots", "evictions")),
+            *(rows.Row(f"{what}: new files of {name}", f"{size / 1e6:.0f} MB") for name, size in sizes.items())]
 
 
 class Rack(test_live.LiveCase):
@@ -132,7 +183,7 @@ def time_rows():
 def main():
     os.environ["PATH"] += ":/usr/sbin:/sbin"
     with contextlib.redirect_stdout(sys.stderr):
-        result = time_rows() + count_rows()
+        result = time_rows() + count_rows() + patch_rows(int(sys.argv[1]))
     sys.stdout.buffer.write(pickle.dumps(result))
 
 
