@@ -160,7 +160,7 @@ class Unapplied(fleet.FleetCase):
         self.change("version", self.version, "live")
 
         self.set_cluster_version(self.version, self.earlier)  # another control plane has not been upgraded yet
-        self.assertIn("only the machines that have taken it go back", self.change("version", self.earlier, "reboot"))
+        self.assertIn("only the machines that have taken it go back", self.change("version", self.earlier, "drain"))
         self.assertEqual({one.role["cluster"]["version"] for one in (self.cp1, self.w1)}, {self.earlier})
         oldest = f"1.{self.minor - 2}.0"
         self.set_cluster_version(self.earlier, oldest)  # the upgrade to the served version has not finished either
@@ -170,7 +170,7 @@ class Unapplied(fleet.FleetCase):
         self.take_roles()
         self.assertEqual({one.role["cluster"]["version"] for one in (self.cp1, self.w1)}, {self.earlier})
         self.change("version", self.earlier, "live")
-        self.change("version", self.version, "reboot")
+        self.change("version", self.version, "drain")
         self.finish_round()
         self.finish_round()
 
