@@ -180,6 +180,56 @@ static void a_refused_kexec_is_not_tried_again(void **state)
 	assert_non_null(strstr(machine->reboot.obstacle.text, "the kernel refuses"));
 }
 
+static void what_the_image_cannot_do_needs_a_netboot(void **state)
+{
+	struct machine *machine = *state;
+	struct role accepted = machine->role;
+	char *cmdline = calloc(1, 2048);
+
+	boot(machine, UNVERIFIED);
+	assert_string_equal(choose(machine), "kexec");
+	accepted.cluster.advertise_address = NULL;
+	machine->reboot = (struct reboot){&machine->root.env, &machine->facts, &accepted,
+		&machine->role, .text = &machine->text};
+	reboot_choose(&machine->reboot);
+	assert_false(machine->reboot.starts_image);
+	assert_non_null(strstr(machine->reboot.obstacle.text, "advertiseAddress"));
+
+	assert_non_null(cmdline);
+	memset(cmdline, 'a', 2047);
+	free(machine->role.cluster.netboot.cmdline);
+	machine->role.cluster.netboot.cmdline = cmdline;
+	assert_string_equal(choose(machine), "netboot");
+	assert_non_null(strstr(machine->reboot.obstacle.text, "too long"));
+}
+
+static int refuse_program(
+	const char *path UNUSED, char *const argv[] UNUSED, char *const envp[] UNUSED)
+{
+	errno = ENOENT;
+	return -1;
+}
+
+/* The node is drained by then. */
+static void a_watchdog_that_cannot_be_requested_does_not_stop_the_kexec(void **state)
+{
+	static const char options[] = "etc/modprobe.d/promenade-watchdog.conf";
+	struct machine *machine = *state;
+	const int root = machine->root.env.target_fd;
+
+	machine->sys.execve = refuse_program;
+	temp_root_text(
+		&machine->root, "sys/class/watchdog/watchdog0/identity", "iTCO_wdt\n");
+	boot(machine, UNVERIFIED);
+	prepare(machine);
+	assert_true(machine->reboot.uses_kexec);
+	assert_true(fs_exists(root, "run/systemd/system.conf.d/promenade.conf"));
+	assert_true(fs_exists(root, options));
+	machine->role.cluster.update.on_change = false;
+	boot(machine, UNVERIFIED);
+	assert_false(fs_exists(root, options));
+}
+
 /* Only a server that answers after the firmware shows that kexec was the cause. */
 static void kexec_is_blamed_if_the_firmware_does_better(void **state)
 {
@@ -235,6 +285,8 @@ int main(void)
 		CASE(a_verified_image_is_replaced_only_by_one_of_its_own_keys),
 		CASE(the_firmware_replaces_kexec),
 		CASE(a_refused_kexec_is_not_tried_again),
+		CASE(what_the_image_cannot_do_needs_a_netboot),
+		CASE(a_watchdog_that_cannot_be_requested_does_not_stop_the_kexec),
 		CASE(kexec_is_blamed_if_the_firmware_does_better),
 		CASE(the_hook_is_added_once_and_leaves_the_default_entry)};
 

@@ -20,6 +20,7 @@
 
 /* The watchdog that the netboot image has driven. */
 #define WATCHDOG_PATH RECORD_SOURCE "/watchdog"
+#define WATCHDOG_OPTIONS "/etc/modprobe.d/promenade-watchdog.conf"
 #define WATCHDOG_IDENTITY "sys/class/watchdog/watchdog0/identity"
 
 enum { KERNEL, INITRAMFS, OS_IMAGE, FILE_COUNT };
@@ -33,11 +34,13 @@ static void note_watchdog(const struct step_context *context, struct edits *ret)
 		fs_read_line(context->env->run_fd, WATCHDOG_IDENTITY, identity,
 			sizeof(identity)) < 0) {
 		edits_add_absent(ret, WATCHDOG_PATH, "there is no watchdog for a kexec");
+		edits_add_absent(
+			ret, WATCHDOG_OPTIONS, "there is no watchdog for a kexec");
 		return;
 	}
 	edits_add_record(ret, WATCHDOG_PATH, BUF_OF(identity), "for `promenade update`");
-	edits_add_text(ret, "/etc/modprobe.d/promenade-watchdog.conf",
-		"options watchdog stop_on_reboot=0\n", "the watchdog covers a kexec");
+	edits_add_text(ret, WATCHDOG_OPTIONS, "options watchdog stop_on_reboot=0\n",
+		"the watchdog covers a kexec");
 }
 
 int reboot_note_netboot(
@@ -67,6 +70,36 @@ int reboot_note_netboot(
 	return 0;
 }
 
+static void list_files(const struct role *role, struct artifact ret[FILE_COUNT])
+{
+	const struct role_netboot *netboot = &role->cluster.netboot;
+
+	ret[KERNEL] = (struct artifact){ARTIFACT_FILE, netboot->kernel.url,
+		netboot->kernel.sha256, RECORD_NEXT_BOOT "/vmlinuz", .mode = 0600};
+	ret[INITRAMFS] = (struct artifact){ARTIFACT_FILE, netboot->initramfs.url,
+		netboot->initramfs.sha256, RECORD_NEXT_BOOT "/initramfs", .mode = 0600};
+	ret[OS_IMAGE] = next_boot_os_image(&role->os.install);
+}
+
+static int describe_image(const struct reboot *reboot, const char *start,
+	struct kexec_plan *ret, struct err *err)
+{
+	struct buf parameters CLEANUP(buf_done) = BUF_INIT;
+	struct artifact files[FILE_COUNT];
+
+	list_files(reboot->role, files);
+	(void)str_copy(ret->kernel, sizeof(ret->kernel), files[KERNEL].path);
+	(void)str_copy(ret->initrd, sizeof(ret->initrd), files[INITRAMFS].path);
+	TRY(record_read(reboot->env->target_fd, PARAMETERS_PATH, &parameters, err));
+	TRY(OOM_IF(buf_printf(&parameters, START_PARAMETER "=%s %s", start,
+			   reboot->role->cluster.netboot.cmdline) < 0,
+		err));
+	str_replace_char(parameters.bytes, '\n', ' ');
+	return str_copy(ret->cmdline, sizeof(ret->cmdline), parameters.bytes)
+		       ? 0
+		       : err_set(err, E_ROLE, "cluster.netboot.cmdline is too long");
+}
+
 static const char *find_need_for_netboot(const struct reboot *reboot, bool is_signed)
 {
 	const struct role_install *install = &reboot->role->os.install;
@@ -76,10 +109,13 @@ static const char *find_need_for_netboot(const struct reboot *reboot, bool is_si
 	const struct fact_disk *disk =
 		install->present ? install_find_own(reboot->facts, install, &root) : NULL;
 	char parameters[512];
+	struct kexec_plan plan;
 
 	if (fs_read_line(reboot->env->target_fd, PARAMETERS_PATH, parameters,
 		    sizeof(parameters)) < 0)
 		return "this release has not netbooted it yet";
+	if (describe_image(reboot, START_BY_KEXEC, &plan, &(struct err)ERR_INIT) < 0)
+		return "cluster.netboot.cmdline is too long";
 	if (!is_signed && !strstr(parameters, UNVERIFIED))
 		return "its boot loader may verify the netboot image, and the role is not signed";
 	if (disk && install->generation > install_generation_of(disk->table))
@@ -114,58 +150,44 @@ void reboot_choose(struct reboot *reboot)
 	reboot->uses_kexec = !*reboot->obstacle.text && !cluster->update.kured;
 }
 
-static void list_files(const struct role *role, struct artifact ret[FILE_COUNT])
+/* Returns 1 if the file was missing. */
+static int download_file(struct env *env, struct fetch *fetch,
+	const struct artifact *file, struct err *err)
 {
-	const struct role_netboot *netboot = &role->cluster.netboot;
+	char change[400];
+	bool is_done = false;
 
-	ret[KERNEL] = (struct artifact){ARTIFACT_FILE, netboot->kernel.url,
-		netboot->kernel.sha256, RECORD_NEXT_BOOT "/vmlinuz", .mode = 0600};
-	ret[INITRAMFS] = (struct artifact){ARTIFACT_FILE, netboot->initramfs.url,
-		netboot->initramfs.sha256, RECORD_NEXT_BOOT "/initramfs", .mode = 0600};
-	ret[OS_IMAGE] = next_boot_os_image(&role->os.install);
+	TRY(artifact_check(env, file, &is_done, change, sizeof(change), err));
+	if (is_done)
+		return 0;
+	TRY(artifacts_check_space(env, fetch, file, 1, err));
+	TRY(artifacts_apply(env, fetch, file, 1, NULL, err));
+	return 1;
 }
 
 int reboot_download(
 	const struct reboot *reboot, struct fetch *fetch, bool with_os, struct err *err)
 {
-	struct artifact files[FILE_COUNT], missing[FILE_COUNT];
-	size_t count = 0;
+	struct artifact files[FILE_COUNT];
+	int has_fetched = 0;
 
 	list_files(reboot->role, files);
 	for (size_t i = 0; i < FILE_COUNT; i++) {
-		char change[400];
-		bool is_done = !(i == OS_IMAGE ? with_os : reboot->starts_image);
+		const bool is_needed = i == OS_IMAGE ? with_os : reboot->starts_image;
+		const int rc =
+			is_needed ? download_file(reboot->env, fetch, &files[i], err) : 0;
 
-		if (!is_done)
-			TRY(artifact_check(reboot->env, &files[i], &is_done, change,
-				sizeof(change), err));
-		if (!is_done)
-			missing[count++] = files[i];
+		/* The boot can stream the OS into its slot. */
+		if (rc == -ENOSPC && i == OS_IMAGE)
+			log_event(LOG_LEVEL_WARN, "update", "warn",
+				"the OS is downloaded only after the drain: %s",
+				err->text);
+		else if (rc < 0)
+			return rc;
+		else
+			has_fetched |= rc;
 	}
-	if (!count)
-		return 0;
-	TRY(artifacts_check_space(reboot->env, fetch, missing, count, err));
-	TRY(artifacts_apply(reboot->env, fetch, missing, count, NULL, err));
-	return 1;
-}
-
-static int describe_image(const struct reboot *reboot, const char *start,
-	struct kexec_plan *ret, struct err *err)
-{
-	struct buf parameters CLEANUP(buf_done) = BUF_INIT;
-	struct artifact files[FILE_COUNT];
-
-	list_files(reboot->role, files);
-	(void)str_copy(ret->kernel, sizeof(ret->kernel), files[KERNEL].path);
-	(void)str_copy(ret->initrd, sizeof(ret->initrd), files[INITRAMFS].path);
-	TRY(record_read(reboot->env->target_fd, PARAMETERS_PATH, &parameters, err));
-	TRY(OOM_IF(buf_printf(&parameters, START_PARAMETER "=%s %s", start,
-			   reboot->role->cluster.netboot.cmdline) < 0,
-		err));
-	str_replace_char(parameters.bytes, '\n', ' ');
-	return str_copy(ret->cmdline, sizeof(ret->cmdline), parameters.bytes)
-		       ? 0
-		       : err_set(err, E_ROLE, "cluster.netboot.cmdline is too long");
+	return has_fetched;
 }
 
 static int arm(struct env *env, const struct kexec_plan *plan, struct err *err)
@@ -209,7 +231,9 @@ int reboot_prepare(struct reboot *reboot, struct err *err)
 	if (!reboot->uses_kexec)
 		return 0;
 	TRY(describe_image(reboot, START_BY_KEXEC, &plan, err));
-	TRY(request_watchdog(env, &plan, err));
+	if (request_watchdog(env, &plan, &why) < 0)
+		log_event(LOG_LEVEL_WARN, "update", "warn",
+			"no watchdog covers the kexec: %s", why.text);
 	if (kexec_load_files(env, &plan, NULL, &why) == 0)
 		return env_write_record(env, NEXT_BOOT_REQUESTED, BUF_OF(""), err);
 	TRY(next_boot_give_up_kexec(env, why.text, err));

@@ -26,7 +26,7 @@ int reboot_note_netboot(
 void reboot_choose(struct reboot *reboot);
 
 /* Fetches and verifies the netboot image if the machine will start it, and on request the OS. Returns 1 if anything was missing.
- * Blocks. Errors: those of artifacts_check_space() and artifacts_apply(). */
+ * An OS that does not fit is left to the boot. Blocks. Errors: those of artifacts_check_space() and artifacts_apply(). */
 int reboot_download(const struct reboot *reboot, struct fetch *fetch, bool with_os,
 	struct err *err) MUST_USE;
 
