@@ -182,7 +182,8 @@ int boot_choose_disk(struct boot_role *asked, struct step_context *context,
 	if (asked->network->options->is_by_kexec &&
 		(rc < 0 || choice.action != INSTALL_KEEP))
 		return err_set(err, E_ROOT,
-			"the disk of the installed OS has not appeared after kexec");
+			"the installed OS was not found after kexec: %s",
+			rc < 0 ? PATH("%s", err->text) : "its disk has not appeared");
 	if (rc == 0 && choice.action != INSTALL_KEEP &&
 		next_boot_started(machine->env, START_FROM_DISK))
 		return err_set(err, E_INSTALL,

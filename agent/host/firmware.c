@@ -151,7 +151,6 @@ bool firmware_lacks_entry(struct env *env)
 	return true;
 }
 
-/* Firmware's own entries for networks, shells and whole disks have no node of a partition. */
 bool firmware_has_secure_boot(const struct env *env)
 {
 	struct buf value CLEANUP(buf_done) = BUF_INIT;
@@ -160,6 +159,7 @@ bool firmware_has_secure_boot(const struct env *env)
 	       value.len > ATTRIBUTES && value.bytes[ATTRIBUTES];
 }
 
+/* Firmware's own entries for networks, shells and whole disks have no node of a partition. */
 int firmware_boot_disk_next(struct env *env, bool is_installed, struct err *err)
 {
 	struct buf order CLEANUP(buf_done) = BUF_INIT, next CLEANUP(buf_done) = BUF_INIT;

@@ -98,6 +98,17 @@ class Updates(Node):
         self.boot("running one")
         self.assertIsNone(self.read(5, "data"))
 
+    def test_an_image_that_was_downloaded_beforehand_needs_no_server(self):
+        """An artifact puts it where `promenade update` does."""
+        self.install(SETTLE)
+        image = image_of("two")
+        download = f"artifacts: [{{url: '{self.serve(image)}', sha256: '{sha(image)}', path: /var/lib/promenade/next-boot/os-image, mode: '0600'}}]"
+        self.ask("two", "keepImage: true", rest=download)
+        self.boot("running one")
+        self.ask("two", rest=download)
+        os.remove(f"{self.servers.files}/image")
+        self.boot("running two.*works with its new OS")
+
     def test_a_hang_is_rolled_back_once_without_the_server(self):
         self.install("grep -q one /usr/lib/variant || sleep 999; " + SETTLE)
         self.ask("two")

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "steps/root/next_boot.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/fs.h"
@@ -103,8 +104,9 @@ static int start_by_firmware(struct env *env, struct err *err)
 {
 	if (next_boot_started(env, START_BY_KEXEC))
 		TRY(env_write_record(env, NEXT_BOOT_REPEAT, BUF_OF(REPEAT_IS_DUE), err));
-	else if (!next_boot_started(env, START_FROM_DISK))
-		TRY(firmware_boot_disk_next(env, true, err));
+	else if (!next_boot_started(env, START_FROM_DISK) &&
+		 firmware_boot_disk_next(env, true, err) < 0)
+		return err_wrap(err, "the disk is not first in the boot order");
 	return slot_once_arm(env, err);
 }
 
@@ -123,26 +125,31 @@ int next_boot_prepare_trial(const struct step_context *context,
 	struct env *env = context->env;
 	struct str_path obstacle = next_boot_why_no_kexec(env, context->role);
 	struct err why = ERR_INIT;
+	int refusal = 0;
 
 	if (!context->role->cluster.update.on_change && !*obstacle.text)
 		return kexec_load(context, plan, err);
 	IGNORE_RESULT(
 		write_trial_entry(context, plan, &why)); /* kexec works without it */
 	if (!*obstacle.text) {
-		if (kexec_load(context, plan, err) == 0)
+		refusal = kexec_load(context, plan, err);
+		if (refusal == 0)
 			return 0;
-		TRY(next_boot_give_up_kexec(env, PATH("%s", err->text), err));
-		obstacle = next_boot_why_no_kexec(env, context->role);
+		obstacle = str_path("%s", err->text);
+		/* A missing or damaged kernel is a fault of the new OS, not of this machine. */
+		if (refusal != -ENOENT && refusal != -ENOEXEC)
+			TRY(next_boot_give_up_kexec(env, obstacle.text, err));
 	}
 	if (!why.code && start_by_firmware(env, &why) == 0) {
 		log_event(LOG_LEVEL_NOTICE, "pivot", "trial",
-			"the firmware starts the trial, because %s", obstacle.text);
+			"the firmware starts the trial: %s", obstacle.text);
 		*ret = ROLE_PIVOT_REBOOT;
 		return 0;
 	}
+	if (refusal && !can_keep_kernel(context))
+		return refusal;
 	log_event(LOG_LEVEL_WARN, "pivot", "warn",
-		"GRUB cannot start the trial (%s), so it %s, although %s; put the disk first in the boot order",
-		why.text,
+		"GRUB cannot start the trial (%s), so it %s, although %s", why.text,
 		can_keep_kernel(context) ? "keeps the running kernel" : "needs kexec",
 		obstacle.text);
 	if (!can_keep_kernel(context))
