@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """`serve`, `validate` and the image builders agree about a policy directory."""
 import contextlib
+import gzip
 import hashlib
 import ssl
 import sys
@@ -128,3 +129,16 @@ def case_roles_pin_the_netboot_image():
     assert ["netboot" in role_of(one.entry["name"])["cluster"] for one in (first, worker)] == [True, False]
     write(first, worker, serve={"cmdline": "promenade.unverified"})
     has(promenade("serve", "--write", DOCUMENT, status=2), "serve.cmdline cannot have promenade.unverified")
+
+
+def case_the_image_of_an_earlier_release_gets_no_pins():
+    """Its agent would refuse those keys at every boot."""
+    def pins(agent):
+        (LAB.parent / "own.cpio.gz").write_bytes(gzip.compress(agent))
+        write(*pair(), update={"onChange": True}, serve={"initramfs": "own.cpio.gz"})
+        said = promenade("serve", "--write", DOCUMENT)
+        return role_of("w1")["cluster"].keys() & {"netboot", "policy"}, "an earlier release" in said
+
+    current = (TOP / "build/init").read_bytes()
+    assert pins(current) == ({"netboot", "policy"}, False)
+    assert pins(current.replace(b"promenade.unverified", b"")) == (set(), True)

@@ -39,7 +39,8 @@ int site_prepare_policy(struct site *site, struct err *err) MUST_USE;
 /* Appends the archive with the policy to an initramfs. Errors: those of policy_read(). */
 int site_pack_policy(const struct site *site, struct buf *ret, struct err *err) MUST_USE;
 
-/* After site_prepare_policy(): finds the digests of the netboot images for the roles. Serves nothing. */
+/* After site_prepare_policy(): finds the digests of the netboot images for the roles. If an image's agent would refuse
+ * such a role, it clears the policy's digest instead. Serves nothing. */
 int site_prepare_netboot(struct site *site, struct err *err) MUST_USE;
 
 /* The value of cluster.netboot, or NULL if the roles have none. The caller json_decref()s it. */

@@ -14,6 +14,7 @@
 #include "crypto/verify.h"
 #include "formats/boot_menu.h"
 #include "formats/holes.h"
+#include "host/module/module_unpack.h"
 #include "site/inputs.h"
 #include "site/screen.h"
 #include "site/site.h"
@@ -142,12 +143,14 @@ static int read_image(const struct site *site, const struct architecture *arch,
 	struct buf *kernel, struct buf *initramfs, struct err *err)
 {
 	const struct cluster_serve *serve = &site->document.serve;
+	int rc = 0;
 
 	if (!serve->netboot)
 		return 1;
 	TRY(read_part(site, arch, "vmlinuz", serve->kernel, kernel, err));
-	return read_part(
+	rc = read_part(
 		site, arch, "initramfs.cpio.zst", serve->initramfs, initramfs, err);
+	return rc != 0 ? rc : prepend_microcode(arch, initramfs, err);
 }
 
 /* An initramfs that is no longer served has an outdated policy, and may have its client key. */
@@ -161,7 +164,6 @@ static int write_image(
 
 	if (rc != 0)
 		return rc < 0 ? rc : fs_remove(site->env->sys, site->fd, path.text, err);
-	TRY(prepend_microcode(arch, &initramfs, err));
 	TRY(site_write_trust(site, &initramfs, err));
 	TRY(site_put(site, site_netboot_path(arch, "vmlinuz").text, &kernel, err));
 	return site_put(site, path.text, &initramfs, err);
@@ -177,8 +179,34 @@ static int pin_file(const struct buf *bytes, struct site_pin *pin, struct err *e
 	return verify_sha256_of(buf_text(bytes), bytes->len, pin->sha256, err);
 }
 
+/* The agents of 77ea51b0 and earlier refuse a role that pins files, and lack the name of a kernel parameter that came with those keys. */
+static bool has_earlier_agent(const struct site *site)
+{
+	static const char any[] = "promenade.rolewait",
+			  current[] = "promenade.unverified";
+	struct buf image CLEANUP(buf_done) = BUF_INIT;
+	int fd CLEANUP(fd_close) = -1;
+	char renamed[PATH_MAX], path[PATH_MAX];
+	struct err ignored = ERR_INIT; /* read_image() reports a missing file */
+
+	if (!site->document.serve.initramfs ||
+		site_arch_rename(site, site_arch_usual(site),
+			site->document.serve.initramfs, renamed, &ignored) < 0)
+		return false;
+	site_path_beside(site, renamed, path);
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+	return fd >= 0 && unpack_image(fd, path, FILE_BYTES_MAX, &image, &ignored) == 0 &&
+	       memmem(buf_text(&image), image.len, any, strlen(any)) &&
+	       !memmem(buf_text(&image), image.len, current, strlen(current));
+}
+
 int site_prepare_netboot(struct site *site, struct err *err)
 {
+	if (*site->policy_digest && has_earlier_agent(site)) {
+		screen_say_once(site->screen,
+			"warning: serve.initramfs has the agent of an earlier release, so machines netboot for every change: build that image again");
+		*site->policy_digest = '\0';
+	}
 	for (size_t i = 0; i < ARCH_COUNT; i++) {
 		struct buf kernel CLEANUP(buf_done) = BUF_INIT,
 				  initramfs CLEANUP(buf_done) = BUF_INIT;
@@ -192,7 +220,6 @@ int site_prepare_netboot(struct site *site, struct err *err)
 			*site->kernels[i].sha256 = '\0';
 			continue;
 		}
-		TRY(prepend_microcode(&architectures[i], &initramfs, err));
 		TRY(site_pack_policy(site, &initramfs, err));
 		TRY(pin_file(&kernel, &site->kernels[i], err));
 		TRY(pin_file(&initramfs, &site->initramfs_files[i], err));
