@@ -66,7 +66,7 @@ def case_plan_of_a_draft_writes_nothing():
     before = tree()
     has(promenade("plan", DOCUMENT), "Nothing changes")
     write(*pair(), path=WORK / "lab.draft", encryption=True)
-    has(promenade("plan", "lab.draft"), "These need a reboot: cp. Reboot them yourself")
+    has(promenade("plan", "lab.draft"), "These need a reboot: cp. Netboot them yourself")
     has(promenade("plan", "lab.draft", status=1, **NOBODY), "sudo")
     assert tree() == before
 

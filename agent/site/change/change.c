@@ -85,6 +85,12 @@ static bool has_docker(const struct comparison *comparison, const char *name)
 	return found;
 }
 
+static bool differs(const struct comparison *comparison, const char *path)
+{
+	return !json_same(
+		json_find(comparison->before, path), json_find(comparison->after, path));
+}
+
 /* A version that `serve` withholds, or that members refuse, costs nothing. */
 static enum effect_cost cost_of_version(
 	const struct comparison *comparison, struct cost_machine traits)
@@ -92,6 +98,10 @@ static enum effect_cost cost_of_version(
 	const struct site *site = comparison->site;
 
 	if (site->version_change.note && site->version_change.kind != EFFECT_REBOOT)
+		return COST_AS_KIND;
+	/* Only a boot moves the control plane to another registry. */
+	if (differs(comparison, "shared.images.repository") ||
+		differs(comparison, "shared.images.mirror"))
 		return COST_AS_KIND;
 	return cost_of_upgrade(traits,
 		json_find_text(comparison->before, "shared.version"),
@@ -378,8 +388,8 @@ static const char *how_to_reboot(const struct comparison *comparison)
 
 	if (!update->present || !json_find(comparison->before, "shared.update"))
 		return update->present
-			       ? "Reboot them yourself, one at a time; from then on they follow 'update'."
-			       : "Reboot them yourself, one at a time, or see 'update.onChange'.";
+			       ? "Netboot them yourself, one at a time; from then on they follow 'update'."
+			       : "Netboot them yourself, one at a time, or see 'update.onChange'.";
 	if (update->on_change ||
 		(json_object_get(comparison->changes[COST_AS_KIND], "version") &&
 			change_judge(comparison->site, comparison->before,
