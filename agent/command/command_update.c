@@ -346,15 +346,13 @@ static int compare_offer(struct attempt *attempt, struct err *err)
 static int forget_failure(const struct attempt *attempt, struct err *err)
 {
 	const struct env *env = attempt->live.env;
-	const struct role_cluster *cluster = &attempt->offer.role.cluster;
-	const bool needs_copy =
-		cluster->recover.file &&
-		str_is_beneath(cluster->recover.file, RECORD_UPGRADE_COPY);
+	const struct role *role = &attempt->offer.role;
 	struct upgrade_record record;
 
 	TRY(upgrade_read(env, &record, err));
-	return cluster->update.on_change && record.state == UPGRADE_FAILED &&
-			       !needs_copy && !fs_exists(env->target_fd, UPGRADE_FILES) &&
+	return role->cluster.update.on_change && record.state == UPGRADE_FAILED &&
+			       !upgrade_recovers_from_copy(role) &&
+			       !fs_exists(env->target_fd, UPGRADE_FILES) &&
 			       !fs_exists(env->target_fd, RECORD_ROLE_OF_VERSION)
 		       ? live_forget_trial(env, err)
 		       : 0;

@@ -153,5 +153,6 @@ const struct unit unit_table[] = {
 	{.name = "promenade-stop-pods.service"}, /* by `promenade update`, in /run */
 	{.name = "promenade-stop-containers.service"},
 	{.name = "stop-pods.sh"},
+	{.name = "pull-images.sh"},
 	{.name = NULL},
 };

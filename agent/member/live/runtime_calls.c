@@ -14,20 +14,17 @@
 #define UNDRAINED_GRACE_S 120U /* with drainSeconds: 0 */
 #define POLL_MS 250U
 
-#define PULL_SCRIPT                                                                      \
-	"command -v $0 >/dev/null || exit 0; look=$1; shift; for image; do $0 $look \"$image\" >/dev/null 2>&1 || $0 pull \"$image\" || exit; done"
-
 int runtime_pull_images(struct env *env, const struct role *role,
 	const struct upgrade_version *version, struct err *err)
 {
 	struct proc_result result CLEANUP(proc_result_done) = {.output = BUF_INIT};
 	struct cluster_params params;
 	const struct cluster_images *images = &params.images;
-	const bool has_docker = role->node.engine == ROLE_ENGINE_DOCKER;
-	const char *const argv[] = {"/bin/sh", "-c", PULL_SCRIPT,
-		has_docker ? "docker" : "crictl",
-		has_docker ? "image inspect" : "inspecti", version->etcd,
-		images->api_server, images->controller_manager, images->scheduler, NULL};
+	const char *const argv[] = {"/bin/sh", "-c", unit_text("pull-images.sh"),
+		"pull-images",
+		role->node.engine == ROLE_ENGINE_DOCKER ? "docker" : "crictl",
+		version->etcd, images->api_server, images->controller_manager,
+		images->scheduler, NULL};
 
 	if (role->cluster.archive_count || !role_runs_control_plane(role) ||
 		!fs_exists(env->target_fd, argv[0]))

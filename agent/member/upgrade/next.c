@@ -10,7 +10,7 @@
 #define NOT_IDLE                                                                         \
 	"the version changes only while kubelet and etcd do not run: reboot the machine with this role"
 #define MISSED                                                                           \
-	"the reboot has not applied the new role, and is not repeated: read 'promenade status', and check that the machine boots from the network first; then reboot it, or raise cluster.update.generation"
+	"the reboot has not applied the new role, and is not repeated: read 'promenade status' for the cause; then netboot the machine, or raise cluster.update.generation"
 
 struct input {
 	const struct upgrade_records *records;
@@ -50,6 +50,13 @@ bool upgrade_brings_kubelet(const struct role *role, const struct fact_member *m
 bool upgrade_boot_was_requested(const struct turn_note *lock, const char *boot)
 {
 	return lock->state == TURN_REBOOTS && strcmp(lock->boot, boot) != 0;
+}
+
+bool upgrade_recovers_from_copy(const struct role *role)
+{
+	const char *snapshot = role->cluster.recover.file;
+
+	return snapshot && str_is_beneath(snapshot, RECORD_UPGRADE_COPY);
 }
 
 static bool names_other_version(
@@ -225,7 +232,6 @@ static enum upgrade_action at_boot(struct input *in, struct upgrade_next *next)
 {
 	const struct upgrade_facts *facts = in->facts;
 	const bool is_stale = facts->moment == UPGRADE_AT_STALE_BOOT;
-	const char *snapshot = in->role->cluster.recover.file;
 	enum upgrade_action action;
 
 	/* The role of an earlier boot must not take the machine back into a cluster that it has left, nor out of one
@@ -250,8 +256,7 @@ static enum upgrade_action at_boot(struct input *in, struct upgrade_next *next)
 		next->state = UPGRADE_TRIAL;
 	} else if (next->goes_back) {
 		/* Step cluster comes later, and may recover from the copy of etcd's data. */
-		const bool needs_copy =
-			snapshot && str_is_beneath(snapshot, RECORD_UPGRADE_COPY);
+		const bool needs_copy = upgrade_recovers_from_copy(in->role);
 		/* After a live rollback, the last good role does not show that the server still has the bad one. */
 		const bool stops_rollout = is_stale && in->lock->state == TURN_KEPT &&
 					   in->upgrade->state == UPGRADE_FAILED &&

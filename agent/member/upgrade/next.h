@@ -66,6 +66,9 @@ bool upgrade_brings_kubelet(
 /* True if this boot was requested with the reboot lock, to apply a new role. */
 bool upgrade_boot_was_requested(const struct turn_note *lock, const char *boot) MUST_USE;
 
+/* True if the role recovers etcd from the copy that an upgrade has made. */
+bool upgrade_recovers_from_copy(const struct role *role) MUST_USE;
+
 /* The parts of upgrade_next() that concern the node OS, in next_os.c. True if the role asks for another image. */
 bool upgrade_wants_os(
 	const struct upgrade_records *records, const struct role *role) MUST_USE;

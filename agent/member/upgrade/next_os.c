@@ -102,7 +102,7 @@ static enum os_action at_boot(const struct upgrade_records *records,
 					   next->action != NEXT_NOTHING) ||
 					  next->upgrades || goes_back || next->leaves))
 		(void)err_set(&next->os_why, E_NOT_YET,
-			"the OS and Kubernetes never change in the same boot, and Kubernetes comes first");
+			"this boot changes Kubernetes, and the OS follows in a later one");
 	(void)str_copy(next->os_role, sizeof(next->os_role), facts->role);
 	if (next->os_why.code)
 		return OS_POSTPONE;
