@@ -95,8 +95,10 @@ def read_previous(options: argparse.Namespace) -> previous_image.Choices:
         return previous_image.read(options.previous)
     try:
         if options.out.is_file() and options.out.stat().st_size:
+            if not os.access(options.out, os.R_OK):
+                raise ValueError(f"cannot read '{options.out}': Permission denied")
             return previous_image.read(options.out)
-    except (ValueError, PermissionError) as error:
+    except ValueError as error:
         print(f"promenade-node-os: warning: {error}\nNo additional packages are taken from that file, which is replaced.", file=sys.stderr)
     return previous_image.Choices(architectures.TARGET, set())
 
