@@ -103,7 +103,7 @@ def patch_rows(pairs):
     what = "a patch upgrade of four machines"
     return [rows.paired(f"{what}: time, against kubeadm", [ours[0] for _, ours in found], [theirs[0] for theirs, _ in found], "s", aim=0.3),
             *(rows.Row(f"{what}: {name}", str(outages[name]), str(other[name]), aim="0", met=not outages[name]) for name in ("reboots", "evictions")),
-            *(rows.Row(f"{what}: new files of {name}", f"{size / 1e6:.0f} MB") for name, size in sizes.items())]
+            *(rows.Row(f"{what}: size of the new files of {name}", f"{size / 1e6:.0f} MB") for name, size in sizes.items())]
 
 
 class Rack(test_live.LiveCase):

@@ -76,7 +76,7 @@ class SystemCase(test_live_system.LiveCase):
             self.assertNotRegex(self.site.plan, "(?m)^reboot")
 
     def started(self):
-        return [name for _, name, text in self.site.events(self.since) if text.startswith("applying")]
+        return list(dict.fromkeys(name for _, name, text in self.site.events(self.since) if text.startswith("applying")))
 
     def await_upgrade(self):
         self.await_all("the new version", lambda one: one.runs(self.fleet.new) and not any(map(one.exists, RECORDS)), 900)
@@ -111,6 +111,19 @@ class Cluster(SystemCase):
                                                victim.root / "var/lib/promenade/upgrade/snapshot.db"))
         self.assert_no_outage()
 
+    def kill_during_the_switch(self, machine):
+        """Once with the new kubelet on the disk, and once more while the next attempt has the new API server's manifest."""
+        def is_new(path):
+            return machine.exists(path) and f":v{self.fleet.new.version}" in machine.read(path)
+
+        def has_new_kubelet():
+            return machine.os.call("kubelet", "--version", env=system.ENV, status=None).strip().endswith(self.fleet.new.version)
+
+        for has_switched in (has_new_kubelet, lambda: is_new("etc/kubernetes/manifests/kube-apiserver.yaml")):
+            until("the switch", has_switched, 600, pause=0.1)
+            machine.call("systemctl", "kill", "--signal=KILL", "promenade-update.service")
+            until("the rollback", lambda: not has_new_kubelet() and not is_new("etc/kubernetes/manifests/kube-apiserver.yaml"), 600, pause=0.2)
+
     def test_1_a_failed_download_takes_no_lock(self):
         self.follow_serve()
         self.writer.start()
@@ -141,9 +154,11 @@ class Cluster(SystemCase):
     def test_4_the_cluster_upgrades(self):
         self.site.file["apiServer"]["extraArgs"].pop("service-node-port-range", None)
         self.site.file.pop("timeouts", None)
-        if IS_MINOR:
-            self.client.over.set()
         self.ask_for(self.fleet.new)
+        self.kill_during_the_switch(self.fleet.machines[until("a machine begins", self.started)[0]])
+        if IS_MINOR:  # the worker's drain evicts the pod, and nothing replaces it
+            until("the last control plane begins", lambda: len(self.started()) == 3, 900)
+            self.client.over.set()
         self.await_upgrade()
         print(f"the upgrade took {time.time() - self.since:.0f} s", flush=True)
         self.assertEqual((sorted(self.started()[:3]), self.started()[3:]), (["cp1", "cp2", "cp3"], ["w1"]))
@@ -185,7 +200,7 @@ class OnlyNode(SystemCase):
         until("the container runs again", lambda: self.count_outages() == {"evictions": 0, "reboots": 0, "container restarts": 1, "failed requests": 0})
 
 
-class Killed(test_live.LiveCase):
+class Worker(test_live.LiveCase):
     """A worker of fleet.py goes back and forth between two patch releases. Its kubelet reports what its file says."""
     MACHINES = ("cp1", "w1")
 
@@ -199,8 +214,7 @@ class Killed(test_live.LiveCase):
     def settle(self):
         self.w1.finish(self.w1.begin("settle", agent=CLOCK, BOOT_SPEED=10))
 
-    def test_at_each_effect(self):
-        """Then the agent is started again, in the same boot or after a power cut. FIRST=N skips the effects before the Nth."""
+    def setUp(self):
         w1 = self.w1
         live_site.simulate_systemd(w1)
         shutil.copy(CLOCK, w1.root / "agent")
@@ -208,23 +222,39 @@ class Killed(test_live.LiveCase):
         config = yaml.safe_load(self.fleet.api("GET", f"{MAPS}/kubeadm-config")["data"]["ClusterConfiguration"])
         self.fleet.api("PATCH", f"{MAPS}/kubeadm-config", {"data": {"ClusterConfiguration": yaml.dump({**config, "kubernetesVersion": f"v{self.fleet.new.version}"})}})
         w1.stop()
-        for number, release in enumerate(itertools.cycle((self.fleet.new, self.fleet.old)), int(os.environ.get("FIRST", "1"))):
-            w1.ask_for(release)
-            self.site.entry("w1")["artifacts"] = w1.role["artifacts"]
-            self.site.put("version", release.version)
-            self.site.save("restart +version")
-            status = self.update_in_root(FAULT_KILL_AT=str(number))
-            if number % 3 == 0:
-                shutil.rmtree(w1.root / "run/promenade", ignore_errors=True)
-                w1.start()
-                self.settle()
-                w1.stop()
-            again = self.update_in_root()
+
+    def change_version(self, release, kill_at, cuts_power):
+        """After the kill, the agent is started again. Returns False if it had finished before that effect."""
+        w1 = self.w1
+        w1.ask_for(release)
+        self.site.entry("w1")["artifacts"] = w1.role["artifacts"]
+        self.site.put("version", release.version)
+        self.site.save("restart +version")
+        status = self.update_in_root(FAULT_KILL_AT=str(kill_at))
+        if cuts_power:
+            shutil.rmtree(w1.root / "run/promenade", ignore_errors=True)
+            w1.start()
             self.settle()
-            self.assertEqual((again, w1.read(KUBELET), list(filter(w1.exists, RECORDS)), self.site.lock()),
-                             (0, f"v{release.version}", [], {}), f"effect {number}:\n{commands.tail(w1.folder / 'update.log', 40)}")
-            self.assertIn(release.version, w1.read("etc/promenade/role.yaml"))
-            self.assertNotIn("reboot", w1.read("systemctl.log"))
-            if status != -signal.SIGKILL:
+            w1.stop()
+        again = self.update_in_root()
+        self.settle()
+        self.assertEqual((again, w1.read(KUBELET), list(filter(w1.exists, RECORDS)), self.site.lock()),
+                         (0, f"v{release.version}", [], {}), f"effect {kill_at}:\n{commands.tail(w1.folder / 'update.log', 40)}")
+        self.assertIn(release.version, w1.read("etc/promenade/role.yaml"))
+        self.assertNotIn("reboot", w1.read("systemctl.log"))
+        return status == -signal.SIGKILL
+
+
+class ThereAndBack(Worker):
+    def test_with_and_without_an_interruption(self):
+        self.assertFalse(self.change_version(self.fleet.new, 10**6, cuts_power=False))
+        self.assertTrue(self.change_version(self.fleet.old, 250, cuts_power=True))
+
+
+class Killed(Worker):
+    def test_at_each_effect(self):
+        """FIRST=N skips the effects before the Nth."""
+        for number, release in enumerate(itertools.cycle((self.fleet.new, self.fleet.old)), int(os.environ.get("FIRST", "1"))):
+            if not self.change_version(release, number, cuts_power=number % 3 == 0):
                 break
         self.assertGreater(number, 60)

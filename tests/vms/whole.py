@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """`promenade rig` from the built packages, as an ordinary user of a clean Debian 13 without a route out. Needs root.
 
-usage: whole.py cluster|updates|rehearsal|firmware"""
+usage: whole.py cluster|updates|secure-update|rehearsal|firmware"""
 import json
 import os
 import re
@@ -163,33 +163,47 @@ class Update:
         assert not re.findall(downloads, after), "downloads after the lock"
         size = sum(next(path for path in (self.site / name, self.site / "serve/www" / name) if path.exists()).stat().st_size
                    for name in re.findall(downloads, before))
-        boots = console.count("SeaBIOS (version")
+        boots = len(re.findall(r"SeaBIOS \(version|BdsDxe: starting", console))
         print(f"{what}: {boots} firmware boot(s), {size / 1e6:.0f} MB", flush=True)
         return boots, log
+
+
+def name_image(user, name):
+    """Builds another OS image, and returns the edit that serves it."""
+    def edit(file):
+        file["serve"].pop("nodeOS", None)
+        file["serve"]["image"] = f"/{laptop.HOME}/{name}.raw.zst"
+    slot_images.compress(user.home, slot_images.make(user.home / f"{name}.raw", marks_loaders=False))
+    return edit
+
+
+def read_on_node(user, paths):
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "reader"}, "spec": {
+        "hostNetwork": True, "hostPID": True, "restartPolicy": "Never", "tolerations": [{"operator": "Exists"}],
+        "containers": [{"name": "reader", "image": versions.FLANNEL, "command": ["busybox", "sh", "-c", f"busybox cat {paths}"]}]}}
+    user.kubectl("apply -f -", input=json.dumps(pod))
+    wait.until(lambda: user.kubectl("describe pod reader"), lambda: user.pods()["cp-1"]["status"]["phase"] == "Succeeded", 600, pause=5)
+    text = user.kubectl("logs reader")
+    user.kubectl("delete pod reader")
+    return text
 
 
 def updates(user):
     """With the disk first in the boot order. The cable stands for a NIC that works only after the firmware has reset it."""
     user.give(user.cache, ".cache/promenade/rig")
-    user.rig(f"up --boot-order disk --no-internet --version {user.version}")
-    for name in ("second", "third"):
-        slot_images.compress(user.home, slot_images.make(user.home / f"{name}.raw"))
-
-    def name_image(name):
-        def edit(file):
-            file["serve"].pop("nodeOS", None)
-            file["serve"]["image"] = f"/{laptop.HOME}/{name}.raw.zst"
-        return edit
-    boots, log = Update(user, name_image("second")).finish("an OS update")
+    user.rig(f"up --boot-order disk --disks 20,5 --no-internet --version {user.version}")
+    boots, log = Update(user, name_image(user, "second")).finish("an OS update")
     assert boots == 0 and "works with its new OS" in log
 
     def tune(file):
-        file["defaults"]["os"]["cmdline"] = "hugepages=8"
+        file["defaults"]["os"].update(cmdline="hugepages=8", disks=[{"mount": "/var/mnt/data"}])
         file["defaults"]["network"] = {"ethernets": {"boot": {"dhcp4": True, "mtu": 1400}}}
-    boots, log = Update(user, tune).finish("kernel parameters and the network")
+    boots, log = Update(user, tune).finish("kernel parameters, the network and a disk")
     assert boots == 0 and "works with its new kernel parameters" in log
+    found = read_on_node(user, "/proc/sys/vm/nr_hugepages /sys/class/net/e*/mtu /proc/1/mounts")
+    assert found.split()[:2] == ["8", "1400"] and " /var/mnt/data ext4 " in found, found
 
-    update = Update(user, name_image("third"))
+    update = Update(user, name_image(user, "third"))
     update.await_text("it reboots by kexec")
     user.rig("cable off cp-1")
     update.await_text("SeaBIOS")
@@ -197,6 +211,21 @@ def updates(user):
     boots, log = update.finish("an OS update with a NIC that is dead after kexec")
     assert boots == 2 and "works with its new OS" in log and "kexec has failed here" in log
     assert re.search("tries again through its firmware(.|\n)*the firmware starts the trial", update.read()[0])
+    user.rig("down")
+
+
+def install_secure_boot(user):
+    """With the command that the rig names."""
+    user.type(re.search("sudo apt .*", user.rig("up --firmware secure-boot", status=1))[0], input="y\n")
+
+
+def secure_update(user):
+    """The role is not signed, so GRUB starts the netboot image. That image's kernel accepts the OS's signed kernel."""
+    user.give(user.cache, ".cache/promenade/rig")
+    install_secure_boot(user)
+    user.rig(f"up --firmware secure-boot --boot-order disk --no-internet --version {user.version}")
+    boots, log = Update(user, name_image(user, "second")).finish("an OS update under Secure Boot")
+    assert boots == 1 and "Secure Boot is on" in log and "works with its new OS" in log and "/grub/grub.cfg" not in log
     user.rig("down")
 
 
@@ -223,8 +252,7 @@ def rehearsal(user):
 def firmware(user):
     """As far as the installation, which the netboot kernel reaches only through the whole chain."""
     user.give(user.cache, ".cache/promenade/rig")
-    command = re.search("sudo apt .*", user.rig("up --firmware secure-boot", status=1))[0]
-    user.type(command, input="y\n")
+    install_secure_boot(user)
     for flags in ("uefi --boot-order disk --disks 20,5", "secure-boot"):
         user.rig(f"up --no-wait --no-internet --version {user.version} --firmware {flags}")
         wait.until(lambda: f"the installation: {user.vms()}", lambda: "step=install" in user.run("promenade rig console cp-1"), 1200, pause=5)
@@ -240,7 +268,8 @@ def main():
             sys.exit(os.spawnvpe(os.P_WAIT, "unshare", [*namespace.new("net", "mount", "proc"), sys.executable, "-B", *sys.argv[:2], work],
                                  {**os.environ, namespace.ENTERED: namespace.PROGRAM}))
     namespace.enter("net")
-    work, case = Path(sys.argv[2]), {"cluster": cluster, "updates": updates, "rehearsal": rehearsal, "firmware": firmware}[sys.argv[1]]
+    cases = {"cluster": cluster, "updates": updates, "secure-update": secure_update, "rehearsal": rehearsal, "firmware": firmware}
+    work, case = Path(sys.argv[2]), cases[sys.argv[1]]
     user = User(work)
     tally.call(sys.argv[1], case, user)
     if (user.home / RIG / "logs").exists():
