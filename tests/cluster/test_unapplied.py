@@ -202,11 +202,11 @@ class Unapplied(fleet.FleetCase):
         # Nor do the changes come with an upgrade, or stop it. A patch release can be taken back.
         marks, pod = self.marks(), self.cp1.read("etc/kubernetes/manifests/kube-controller-manager.yaml")
         for version in (self.fleet.new.version, self.version):
-            self.change("version", version, "reboot")
+            self.change("version", version, "restart")
             self.w1.boot()
             self.w1.run("settle")
             self.assertEqual((self.w1.read(KUBELET), self.marks()), (f"v{version}", marks))
-        self.change("version", self.fleet.new.version, "reboot")
+        self.change("version", self.fleet.new.version, "restart")
         self.cp1.stop()
         self.cp1.apply()
         self.assertEqual(yaml.safe_load(self.cp1.read("etc/kubernetes/manifests/kube-controller-manager.yaml")),

@@ -133,12 +133,11 @@ int next_boot_prepare_trial(const struct step_context *context,
 		write_trial_entry(context, plan, &why)); /* kexec works without it */
 	if (!*obstacle.text) {
 		refusal = kexec_load(context, plan, err);
-		if (refusal == 0)
-			return 0;
-		obstacle = str_path("%s", err->text);
 		/* A missing or damaged kernel is a fault of the new OS, not of this machine. */
-		if (refusal != -ENOENT && refusal != -ENOEXEC)
-			TRY(next_boot_give_up_kexec(env, obstacle.text, err));
+		if (refusal == 0 || refusal == -ENOENT || refusal == -ENOEXEC)
+			return refusal;
+		obstacle = str_path("%s", err->text);
+		TRY(next_boot_give_up_kexec(env, obstacle.text, err));
 	}
 	if (!why.code && start_by_firmware(env, &why) == 0) {
 		log_event(LOG_LEVEL_NOTICE, "pivot", "trial",
