@@ -79,7 +79,10 @@ def fetch_loader(version):
 
 def apply(step_run, case, work, version=None):
     target, run_root = work / "target", work / "run"
-    shutil.copytree(case / "target", target, symlinks=True)
+    if (case / "target").exists():
+        shutil.copytree(case / "target", target, symlinks=True)
+    else:
+        target.mkdir()
     if version:
         status = target / "var/lib/dpkg/status"
         status.write_text(re.sub("Version: .*", f"Version: {version}", status.read_text()))
