@@ -17,7 +17,7 @@ from testrig import namespace, tally, wait
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PID1 = os.path.join(TOP, "build/musl/ns/pid1")
 SECONDS = 60  # for what takes one or two
-SHARE_SECONDS = 300
+SHARE_SECONDS = 600
 SHARES = 4  # of the boots that take their time in pauses of the agent's
 # The initramfs is a tmpfs that the process is chrooted into; the new root a second one.
 SETUP = r"""

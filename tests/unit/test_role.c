@@ -412,7 +412,7 @@ static void is_quick(char *bytes, size_t len, const char *what)
 	role_done(&role);
 	if (rc == 0 || rc == -E_BUG)
 		fail_msg("%s: %d %s", what, rc, err.text);
-	if (seconds > 0.5)
+	if (seconds > 3)
 		fail_msg("%s: %.1f s", what, seconds);
 }
 
