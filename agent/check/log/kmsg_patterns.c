@@ -181,6 +181,7 @@ static const struct pattern bnxt_en[] = {
 	{"TX timeout detected, starting reset task!", CHECK_FAIL},
 	{"Error (timeout: *) msg {0x* 0x*} len:", CHECK_FAIL},
 	{"Resp cmpl intr err msg", CHECK_FAIL},
+	{"Resp cmpl intr not delivered", CHECK_WARN}, /* the command itself succeeded */
 	{"due to firmware status", CHECK_FAIL},
 	{"No hwrm cmpl received", CHECK_FAIL},
 	{"hwrm_ring_* fail", NOT_OPENED},
