@@ -72,6 +72,11 @@ bool json_same(const json_t *one, const json_t *other)
 	return one == other || json_equal(one, other);
 }
 
+bool json_differs_at(const json_t *one, const json_t *other, const char *path)
+{
+	return !json_same(json_find(one, path), json_find(other, path));
+}
+
 int json_index_put(json_t **index, const char *key, size_t position)
 {
 	if (!*index)

@@ -32,6 +32,9 @@ int json_push(json_t *object, const char *path, json_t *item) MUST_USE;
 /* As json_equal(), but also true if both are NULL. */
 bool json_same(const json_t *one, const json_t *other) MUST_USE;
 
+/* True if the two documents have different values at the path, or only one of them has a value. */
+bool json_differs_at(const json_t *one, const json_t *other, const char *path) MUST_USE;
+
 /* Uses an object as a hash index into an array. *index may be NULL at first. Errors: -ENOMEM. */
 int json_index_put(json_t **index, const char *key, size_t position) MUST_USE;
 

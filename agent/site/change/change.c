@@ -85,27 +85,21 @@ static bool has_docker(const struct comparison *comparison, const char *name)
 	return found;
 }
 
-static bool differs(const struct comparison *comparison, const char *path)
-{
-	return !json_same(
-		json_find(comparison->before, path), json_find(comparison->after, path));
-}
-
 /* A version that `serve` withholds, or that members refuse, costs nothing. */
 static enum effect_cost cost_of_version(
 	const struct comparison *comparison, struct cost_machine traits)
 {
+	const json_t *before = comparison->before, *after = comparison->after;
 	const struct site *site = comparison->site;
 
 	if (site->version_change.note && site->version_change.kind != EFFECT_REBOOT)
 		return COST_AS_KIND;
 	/* Only a boot moves the control plane to another registry. */
-	if (differs(comparison, "shared.images.repository") ||
-		differs(comparison, "shared.images.mirror"))
+	if (json_differs_at(before, after, "shared.images.repository") ||
+		json_differs_at(before, after, "shared.images.mirror"))
 		return COST_AS_KIND;
-	return cost_of_upgrade(traits,
-		json_find_text(comparison->before, "shared.version"),
-		json_find_text(comparison->after, "shared.version"));
+	return cost_of_upgrade(traits, json_find_text(before, "shared.version"),
+		json_find_text(after, "shared.version"));
 }
 
 static int add_change(void *context, const char *path, json_t *before, json_t *after)

@@ -76,11 +76,6 @@ static int find_cluster(
 	return 0;
 }
 
-static bool is_changed(const json_t *before, const json_t *after, const char *path)
-{
-	return !json_same(json_find(before, path), json_find(after, path));
-}
-
 static bool names_kubelet(const json_t *machine)
 {
 	const json_t *artifacts = json_object_get(machine, "artifacts");
@@ -104,13 +99,13 @@ static int brings_binaries(const struct site *site, const json_t *before, struct
 		const json_t *old =
 			json_object_get(json_object_get(before, "machines"), name);
 
-		if (old && (is_changed(old, machine, "archives") ||
-				   is_changed(old, machine, "node.kubelet.image") ||
-				   (is_changed(old, machine, "artifacts") &&
+		if (old && (json_differs_at(old, machine, "archives") ||
+				   json_differs_at(old, machine, "node.kubelet.image") ||
+				   (json_differs_at(old, machine, "artifacts") &&
 					   names_kubelet(machine))))
 			return 1;
 	}
-	return is_changed(before, after, "shared.archives");
+	return json_differs_at(before, after, "shared.archives");
 }
 
 static int keep_served(struct site *site, const char *served, struct err *err)
