@@ -275,7 +275,7 @@ static void attempt_done(struct attempt *attempt)
 }
 
 /* Returns 1 after downloads, during which the role and the cluster may have changed. */
-static int download(struct live *live, const struct reboot *reboot,
+static int download(struct live *live, struct reboot *reboot,
 	const struct upgrade_next *next, struct err *err)
 {
 	int rc = 0;
@@ -312,6 +312,10 @@ static int follow(struct service *service, struct attempt *attempt,
 		/* After a power cut during the drain, only that unit ends the turn. */
 		TRY(unit_install(&node->env, SETTLE_UNIT, err));
 		rc = turn_take(turn, reboot.role, next->leaves, err);
+		if (rc == 0 && reboot.no_room.code)
+			service_tell(service, REPORT_WARN,
+				"the OS is downloaded only after the drain: %s",
+				reboot.no_room.text);
 		if (rc == 0)
 			return use_turn(service, turn, &reboot, next->leaves, err) < 0
 				       ? err->code

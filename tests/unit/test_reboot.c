@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* How a running machine gets to its next boot. */
+#include <arpa/inet.h>
 #include <errno.h>
+#include <signal.h>
+#include <sys/wait.h>
 
 #include "member/upgrade/reboot.h"
 #include "steps/install/node_os.h"
 #include "steps/root/next_boot.h"
 #include "unit/temp_root.h"
+
+#include "unit/own_mounts.h"
 
 #define DIGEST "1111111111111111111111111111111111111111111111111111111111111111"
 #define SOURCE "{url: 'http://a/b', sha256: '" DIGEST "'}"
@@ -276,6 +281,108 @@ static void the_hook_is_added_once_and_leaves_the_default_entry(void **state)
 		"cd boot/grub; [ \"$(sed -n '2,$p' grub.cfg)\" = \"$(printf 'menuentry a {\\n}')\" ] && grep -q configfile grub.cfg && grep -q save_env promenade-once.cfg");
 }
 
+static int start_trial(struct machine *machine, const char *kernel, enum role_pivot *ret)
+{
+	struct plan *plan = calloc(1, sizeof(*plan));
+	const struct step_context context = {.env = &machine->root.env,
+		.role = &machine->role,
+		.facts = &machine->facts,
+		.plan = plan};
+	struct kexec_plan entry = {.cmdline = "root=/dev/sda4"};
+	struct err err = ERR_INIT;
+	int rc;
+
+	assert_non_null(plan);
+	assert_true(str_copy(entry.kernel, sizeof(entry.kernel), kernel));
+	*ret = ROLE_PIVOT_KEXEC;
+	rc = next_boot_prepare_trial(&context, &entry, ret, &err);
+	free(plan);
+	return rc;
+}
+
+static void only_a_refusal_of_a_sound_kernel_turns_kexec_off(void **state)
+{
+	static const char kernel[] = RECORD_NEXT_BOOT "/vmlinuz";
+	struct machine *machine = *state;
+	enum role_pivot pivot;
+
+	boot(machine, UNVERIFIED);
+	assert_int_equal(start_trial(machine, "/boot/missing", &pivot), -ENOENT);
+	refusal = ENOEXEC;
+	assert_int_equal(start_trial(machine, kernel, &pivot), -ENOEXEC);
+	assert_string_equal(choose(machine), "kexec");
+
+	/* This root has no slots for GRUB to start, and its kernel is the running one. */
+	refusal = EPERM;
+	assert_int_equal(start_trial(machine, kernel, &pivot), 0);
+	assert_int_equal(pivot, ROLE_PIVOT_SWITCH_ROOT);
+	assert_string_equal(choose(machine), "disk");
+}
+
+/* Starts a process that claims a size of 2 MiB for any file, and returns its ID. */
+static pid_t start_server(struct buf *ret_url)
+{
+	static const char answer[] =
+		"HTTP/1.1 200 OK\r\nContent-Length: 2097152\r\nConnection: close\r\n\r\n";
+	struct sockaddr_in address = {
+		.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	int fd CLEANUP(fd_close) = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	socklen_t len = sizeof(address);
+	pid_t pid;
+
+	assert_int_equal(bind(fd, (struct sockaddr *)&address, len), 0);
+	assert_int_equal(listen(fd, 4), 0);
+	assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &len), 0);
+	assert_int_equal(
+		buf_printf(ret_url, "http://127.0.0.1:%u/file", ntohs(address.sin_port)),
+		0);
+	pid = fork();
+	assert_true(pid >= 0);
+	if (pid > 0)
+		return pid;
+	alarm(60);
+	for (;;) {
+		int client CLEANUP(fd_close) = accept4(fd, NULL, NULL, SOCK_CLOEXEC);
+		char request[4096];
+
+		if (read(client, request, sizeof(request)) < 0 ||
+			write(client, answer, strlen(answer)) < 0)
+			_exit(1);
+	}
+}
+
+static void only_the_os_may_be_too_large_to_download_first(void **state)
+{
+	const struct fetch_config config = {
+		.user_agent = "test", .limits = FETCH_LIMITS_DEFAULT};
+	struct fetch *fetch CLEANUP(fetch_free) = NULL;
+	struct buf url CLEANUP(buf_done) = BUF_INIT;
+	struct machine *machine = *state;
+	const struct str_path directory =
+		str_path("%s" RECORD_NEXT_BOOT, machine->root.path);
+	struct role role = machine->role;
+	struct reboot reboot = {.env = &machine->root.env, .role = &role};
+	struct err err = ERR_INIT;
+	pid_t server;
+
+	if (geteuid() != 0)
+		skip();
+	assert_int_equal(mount("tmpfs", directory.text, "tmpfs", 0, "size=1m"), 0);
+	server = start_server(&url);
+	role.cluster.netboot.kernel.url = url.bytes;
+	role.os.install.image = role.cluster.netboot.kernel;
+	assert_int_equal(fetch_new(reboot.env, &config, &fetch, &err), 0);
+
+	assert_int_equal(reboot_download(&reboot, fetch, true, &err), 0);
+	assert_non_null(strstr(reboot.no_room.text, "MiB are missing"));
+	reboot.starts_image = true;
+	assert_int_equal(reboot_download(&reboot, fetch, true, &err), -ENOSPC);
+
+	assert_int_equal(kill(server, SIGKILL), 0);
+	assert_int_equal(waitpid(server, NULL, 0), server);
+	assert_int_equal(umount(directory.text), 0);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -288,7 +395,11 @@ int main(void)
 		CASE(what_the_image_cannot_do_needs_a_netboot),
 		CASE(a_watchdog_that_cannot_be_requested_does_not_stop_the_kexec),
 		CASE(kexec_is_blamed_if_the_firmware_does_better),
-		CASE(the_hook_is_added_once_and_leaves_the_default_entry)};
+		CASE(the_hook_is_added_once_and_leaves_the_default_entry),
+		CASE(only_a_refusal_of_a_sound_kernel_turns_kexec_off),
+		CASE(only_the_os_may_be_too_large_to_download_first)};
 
+	if (geteuid() == 0)
+		(void)enter_own_mounts(0);
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -114,7 +114,8 @@ static const char *find_need_for_netboot(const struct reboot *reboot, bool is_si
 	if (fs_read_line(reboot->env->target_fd, PARAMETERS_PATH, parameters,
 		    sizeof(parameters)) < 0)
 		return "this release has not netbooted it yet";
-	if (describe_image(reboot, START_BY_KEXEC, &plan, &(struct err)ERR_INIT) < 0)
+	if (describe_image(reboot, START_BY_KEXEC, &plan, &(struct err)ERR_INIT) ==
+		-E_ROLE)
 		return "cluster.netboot.cmdline is too long";
 	if (!is_signed && !strstr(parameters, UNVERIFIED))
 		return "its boot loader may verify the netboot image, and the role is not signed";
@@ -166,7 +167,7 @@ static int download_file(struct env *env, struct fetch *fetch,
 }
 
 int reboot_download(
-	const struct reboot *reboot, struct fetch *fetch, bool with_os, struct err *err)
+	struct reboot *reboot, struct fetch *fetch, bool with_os, struct err *err)
 {
 	struct artifact files[FILE_COUNT];
 	int has_fetched = 0;
@@ -179,9 +180,7 @@ int reboot_download(
 
 		/* The boot can stream the OS into its slot. */
 		if (rc == -ENOSPC && i == OS_IMAGE)
-			log_event(LOG_LEVEL_WARN, "update", "warn",
-				"the OS is downloaded only after the drain: %s",
-				err->text);
+			reboot->no_room = *err;
 		else if (rc < 0)
 			return rc;
 		else

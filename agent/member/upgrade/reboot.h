@@ -15,7 +15,8 @@ struct reboot {
 	bool starts_image;            /* the machine starts the netboot image itself */
 	bool uses_kexec;
 	struct str_path
-		obstacle; /* why it does not, or "" if the role does not ask for it */
+		obstacle;   /* why it does not, or "" if the role does not ask for it */
+	struct err no_room; /* why the OS is left to the boot, if its code is set */
 };
 
 /* Adds the records of what only a netboot knows, for its step timer. Errors: errno. */
@@ -27,7 +28,7 @@ void reboot_choose(struct reboot *reboot);
 
 /* Fetches and verifies the netboot image if the machine will start it, and on request the OS. Returns 1 if anything was missing.
  * An OS that does not fit is left to the boot. Blocks. Errors: those of artifacts_check_space() and artifacts_apply(). */
-int reboot_download(const struct reboot *reboot, struct fetch *fetch, bool with_os,
+int reboot_download(struct reboot *reboot, struct fetch *fetch, bool with_os,
 	struct err *err) MUST_USE;
 
 /* Arms GRUB's one-time entry, and loads the kernel. If that is refused, it clears uses_kexec and sets the obstacle. Errors: errno;

@@ -204,7 +204,7 @@ int site_prepare_netboot(struct site *site, struct err *err)
 {
 	if (*site->policy_digest && has_earlier_agent(site)) {
 		screen_say_once(site->screen,
-			"warning: serve.initramfs has the agent of an earlier release, so machines netboot for every change: build that image again");
+			"warning: serve.initramfs has the agent of an earlier release, so machines may have to netboot for every change: build that image again");
 		*site->policy_digest = '\0';
 	}
 	for (size_t i = 0; i < ARCH_COUNT; i++) {

@@ -106,7 +106,7 @@ static int start_by_firmware(struct env *env, struct err *err)
 		TRY(env_write_record(env, NEXT_BOOT_REPEAT, BUF_OF(REPEAT_IS_DUE), err));
 	else if (!next_boot_started(env, START_FROM_DISK) &&
 		 firmware_boot_disk_next(env, true, err) < 0)
-		return err_wrap(err, "the disk is not first in the boot order");
+		return err_wrap(err, "put the disk first in the boot order");
 	return slot_once_arm(env, err);
 }
 
