@@ -7,7 +7,9 @@ import glob
 import os
 import subprocess
 import sys
+import time
 
+import cache
 import new_files
 from testrig import tally
 
@@ -39,6 +41,23 @@ def each(files, command_of):
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         results = pool.map(lambda f: run(command_of(f)), files)
     return "".join(text for status, text in results if status)
+
+
+def on_changed(tool, files, command_of):
+    """As each(), but without the C files that have already passed this tool."""
+    def check(path):
+        record = cache.record_of(tool, command_of(path), path)
+        if record.exists():
+            return ""
+        status, output = run(command_of(path))
+        if status:
+            return output or f"{path}: {tool} ended with status {status}\n"
+        cache.remember(record)
+        return ""
+
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        text = "".join(pool.map(check, files))
+    return bool(text), text
 
 
 def gcc(path):
@@ -86,6 +105,7 @@ def cppcheck():
     return run(["cppcheck", "--quiet", "--std=c11", "--error-exitcode=1", "--inline-suppr", "-j2",
                 "--enable=warning,portability", "--suppress=missingIncludeSystem",
                 "--suppress=unknownMacro", "--suppress=memleak", "-D_GNU_SOURCE", "-D__x86_64__", "-DCLEANUP(x)=",
+                f"--cppcheck-build-dir={cache.cppcheck_directory()}",
                 "-Iagent", "-Ibuild/generated", *[f for f in sources() if f.startswith("agent")]])
 
 
@@ -96,9 +116,9 @@ def on_new(files, command_of):
 
 CHECKS = {
     "format": lambda: run([FORMAT, "--dry-run", "-Werror", *sources(), *headers()]),
-    "gcc": lambda: (lambda text: (bool(text), text))(each(sources(), gcc)),
-    "clang": lambda: (lambda text: (bool(text), text))(each(sources(), clang)),
-    "headers-alone": lambda: (lambda text: (bool(text), text))(each(headers(), alone)),
+    "gcc": lambda: on_changed("gcc", sources(), gcc),
+    "clang": lambda: on_changed(CLANG, sources(), clang),
+    "headers-alone": lambda: on_changed("gcc", headers(), alone),
     "cppcheck": cppcheck,
     "shellcheck": lambda: run(["shellcheck", *shell_scripts()]),
     "layers": lambda: run([sys.executable, "tests/lint/layers.py"]),
@@ -112,15 +132,16 @@ CHECKS = {
         f for f in run(["git", "ls-files", "*.py"])[1].split() if os.path.exists(f)]]),
     "ruff": lambda: on_new(new_files.ending(".py"), new_files.ruff),
     "mypy": lambda: on_new([f for f in new_files.ending(".py") if not f.startswith("tests/")], new_files.mypy),
-    "clang-tidy": lambda: on_new(new_files.ending(".c"), lambda f: new_files.clang_tidy(f, COMMON)),
+    "clang-tidy": lambda: on_changed("clang-tidy", new_files.ending(".c"), lambda f: new_files.clang_tidy(f, COMMON)),
 }
 
 
 def main():
     os.chdir(TOP)
     for name in sys.argv[1:] or CHECKS:
+        start = time.monotonic()
         status, text = CHECKS[name]()
-        print(f"{name:<14} {'FAILED' if status else 'passed'}")
+        print(f"{name:<14} {'FAILED' if status else 'passed'} {time.monotonic() - start:4.0f} s", flush=True)
         if status or name == "sizes":
             print("\n".join("    | " + line for line in text.splitlines()[-40:]))
         tally.count(not status, bool(status))
