@@ -63,10 +63,10 @@ def choose(options):
                 sys.exit(f"tests/run.py: there are two suites named {job.name}")
             if options.tiers or all(job.name != other.name for other in suites.values()):
                 suites[job.log] = job
-    unknown = set(options.names) - {job.name for job in suites.values()}
+    unknown = {*options.names, *options.without} - {job.name for job in suites.values()}
     if unknown:
         sys.exit(f"tests/run.py: no such suite: {', '.join(sorted(unknown))}")
-    return [job for job in suites.values() if not options.names or job.name in options.names]
+    return [job for job in suites.values() if (job.name in options.names if options.names else job.name not in options.without)]
 
 
 def report(name, counts, rest):
@@ -83,6 +83,7 @@ def options_of():
     for tier, table in TIERS.items():
         parser.add_argument(f"--{tier}", dest="tiers", action="append_const", const=tier, help=f"tests/{table}")
     parser.add_argument("--inputs", nargs="+", metavar="INPUT", help="only prepare these rows of tests/inputs")
+    parser.add_argument("--without", action="append", default=[], metavar="SUITE", help="leave it out unless it is named")
     parser.add_argument("--resume", action="store_true", help="leave out the suites that passed in the last run")
     parser.add_argument("--cores", type=float, help="cores to keep busy (all)")
     parser.add_argument("--tables", type=pathlib.Path, default=schedule.TOP / "tests", help="folder of the tables")

@@ -66,10 +66,12 @@ test-build:
 test: test-build ## install dependencies, build, and run the quick suites and one VM boot: SUITES="unit role"
 	$(if $(SUITES),@agent/deps/need.sh lint)
 	@$(PYTHON) tests/run.py $(SUITES)
-test-ci: test-build ## run the additional CI suites: fault injection, fuzzing, lint, more boots and test-cluster
+# With these, .ci/run would exceed its time limit on a slow host. `make test-cluster` runs them.
+CLUSTER_NOT_IN_CI := cloud-group configuration leave old-site recovery
+test-ci: test-build ## run the additional CI suites: fault injection, fuzzing, lint, installations and most of test-cluster
 	@agent/deps/need.sh lint cluster
 	+@$(JOBS_MAKE) long-programs
-	@$(PYTHON) tests/run.py --ci --cluster $(if $(RESUME),--resume) $(SUITES)
+	@$(PYTHON) tests/run.py --ci --cluster $(addprefix --without=,$(CLUSTER_NOT_IN_CI)) $(if $(RESUME),--resume) $(SUITES)
 test-long: test-build ## run the long suites that CI skips; RESUME=1 continues the last run
 	@agent/deps/need.sh lint cluster
 	+@$(JOBS_MAKE) deb long-programs

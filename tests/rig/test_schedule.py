@@ -109,6 +109,14 @@ tally.finish()
         self.expect("2 passed, 0 failed, 1 skipped", "--long", "--resume")
         self.assertEqual((self.folder / "runs").read_text().split(), list("abb"))
 
+    def test_a_suite_is_left_out_unless_it_is_named(self):
+        self.add("a", GOOD)
+        self.add("b", "exit 1")
+        self.expect("2 passed, 0 failed, 0 skipped", "--without", "b")
+        self.expect("0 passed, 1 failed, 0 skipped", "--without", "b", "b")
+        with self.start("--without", "c") as process:
+            self.assertEqual((process.stdout.read(), process.wait()), ("", 1))
+
     def test_a_duplicate_name_is_an_error(self):
         for table in ("suites-ci", "suites-cluster"):
             self.add("a", GOOD, table=table)
