@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Fails each request of each BMC command in turn. One command runs on a group, which has a machine for each request and fault."""
+"""Fails each request of each BMC command in turn. The commands run on groups, with one machine for each request and fault."""
 import itertools
 import json
 import re
@@ -10,6 +10,8 @@ from testrig import bmc, commands
 
 PROGRAM = TOP / "build/host/fault/bmc_control"
 NUMBERS = itertools.count(1)
+# Each machine of a group has its own process. With more of them, a busy host would add timeouts to the intended faults.
+GROUP_SIZE = 24
 # The command, whether the machine is running before it, and the machine's history after a success.
 COMMANDS = [("status", True, []), ("trust", True, []), ("retry", True, []), ("on", True, []), ("on", False, ["Hdd"]),
             ("off", True, ["shutdown"]), ("off --force", True, ["cut"]),
@@ -48,7 +50,8 @@ class Lab:
         self.run(command, sound := self.add(is_on, **more))
         assert sound.history == history and not sound.has_failed, sound.story
         boards = [self.add(is_on, bmc.Fault(kind, at, lasts), **more) for kind in kinds for at in range(sound.request_count)]
-        self.run(command, *boards)
+        for start in range(0, len(boards), GROUP_SIZE):
+            self.run(command, *boards[start:start + GROUP_SIZE])
         for board in boards:
             assert board.fault.has_struck and (board.has_failed or board.history == history or board.fault.kind == "ignored"), board.story
             assert "cut" not in board.history or "--force" in command, board.story

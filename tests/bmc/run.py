@@ -20,7 +20,7 @@ sys.path.append(str(TOP / "tests/serve"))
 import faults  # noqa: E402
 import runner  # noqa: E402
 from browser import Browser  # noqa: E402
-from stage import AGENT, BARE, DOCUMENT, HOST, LAB, WORK, Machine, Serve, has, pair, promenade, save, until, write  # noqa: E402
+from stage import AGENT, BARE, DOCUMENT, HOST, LAB, PATIENCE_S, WORK, Machine, Serve, has, pair, promenade, save, until, write  # noqa: E402
 
 SECRETS, BOARDS = WORK / "bmc.secrets", {}
 CONTROL_PLANE = {"role": "control-plane", "advertiseAddress": "10.9.0.11"}
@@ -476,9 +476,9 @@ def case_ipmi():
     os.environ["PATH"] = f"{WORK}:{os.environ['PATH']}"
     prepare(one, wrong, Server("dead", "ipmi"), groups={"all": {}})
     set_passwords(f"* {USER} {PASSWORD}\nwrong {USER} other")
-    has(control(status=1), f"w1 +off .*{one.uuid}", "wrong +BMC-LOGIN", "dead +BMC-NO-ANSWER")
+    has(control(status=1, timeout=4 * PATIENCE_S), f"w1 +off .*{one.uuid}", "wrong +BMC-LOGIN", "dead +BMC-NO-ANSWER")
     for words in (["on"], ["netboot", "--force"], ["off"]):
-        control(*words, "all")
+        control(*words, "all", timeout=4 * PATIENCE_S)  # the agent pauses after each IPMI request
     assert one.board.history == ["Hdd", "cut", "Pxe", "shutdown"]
     control("on", "wrong", status=1)
     calls = (WORK / "calls").read_text()

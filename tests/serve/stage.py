@@ -117,7 +117,7 @@ def save(text, path=DOCUMENT):
 
 
 def promenade(*words, status=0, **more):
-    return commands.output(AGENT, *words, status=status, timeout=PATIENCE_S, **more)
+    return commands.output(AGENT, *words, status=status, **{"timeout": PATIENCE_S, **more})
 
 
 class Serve:
