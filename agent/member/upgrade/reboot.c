@@ -110,13 +110,16 @@ static const char *find_need_for_netboot(const struct reboot *reboot, bool is_si
 		install->present ? install_find_own(reboot->facts, install, &root) : NULL;
 	char parameters[512];
 	struct kexec_plan plan;
+	int rc = 0;
 
 	if (fs_read_line(reboot->env->target_fd, PARAMETERS_PATH, parameters,
 		    sizeof(parameters)) < 0)
 		return "this release has not netbooted it yet";
-	if (describe_image(reboot, START_BY_KEXEC, &plan, &(struct err)ERR_INIT) ==
-		-E_ROLE)
-		return "cluster.netboot.cmdline is too long";
+	rc = describe_image(reboot, START_BY_KEXEC, &plan, &(struct err)ERR_INIT);
+	if (rc < 0)
+		return rc == -E_ROLE
+			       ? "cluster.netboot.cmdline is too long"
+			       : "the parameters of its last netboot cannot be read";
 	if (!is_signed && !strstr(parameters, UNVERIFIED))
 		return "its boot loader may verify the netboot image, and the role is not signed";
 	if (disk && install->generation > install_generation_of(disk->table))
