@@ -21,6 +21,8 @@ OWN = "10.77.0.1"
 OTHER = "10.78.0.1"
 YEAR_2039 = 2177452800
 TRIES = 3  # of a test that was late
+# dnsmasq advertises at random times, so another link may be ready first when the default grace period of 10 s ends.
+BOOT_LINK_FIRST = "grace=60000"
 
 
 def test(function):
@@ -1023,11 +1025,11 @@ def two_routers_of_which_one_leads_nowhere(lab):
     def way():
         return re.search(r" dev (\w+)", lab.show("route", "get", "2001:db8::1")).group(1)
 
-    client = lab.tool("up", "ip=auto6", "mac=" + lab.mac("eth0"), "keep=600", "nowhere=fd00:77:")
+    client = lab.tool("up", "ip=auto6", "mac=" + lab.mac("eth0"), BOOT_LINK_FIRST, "keep=600", "nowhere=fd00:77:")
     client.await_text("\nup\n", count=2)
     expect(client, link="eth1")
     claim(way() == "eth1", lab.show("-6", "route"))
-    expect(lab.up("ip=auto6", "mac=" + lab.mac("eth0")), link="eth0")
+    expect(lab.up("ip=auto6", "mac=" + lab.mac("eth0"), BOOT_LINK_FIRST), link="eth0")
     claim(way() == "eth0", lab.show("-6", "route"))
 
 
@@ -1140,7 +1142,7 @@ def two_routers_with_name_servers(lab):
     lab.link("eth1", "fd00:78::1/64")
     first = router(lab, "eth0", 4, options.format(77, 53))
     router(lab, "eth1", 4, options.format(78, 53))
-    client = lab.up("ip=auto6", "mac=" + lab.mac("eth0"), "keep=600")
+    client = lab.up("ip=auto6", "mac=" + lab.mac("eth0"), BOOT_LINK_FIRST, "keep=600")
     expect(client, link="eth0", dns="fd00:77::53")
     first.stop()
     router(lab, "eth0", 4, options.format(77, 54))
