@@ -53,15 +53,16 @@ def allowed_skips(tables):
 
 
 def choose(options):
-    """The suites of the chosen tiers. A name without a tier is looked up in all of them, the quickest first."""
+    """The suites of the chosen tiers. A name that they lack is looked up in the other tiers, the quickest first."""
     suites = {}
-    for tier in dict.fromkeys(options.tiers or (TIERS if options.names else ["quick"])):
+    chosen = options.tiers or ["quick"]
+    for tier in dict.fromkeys([*chosen, *(TIERS if options.names else ())]):
         for job in schedule.read_table(options.tables / TIERS[tier]):
             # The long version of a suite may have the same name, and a quick run must not replace its result.
             job.log = options.logs / f"{'long-' * (tier == 'long')}{job.name}.log"
             if job.log in suites:
                 sys.exit(f"tests/run.py: there are two suites named {job.name}")
-            if options.tiers or all(job.name != other.name for other in suites.values()):
+            if tier in chosen or all(job.name != other.name for other in suites.values()):
                 suites[job.log] = job
     unknown = {*options.names, *options.without} - {job.name for job in suites.values()}
     if unknown:

@@ -117,6 +117,13 @@ tally.finish()
         with self.start("--without", "c") as process:
             self.assertEqual((process.stdout.read(), process.wait()), ("", 1))
 
+    def test_a_name_is_found_in_another_tier_unless_the_chosen_one_has_it(self):
+        self.add("a", GOOD, table="suites-long")
+        self.add("b", GOOD, table="suites-ci")
+        with (self.folder / "suites-long").open("a") as file:
+            file.write("b 1 1 - false\n")
+        self.expect("4 passed, 0 failed, 0 skipped", "--ci", "a", "b")
+
     def test_a_duplicate_name_is_an_error(self):
         for table in ("suites-ci", "suites-cluster"):
             self.add("a", GOOD, table=table)
