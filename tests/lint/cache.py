@@ -1,24 +1,36 @@
 # SPDX-License-Identifier: MIT
 """Remembers which C files have passed a tool, so that a new clone checks only what has changed.
 
-A result is reused if the command, the tool's version, the libraries, the file and all of the project's files that it includes
-are the same. Failures are never stored."""
+A result is reused if the command, the tool's version, the libraries, the system's headers, the file and all of the project's
+files that it includes are the same. Failures are never stored."""
 import functools
 import hashlib
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 DIRECTORY = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "promenade/lint"
 INCLUDE = re.compile(rb'^\s*#\s*include\s*["<]([^">]+)', re.M)
 INCLUDE_PATH = ("agent", "tests", "build/generated")
 SYSROOT = "build/host/sysroot"  # a link to a directory that is named after its contents
+SYSTEM_HEADERS = ("libc6-dev", "libcmocka-dev", "linux-libc-dev")
 
 
 @functools.cache
 def version_of(tool):
     return subprocess.run([tool, "--version"], check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+@functools.cache
+def results_directory():
+    """There is one for each set of system headers. Those of other sets are removed."""
+    versions = subprocess.run(["dpkg-query", "--show", *SYSTEM_HEADERS], check=True, stdout=subprocess.PIPE).stdout
+    directory = DIRECTORY / f"passed-{hashlib.sha256(versions).hexdigest()[:16]}"
+    for other in set(DIRECTORY.glob("passed*")) - {directory}:
+        shutil.rmtree(other, ignore_errors=True)
+    return directory
 
 
 @functools.cache
@@ -38,7 +50,7 @@ def record_of(tool, command, path):
             digests[name], included = scan(name)
             waiting += included
     key = repr((version_of(tool), os.path.realpath(SYSROOT), command, sorted(digests.items())))
-    return DIRECTORY / "passed" / hashlib.sha256(key.encode()).hexdigest()
+    return results_directory() / hashlib.sha256(key.encode()).hexdigest()
 
 
 def remember(record):
