@@ -10,9 +10,9 @@ import shutil
 
 import live_site
 import test_live
-from fleet import until
+from fleet import sha256, until
 from live_site import LOCK
-from testrig import commands, key_values
+from testrig import commands, key_values, os_tree
 from testrig.disk import CLOCK
 
 PODS = "/api/v1/namespaces/default/pods"
@@ -28,15 +28,23 @@ class EveryKey(test_live.LiveCase):
     def setUpClass(cls):
         super().setUpClass()
         cls.fleet.api("POST", "/api/v1/namespaces/default/serviceaccounts", {"metadata": {"name": "default"}})
+        archive = os_tree.plugins_archive()
+        cls.archive_url, cls.next_digest = cls.fleet.provision.serve("/containerd-static-2.1.0-a.tgz", archive), sha256(archive)
         cls.saved = copy.deepcopy(cls.site.file)
         for entry in cls.saved["machines"]:
             del entry["archives"]
         for one in cls.fleet.machines.values():
             live_site.simulate_systemd(one)
             shutil.copy(CLOCK, one.root / "agent")
-            shutil.copy(cls.site.directory / "policy/ca/serve.pem", one.root / "etc/promenade/ca.pem")
+            shutil.copy(cls.fleet.folder / "https.crt", one.root / "etc/promenade/ca.pem")
             (one.root / "run").mkdir(exist_ok=True)
             commands.run("tar", "-C", one.root, "-cf", one.folder / "saved.tar", *RESTORED)
+
+    def with_served_files(self, value):
+        """An update downloads its files before it takes the lock. The pin of a single source is outdated until the test changes it."""
+        if value == [key_values.SOURCE]:
+            return [{"url": self.archive_url, "sha256": self.next_digest}]
+        return {**value, "url": self.archive_url} if value == key_values.SOURCE else value
 
     def save(self, file):
         if file != self.site.file:
@@ -88,11 +96,13 @@ class EveryKey(test_live.LiveCase):
         if path == "node.kubelet.image":
             context = {**context, "artifacts": None}
         for key, inner in context.items():
-            key_values.put(file, place, key, inner)
+            key_values.put(file, place, key, self.with_served_files(inner))
         self.save(file)
         roles = {one: self.served_role(one) for one in self.fleet.machines.values()}
         # A member refuses an older etcd.
         value = f"mirror.example/{self.fleet.old.etcd}" if path == "images.etcd" else key_values.other_value(path, schema, kind)
+        if path.endswith(".sha256"):
+            value = self.next_digest
         key_values.put(file, place, path, value)
         if file == self.site.file:
             key_values.put(file, place, path, schema.get("default", not value))
@@ -101,7 +111,7 @@ class EveryKey(test_live.LiveCase):
         self.assertTrue(line, self.site.plan)
         for machine, role in roles.items():
             self.restore(machine)
-            if context:  # a boot could not download its files
+            if context:  # as if a boot had applied it
                 machine.write(ROLE, role)
             effect = self.observe(machine)
             print(f"{path}: {line[1]}; {machine.name}: {effect}", flush=True)
