@@ -59,8 +59,8 @@ class Disks:
                             extra=extra)
         with machine.Machine(spec) as vm:
             vm.run(120, until=r"started=\w+ ")
-        # SeaBIOS moves the cursor even in the middle of a word.
-        text = re.sub(r"\x1b\[[0-9;]*H", "", (self.work / firmware / "console.log").read_text(errors="replace"))
+        # SeaBIOS moves the cursor even in the middle of a word, by an escape sequence or a carriage return.
+        text = re.sub(r"\x1b\[[0-9;]*H|\n", "", (self.work / firmware / "console.log").read_text(errors="replace"))
         assert (found := re.search(r"started=(\w+)", text)), text[-2000:]
         return found[1]
 
