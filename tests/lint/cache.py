@@ -15,7 +15,7 @@ DIRECTORY = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home()
 INCLUDE = re.compile(rb'^\s*#\s*include\s*["<]([^">]+)', re.M)
 INCLUDE_PATH = ("agent", "tests", "build/generated")
 SYSROOT = "build/host/sysroot"  # a link to a directory that is named after its contents
-SYSTEM_HEADERS = ("libc6-dev", "libcmocka-dev", "linux-libc-dev")
+SYSTEM_HEADERS = ("features.h", "linux/version.h", "cmocka.h")  # their macros identify the versions of these packages
 
 
 @functools.cache
@@ -26,8 +26,9 @@ def version_of(tool):
 @functools.cache
 def results_directory():
     """There is one for each set of system headers. Those of other sets are removed."""
-    versions = subprocess.run(["dpkg-query", "--show", *SYSTEM_HEADERS], check=True, stdout=subprocess.PIPE).stdout
-    directory = DIRECTORY / f"passed-{hashlib.sha256(versions).hexdigest()[:16]}"
+    source = "".join(f"#if __has_include(<{name}>)\n#include <{name}>\n#endif\n" for name in SYSTEM_HEADERS)
+    macros = subprocess.run(["gcc", "-E", "-dM", "-"], input=source.encode(), check=True, stdout=subprocess.PIPE).stdout
+    directory = DIRECTORY / f"passed-{hashlib.sha256(macros).hexdigest()[:16]}"
     for other in set(DIRECTORY.glob("passed*")) - {directory}:
         shutil.rmtree(other, ignore_errors=True)
     return directory

@@ -40,7 +40,7 @@ class Cache(unittest.TestCase):
 
     def test_other_system_headers_remove_it(self):
         record = self.record()
-        with mock.patch.object(cache, "SYSTEM_HEADERS", ("libc6-dev",)):
+        with mock.patch.object(cache, "SYSTEM_HEADERS", ("features.h",)):
             self.assertFalse(self.record().exists())
         self.assertFalse(record.exists())
 
