@@ -41,7 +41,9 @@ class EveryKey(test_live.LiveCase):
             commands.run("tar", "-C", one.root, "-cf", one.folder / "saved.tar", *RESTORED)
 
     def with_served_files(self, value):
-        """An update downloads its files before it takes the lock. The pin of a single source is outdated until the test changes it."""
+        """Points a source at an archive that the test serves, because an update downloads its files before it takes the lock.
+
+        A source outside a list keeps a wrong SHA-256, so that setting the right one is a change of that key."""
         if value == [key_values.SOURCE]:
             return [{"url": self.archive_url, "sha256": self.next_digest}]
         return {**value, "url": self.archive_url} if value == key_values.SOURCE else value
